@@ -15,6 +15,7 @@ from impl.runtime.core import protocol
 from impl.runtime.core.journal import Journal
 from impl.runtime.processes import certs, cluster, plan
 from impl.runtime.processes.host import Host
+from impl.runtime.processes.options import options_of
 from impl.runtime.processes.plan import PlanError
 
 PATH = click.Path(path_type=Path)
@@ -50,6 +51,13 @@ def main() -> None:
 )
 @click.option("--port", type=int, default=7101, show_default=True, help="First client port; 0 takes free ports.")
 @click.option("--password", default="", help="Clients must AUTH with it.")
+@click.option(
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="An option of the protocol, if it is new. Repeatable.",
+)
 @click.option("--traces", is_flag=True, help="Write traces/<node>.jsonl.")
 @click.option("--detach", is_flag=True, help="Leave the cluster running and return.")
 @click.option("--seconds", type=float, default=None, help="Stop after so many seconds.")
@@ -59,13 +67,14 @@ def up(
     nodes: int | None,
     port: int,
     password: str,
+    settings: tuple[str, ...],
     traces: bool,
     detach: bool,
     seconds: float | None,
     folder: Path,
 ) -> None:
     """Start a cluster, new or as its folder holds it, show its state, and stop it cleanly on Ctrl-C."""
-    usual = protocol.find(name).nodes
+    usual, options = protocol.find(name).nodes, options_of(protocol.find(name), settings)
     if (folder / "cluster.json").exists():
         old = plan.load(folder)
         if any(cluster.pid_of(folder, node) is not None for node in old.clients):
@@ -73,8 +82,10 @@ def up(
         if old.protocol != name or nodes not in (None, len(old.members)):
             held = f"{folder} holds a cluster of {old.protocol} with {len(old.members)} nodes"
             raise PlanError(f"{held}; name another folder with --folder")
+        if any(old.options.get(key) != value for key, value in options.items()):
+            raise PlanError(f"{folder} holds a cluster with other options; they stand in {folder / 'cluster.json'}")
     else:
-        cluster.create(folder, name, nodes or usual, port, password, traces)
+        cluster.create(folder, name, nodes or usual, port, password, traces, options=options)
     made = plan.load(folder)
     taken = cluster.taken(made)
     if taken:

@@ -11,6 +11,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 
@@ -23,6 +24,7 @@ from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways import campaign as campaigns
 from refinement.harness.ways import coverage, exhaustive, report, workers
 from refinement.harness.ways.campaign import Campaign, Found
+from refinement.harness.ways.steering import never_tried
 
 F = TypeVar("F", bound=Callable[..., Any])
 ROOM = Path(__file__).resolve().parent
@@ -105,7 +107,7 @@ def finish(result: Told, save: Path | None) -> NoReturn:
 @JSON
 @SAVE
 def campaign(protocol: str, seconds: float, seed: int, jobs: int | None, as_json: bool, save: Path | None) -> None:
-    """Random walks, Hypothesis, and simulated clusters with faults; a failure is made small."""
+    """Random and steered walks, Hypothesis, and simulated clusters with faults; a failure is made small."""
     mapping, count = find(protocol), jobs or len(os.sched_getaffinity(0))
     click.echo(f"{protocol}: seed {seed}, {seconds:g} s", err=True)
 
@@ -115,9 +117,12 @@ def campaign(protocol: str, seconds: float, seed: int, jobs: int | None, as_json
 
     assert mapping.abstract.initial  # loaded once for all
     result = workers.together(share, count)
-    finish(
-        result if isinstance(result, Told) else told(mapping, report.campaign_data(result), None, as_json, save), save
-    )
+    if isinstance(result, Told):
+        finish(result, save)
+    data = report.campaign_data(result) | {"never_tried": never_tried(mapping, result.tried)}
+    if data["never_tried"] and result.tried:
+        data["summary"] += f"\n    steered walks never came to: {', '.join(data['never_tried'])}"
+    finish(told(mapping, data, None, as_json, save), save)
 
 
 @main.command(name="exhaustive")
@@ -184,7 +189,9 @@ def live(protocol: str, seconds: float, seed: int, as_json: bool, nodes: int | N
 
     mapping = find(protocol)
     with tempfile.TemporaryDirectory(prefix="refinement-") as folder:
-        result = lives.live(mapping, Path(folder), seconds, seed, nodes or len(mapping.nodes))
+        result = lives.live(
+            mapping, Path(folder), seconds, seed, nodes or len(mapping.nodes), told=partial(click.echo, err=True)
+        )
     if as_json:
         click.echo(json.dumps(lives.to_data(result), indent=2))
     else:

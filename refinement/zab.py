@@ -67,7 +67,7 @@ class ZabMapping(OrderedMapping):
     def view(self, walk: Walk, node: str, state: State) -> View:
         """That, and who leads."""
         view = self.kept(node, state)
-        del view["snapshot",]
+        del view["last snapshot",]
         return {**view, ("leading", self.atom(node)): state.leads}
 
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:

@@ -25,13 +25,13 @@ from impl.pbft.messages import (
     ViewChange,
 )
 from impl.pbft.state import Call, Options, State
-from impl.pbft.store import STORE
 from impl.pbft.views import Views, settled
 from impl.runtime.core.codec import Codec
 from impl.runtime.core.effects import Command, Effect, Peers, Tick
 from impl.runtime.core.protocol import Protocol, Setup
 from impl.runtime.core.signing import digest
 from impl.runtime.core.turn import Turn, untimed
+from impl.runtime.services.timeless import STORE
 
 
 def check(command: Command) -> str | None:

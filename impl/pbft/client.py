@@ -20,10 +20,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from impl.pbft.clients import SIGNED
 from impl.pbft.messages import Operation
-from impl.pbft.store import STORE
 from impl.runtime.core.effects import Command
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import CURVE, PrivateKey, name_of, signature_of
+from impl.runtime.services.timeless import STORE
 
 PAUSE = 0.2
 """Seconds after which an operation is sent again to a node that has refused it, or was not there."""

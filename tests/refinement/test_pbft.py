@@ -10,8 +10,8 @@ from impl.pbft.client import request
 from impl.pbft.clients import operation_of
 from impl.pbft.messages import Checkpoint, Operation, Prepare, Prepared, PrePrepare, Stable, ViewChange
 from impl.pbft.replica import Replica, dump
-from impl.pbft.store import STORE
 from impl.runtime.core.signing import Keys, digest
+from impl.runtime.services.timeless import STORE
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.following.liars import Habits, perhaps_with_liars, with_liars

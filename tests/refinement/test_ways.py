@@ -36,7 +36,7 @@ def found_in(name: str) -> Found:
         for seed in range(60):
             walked = walk_of(judged, seed)
             if walked.rejection is not None:
-                small = smaller_walk(judged, walked, 20.0)
+                small = smaller_walk(judged, walked)
                 assert small.rejection is not None
                 return Found("walk", str(seed), small.rejection, small, judged, before=len(walked.choices))
     raise AssertionError(f"{name} was not found")
@@ -98,7 +98,7 @@ def test_a_failure_of_a_walk_with_calls_of_its_own_is_saved_with_them(tmp_path: 
     path = tmp_path / "test_seen.py"
     with MISTAKES["commands_unseen"].planted():
         walked = next(w for w in (walk_of(judged, seed) for seed in range(40)) if w.rejection is not None)
-        small = smaller_walk(judged, walked, 5.0)
+        small = smaller_walk(judged, walked)
         assert small.rejection is not None
     text = saving.as_test(SETS, Found("walk", "1", small.rejection, small, judged), path)
     path.write_text(text, encoding="utf-8")

@@ -55,7 +55,7 @@ class Protocol:
     measures time, for exploration. `quiet_notes` are too frequent for a log. `open` protocols count no votes: whoever
     stands in the plan is a member. `orders` names what an operator may order (`Nudge`). A new cluster has so many
     `nodes`, unless somebody says how many. `front`: a module of `impl.runtime.fronts` that speaks another client
-    protocol besides that of Redis, on the same port.
+    protocol besides that of Redis, on the same port. Commands that travel `alone` get a request of their own.
     """
 
     name: str
@@ -76,6 +76,7 @@ class Protocol:
     orders: tuple[str, ...] = ()
     nodes: int = 3
     front: str = ""
+    alone: frozenset[bytes] = frozenset()
 
 
 class UnknownProtocol(Exception):

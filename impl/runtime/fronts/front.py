@@ -8,7 +8,7 @@ So a client always sees its own commands take effect in the order in which it se
 
 import asyncio
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from itertools import count
 from typing import Any
@@ -49,6 +49,7 @@ class Front:
     scripts: dict[bytes, Any] = field(default_factory=dict)
     numbers: "count[int]" = field(default_factory=lambda: count(1))
     names: frozenset[bytes] = frozenset()
+    addresses: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         """Know the names of the commands there are."""

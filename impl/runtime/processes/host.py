@@ -70,7 +70,7 @@ class Host:
         self._store = Volumes(plan.data, protocol.codec)
         self._node = Node(protocol, Setup(plan.name, plan.members, plan.options, Signers(plan.certs)), self._outlets())
         self._wire = Wire(plan.name, plan.certs, protocol.codec, protocol.messages, self._receive, journal)
-        self._door = Front(protocol, plan.password, self._submit, self.status, self._fault)
+        self._door = Front(protocol, plan.password, self._submit, self.status, self._fault, addresses=plan.clients)
         self._service = service(self._door)
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")
         self._saver = ThreadPoolExecutor(1, thread_name_prefix="save")
@@ -302,10 +302,11 @@ class Host:
         """One request of as many runs as it may hold; the runs that are left."""
         commands: list[Command] = []
         taken = total = 0
+        alone = ALONE | self._protocol.alone
         for run, _, size in waiting:
             total += size
             full = len(commands) + len(run) > MOST_IN_REQUEST or total > MOST_BYTES_IN_REQUEST
-            if commands and (full or run[0][0] in ALONE or commands[0][0] in ALONE):
+            if commands and (full or run[0][0] in alone or commands[0][0] in alone):
                 break
             commands.extend(run)
             taken += 1

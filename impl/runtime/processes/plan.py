@@ -42,6 +42,7 @@ class NodePlan:
     trace: Path | None = None
     exact: bool = False
     faults: bool = False
+    clients: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +79,7 @@ class ClusterPlan:
             trace=trace,
             exact=self.exact,
             faults=self.faults,
+            clients=self.clients,
         )
 
 

@@ -88,14 +88,16 @@ class Snapshot:
 class Copy:
     """A node's copy: the replica, the `log` of entries that are kept, and the last snapshot.
 
-    `received` is a snapshot that is still coming, `saving` the place of one that is being written, `size` that of the
-    entries since the last. `ahead`: what must be added to this node's clock for the time of the order.
+    `received` is a snapshot that is still coming from a `donor`: another node's has other bytes. `saving` is the place
+    of one that is being written, `size` that of the entries since the last. `ahead`: what must be added to this node's
+    clock for the time of the order.
     """
 
     replica: Replica
     log: Map[int, Entry] = NONE
     snapshot: Snapshot = Snapshot()
     received: Snapshot = Snapshot()
+    donor: str = ""
     saving: int | None = None
     size: int = 0
     ahead: int = timer()
@@ -198,7 +200,8 @@ class Copies:
         copy: Copy = turn.s.copy
         if not copy.asked:
             turn.s.copy = replace(copy, asked=True)
-            message = Missing(copy.replica.applied, copy.received.index, copy.received.size)
+            known = copy.received if node == copy.donor else Snapshot()
+            message = Missing(copy.replica.applied, known.index, known.size)
             turn.send(node, message, held=False)
 
     def on_missing(self, turn: Turn[Any], sender: str, message: Missing) -> None:
@@ -209,7 +212,7 @@ class Copies:
             found = takewhile(
                 lambda entry: entry is not None, map(copy.log.get, range(first, copy.replica.applied + 1))
             )
-            turn.send(sender, Decided(first, tuple(_some(found, chunk))), held=False)
+            turn.send(sender, Decided(first, tuple(first_of(found, chunk))), held=False)
         elif message.applied < copy.snapshot.index:
             start = message.offset if message.snapshot == copy.snapshot.index else 0
             for begin, data in copy.snapshot.places():
@@ -232,13 +235,14 @@ class Copies:
     def on_part(self, turn: Turn[Any], sender: str, message: Part) -> None:
         """A piece of another node's snapshot. With the last one it takes the place of what is here."""
         copy: Copy = turn.s.copy
-        known = copy.received if message.offset and copy.received.index == message.index else Snapshot(message.index)
+        continues = message.offset and (copy.donor, copy.received.index) == (sender, message.index)
+        known = copy.received if continues else Snapshot(message.index)
         turn.s.copy = replace(copy, asked=False)
         if message.index <= copy.replica.applied or message.offset != known.size:
             return
         known = Snapshot(message.index, (*known.parts, message.data))
         if known.size < message.size:
-            turn.s.copy = replace(turn.s.copy, received=known)
+            turn.s.copy = replace(turn.s.copy, received=known, donor=sender)
         else:
             self._install(turn, known)
         self.fetch(turn, sender)
@@ -246,7 +250,7 @@ class Copies:
     def _install(self, turn: Turn[Any], snapshot: Snapshot) -> None:
         replica = sessions.load(self.machine, b"".join(snapshot.parts))
         ahead = max(turn.s.copy.ahead, replica.time - turn.s.clock)
-        turn.s.copy = replace(turn.s.copy, replica=replica, received=Snapshot(), ahead=ahead)
+        turn.s.copy = replace(turn.s.copy, replica=replica, received=Snapshot(), donor="", ahead=ahead)
         self._settle(turn, snapshot)
         turn.note("install", index=replica.applied)
         turn.out.append(Rewrite((*snapshot.records(), *self.records(turn.s))))
@@ -254,7 +258,7 @@ class Copies:
         self.caught_up(turn)
 
 
-def _some(entries: Iterator[Any], most: int) -> Iterator[Entry]:
+def first_of(entries: Iterator[Any], most: int) -> Iterator[Entry]:
     """The first entries, until they have so many bytes."""
     size = 0
     for entry in entries:

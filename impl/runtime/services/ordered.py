@@ -158,9 +158,11 @@ class Ordered(Copies, Core):
     def protocol(self) -> Protocol:
         """What the hosts run."""
         messages = tuple(self.handlers)
+        classes = dict.fromkeys((Entry, *messages, *self.stored))
+        own_last = sorted(classes, key=lambda one: one.__module__ == type(self).__module__)  # see layout.file_of
         return Protocol(
             name=self.name,
-            codec=Codec(tuple(dict.fromkeys((Entry, *messages, *self.stored)))),
+            codec=Codec(tuple(own_last)),
             boot=self.boot,
             step=self.step,
             observe=self.observe,

@@ -36,17 +36,29 @@ MACHINE = tuple(str(ROOT / "impl" / "runtime" / "services" / name) for name in (
 """What cores share: the state machine under them."""
 
 
-class _Recorder:
-    """A trace function that keeps the calls into one folder, and into the state machine that cores share."""
+IMPL, PLUMBING = str(ROOT / "impl"), str(ROOT / "impl" / "runtime" / "core")
 
-    def __init__(self, folder: Path) -> None:
-        self.places = (str(folder), *MACHINE)
+
+def own_files(mapping: ProtocolMapping) -> list[Path]:
+    """The files of a protocol, without the services that it stands on."""
+    own = ROOT / "impl" / mapping.protocol.name
+    return sorted(own.glob("*.py")) or [path for path in (own.with_suffix(".py"),) if path.exists()]
+
+
+class _Recorder:
+    """A trace function that keeps the calls into protocols and their services."""
+
+    def __init__(self) -> None:
         self.calls: list[list[Any]] = []
         self.depth = 0
 
     def __call__(self, frame: FrameType, event: str, argument: object) -> Any:
         code = frame.f_code
-        if not code.co_filename.startswith(self.places) or code.co_name.startswith("<"):
+        if (
+            not code.co_filename.startswith(IMPL)
+            or code.co_filename.startswith(PLUMBING)
+            or code.co_name.startswith("<")
+        ):
             return None
         lines: list[int] = []
         name = code.co_qualname if code.co_name == "__init__" else code.co_name
@@ -68,8 +80,7 @@ def ran(mapping: ProtocolMapping, step: Step) -> list[Ran]:
     """The functions of the protocol that a step runs through, or a start, in the order of their calls."""
     if step.event is not None and step.before is None:
         return []
-    module = sys.modules[mapping.protocol.step.__module__]
-    recorder = _Recorder(Path(module.__file__ or "").parent)
+    recorder = _Recorder()
     old = sys.gettrace()
     sys.settrace(recorder)
     try:

@@ -58,6 +58,8 @@ class Abstraction:
     unwatched: ClassVar[frozenset[str]] = frozenset()
     """Properties of the specification that are not evaluated on the way, because they cost too much at these sizes:
     they follow from the specification's own steps."""
+    watched: ClassVar[frozenset[str] | None] = None
+    """The only properties that are evaluated on the way, where most would be `unwatched`."""
     hears: ClassVar[bool] = True
     """Whether properties about messages are evaluated on the way. Where `free` is empty, they follow from the steps."""
     costly: ClassVar[frozenset[str]] = frozenset()
@@ -77,7 +79,7 @@ class Abstraction:
 
     def load(self) -> Abstract:
         """The specification, large enough for a campaign."""
-        return Abstract(SPECS / self.spec, self.model, self.sizes, self.unwatched, self.start, self.hears)
+        return Abstract(SPECS / self.spec, self.model, self.sizes, self.unwatched, self.start, self.hears, self.watched)
 
     def small(self) -> Abstract:
         """The specification in a model small enough to list its states."""

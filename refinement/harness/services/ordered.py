@@ -53,7 +53,7 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
 
     def kept(self, node: str, state: State) -> View:
         """The snapshot; the machine in it is judged when it is taken."""
-        return {("snapshot",): state.copy.snapshot.index}
+        return {("last snapshot",): state.copy.snapshot.index}
 
     def alike(self, state: State) -> Any:
         """Without timers, and without the random numbers of a node whose clients have asked for nothing."""

@@ -40,8 +40,11 @@ class Abstract:
         unwatched: frozenset[str] = frozenset(),
         start: Mapping[str, Value] | None = None,
         hears: bool = True,
+        watched: frozenset[str] | None = None,
     ) -> None:
         spec = _loaded(path)
+        if watched is not None:
+            unwatched |= {prop.name for prop in spec.properties} - watched
         properties = tuple(prop for prop in spec.properties if prop.kind != "refines" and prop.name not in unwatched)
         plain = dataclasses.replace(spec, refines=(), properties=properties)
         self.path = path

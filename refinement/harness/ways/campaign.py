@@ -1,4 +1,4 @@
-"""Campaigns: random walks in the small world, Hypothesis, and simulated clusters, in turn, until time is up."""
+"""Campaigns: random and steered walks, Hypothesis, and simulated clusters, in turn, until time is up."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
 from random import Random
 
 from hypothesis import HealthCheck, Phase, given, settings
@@ -21,6 +22,7 @@ from refinement.harness.following.worlds import Judged, Walked
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways.chaos import random_scenario
 from refinement.harness.ways.shrink import smaller_scenario, smaller_walk
+from refinement.harness.ways.steering import Line, Steering
 
 LENGTHS = (100, 300, 900)
 """Choices in one walk: short ones are many, long ones see several leaderships."""
@@ -58,6 +60,8 @@ class Campaign:
     runs: Counter[str] = field(default_factory=Counter)
     steps: int = 0
     found: Found | None = None
+    tried: set[Line | str] = field(default_factory=set)
+    """The lines of the code, and the actions of the specification, that steered walks have come to."""
 
 
 Progress = Callable[[Campaign], None]
@@ -76,7 +80,8 @@ def campaign(
     """
     began = time.monotonic()
     report = Campaign(mapping.protocol.name, seed)
-    ways = [walking, walking, simulating, hypothesizing, simulating]
+    steered = partial(steering, Steering())
+    ways: list[Callable[..., None]] = [walking, steered, simulating, steered, hypothesizing, simulating, steered]
     round_, step = share
     while time.monotonic() - began < seconds and report.found is None:
         until = min(began + seconds, time.monotonic() + 0.04 * seconds + 0.5)
@@ -99,12 +104,31 @@ def walking(mapping: ProtocolMapping, report: Campaign, name: str, until: float,
             report.runs["walks"] += 1
             report.steps += len(walked.steps)
             if walked.rejection is not None:
-                small = smaller_walk(judged, walked, 20.0) if shrink else walked
+                small = smaller_walk(judged, walked) if shrink else walked
                 assert small.rejection is not None
                 report.found = Found(
                     "walk", str(seed), small.rejection, small, judged, None, len(walked.choices), judged.mapping
                 )
                 return
+
+
+def steering(known: Steering, mapping: ProtocolMapping, report: Campaign, name: str, until: float) -> None:
+    """Walks from the places where something rare has happened."""
+    random, before = Random(f"steered {name}"), known.steps
+    while time.monotonic() < until and report.found is None:
+        judged = random.choice(list(_worlds(mapping, random)))
+        try:
+            start = known.start(judged, random)
+            judged, walked = start.judged, known.walk(start, random)
+        except Rejection:
+            walked = worlds.follow(judged, [])
+        report.runs["steered walks"] += 1
+        if walked is not None:
+            small, size = smaller_walk(judged, walked), len(walked.choices)
+            assert small.rejection is not None
+            report.found = Found("steered walk", name, small.rejection, small, judged, None, size, judged.mapping)
+    report.steps += known.steps - before
+    report.tried = known.tried
 
 
 def walk_of(judged: Judged, seed: int) -> Walked:
@@ -137,7 +161,7 @@ def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: flo
         report.runs["simulations"] += 1
         report.steps += outcome.count
         if outcome.rejection is not None:
-            small = smaller_scenario(suspicious, outcome, 40.0) if shrink else outcome
+            small = smaller_scenario(suspicious, outcome) if shrink else outcome
             assert small.rejection is not None
             report.found = Found(
                 "simulation", str(scenario.seed), small.rejection, None, None, small, scenario.size, suspicious
@@ -150,7 +174,7 @@ def hypothesizing(mapping: ProtocolMapping, report: Campaign, name: str, until: 
     for judged in _worlds(mapping, Random(name)):
         failure = _hypothesis(judged, report, name, until)
         if failure is not None:
-            small = smaller_walk(judged, failure, 10.0)
+            small = smaller_walk(judged, failure)
             assert small.rejection is not None
             before = len(failure.choices)
             report.found = Found("Hypothesis", name, small.rejection, small, judged, None, before, judged.mapping)

@@ -26,7 +26,7 @@ PATIENCE = 3.0
 """Seconds that a client waits for an answer."""
 LIAR = "refinement.harness.ways.liar"
 """The program of a faulty node: there are as many of them as the protocol stands."""
-REFUSALS = ("BUSY", "READONLY", "NOAUTH")
+REFUSALS = ("BUSY", "READONLY", "NOAUTH", "DEADLOCK")
 """Errors that say that nothing was done."""
 
 
@@ -94,7 +94,7 @@ class _Cluster:
                 number += 100
             time.sleep(random.uniform(0.0, 0.02))
 
-    def sabotage(self, until: float) -> None:
+    def sabotage(self, until: float, told: Callable[[str], None]) -> None:
         """One fault after another, each ended before the next; all kinds before one comes again."""
         faults: list[Callable[[], None]] = []
         while self.now() < until:
@@ -102,6 +102,7 @@ class _Cluster:
                 faults = self.random.sample((self.kill, self.pause, self.split, self.slow), 4)
             fault = faults.pop()
             begin = self.now()
+            told(f"{begin:5.1f} s: {fault.__name__}, after {len(self.result.history)} calls")
             with contextlib.suppress(PlanError, OSError):
                 fault()
             self.result.faults.append((fault.__name__, begin, self.now()))
@@ -178,13 +179,21 @@ def running(mapping: ProtocolMapping, folder: Path, seed: int, nodes: int) -> It
         found.stop()
 
 
-def live(mapping: ProtocolMapping, folder: Path, seconds: float, seed: int, nodes: int = 3, clients: int = 4) -> Lived:
+def live(
+    mapping: ProtocolMapping,
+    folder: Path,
+    seconds: float,
+    seed: int,
+    nodes: int = 3,
+    clients: int = 4,
+    told: Callable[[str], None] = lambda line: None,
+) -> Lived:
     """Clients and faults for so many seconds, then calm, then judgement."""
     with running(mapping, folder, seed, nodes) as found:
         randoms = [Random(seed * 1000 + number) for number in range(clients)]
         pool = ThreadPoolExecutor(clients)
         ended = [pool.submit(found.client, number, random) for number, random in enumerate(randoms)]
-        found.sabotage(found.now() + seconds)
+        found.sabotage(found.now() + seconds, told)
         found.recover()
         time.sleep(1.0)
         found.ended.set()
@@ -195,6 +204,7 @@ def live(mapping: ProtocolMapping, folder: Path, seconds: float, seed: int, node
                 found.result.problems.append(f"a client did not understand the cluster: {surprise!r}")
         for client, (node, command) in enumerate(mapping.live_questions(found.result.history, found.nodes), 10_000):
             ask(found, client, node, command)
+    told("judging what the clients saw, and the traces")
     judge(mapping, found.result)
     follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes})
     return found.result

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
-from impl.runtime.core.effects import Effect, Note, Peers, Persist, Receive, Reply, Rewrite, Send
+from impl.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite, Send
 from impl.runtime.simulator.world import Choice, Deliver
 from refinement.harness.following.nearest import nearest
 from refinement.harness.following.refiner import Rejection
@@ -197,7 +197,6 @@ def effect_text(effect: Effect) -> str:
         return f"{'writes' if isinstance(effect, Persist) else 'writes, in place of everything,'} {effect.records}"
     if isinstance(effect, Reply):
         return f"answers ticket {effect.ticket} with {effect.results}"
-    assert isinstance(effect, Note | Peers)
     return ""
 
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
@@ -16,14 +15,14 @@ from refinement.harness.mapping import ProtocolMapping
 T = TypeVar("T")
 
 
-def smaller(items: Sequence[T], still: Callable[[list[T]], bool], until: float) -> list[T]:
-    """Delta debugging: a sublist, found before a moment of `time.monotonic`, that still fails."""
+def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iterator[int]) -> list[T]:
+    """Delta debugging: a sublist, found while there are attempts left, that still fails."""
     kept = list(items)
     size = max(1, len(kept) // 2)
     while size >= 1:
         place = 0
         while place < len(kept):
-            if time.monotonic() > until:
+            if next(attempts, None) is None:
                 return kept
             rest = kept[:place] + kept[place + size :]
             if still(rest):
@@ -34,8 +33,8 @@ def smaller(items: Sequence[T], still: Callable[[list[T]], bool], until: float) 
     return kept
 
 
-def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, seconds: float) -> worlds.Walked:
-    """The same failure by fewer choices."""
+def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, most: int = 1200) -> worlds.Walked:
+    """The same failure by fewer choices, in so many attempts: a busy machine comes to the same."""
     kind = walked.rejection.kind if walked.rejection is not None else ""
     best = walked
 
@@ -47,15 +46,15 @@ def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, seconds: float) -
         best = found
         return True
 
-    until = time.monotonic() + seconds
+    attempts = iter(range(most))
     before = len(best.choices) + 1
-    while len(best.choices) < before and time.monotonic() < until:
+    while len(best.choices) < before:
         before = len(best.choices)
-        smaller(best.choices, still, until)
+        smaller(best.choices, still, attempts)
     return best
 
 
-def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, seconds: float) -> Outcome:
+def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150) -> Outcome:
     """The same kind of failure by fewer faults and calls, in a shorter run."""
     assert outcome.rejection is not None
     kind = outcome.rejection.kind
@@ -81,5 +80,5 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, seconds: float)
 
     loose = [event for event in base.schedule if event not in healing]
     before = [event for event in (*loose, *base.calls) if moment(event) <= base.seconds]
-    smaller(before, still, time.monotonic() + seconds)
+    smaller(before, still, iter(range(most)))
     return best

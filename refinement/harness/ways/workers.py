@@ -55,6 +55,7 @@ def _first(team: dict[Connection, BaseProcess]) -> Campaign | T:
     total = done[0]
     for other in done[1:]:
         total.runs += other.runs
+        total.tried |= other.tried
         total.steps += other.steps
     return total
 

@@ -1,4 +1,4 @@
-"""What is replicated: the key-value store, without the commands that need a clock. They agree on no time."""
+"""The key-value store without the commands that need a clock, for replicas that agree on no time."""
 
 from dataclasses import replace
 from random import Random
@@ -6,6 +6,7 @@ from typing import Any
 
 from impl.runtime.core.effects import Command
 from impl.runtime.services.keys import KEYS
+from impl.runtime.services.machine import clockless
 
 TIMED = frozenset(
     b"SETEX PSETEX EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST "
@@ -37,4 +38,12 @@ def workload(random: Random) -> Command:
     return random.choice(((b"GET", key), (b"SET", key, value), (b"INCR", b"counter"), (b"APPEND", b"history", value)))
 
 
-STORE = replace(KEYS, reads=KEYS.reads - TIMED, writes=KEYS.writes - TIMED, check=check, valid=valid, workload=workload)
+STORE = replace(
+    KEYS,
+    reads=KEYS.reads - TIMED,
+    writes=KEYS.writes - TIMED,
+    check=check,
+    valid=valid,
+    workload=workload,
+    tell=clockless,
+)

@@ -1,0 +1,1 @@
+"""Collections of documents as a state machine, spoken to as to MongoDB."""

@@ -1,0 +1,120 @@
+"""How impl/binlog.py reads as specs/binlog.pspec: a server takes its steps there when they have reached its disk."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from impl import binlog as code
+from impl.binlog import Position, State
+from impl.runtime.core.effects import Persist, Request, Rewrite
+from impl.runtime.services.timeless import STORE
+from impl.runtime.simulator.world import Bounds
+from pyspec.model.data.values import Atom
+from refinement.harness.mapping import Step, View
+from refinement.harness.services.lists import ListClients
+from refinement.harness.services.tentative import TentativeMapping
+from refinement.harness.specification.walk import Refused, Walk
+
+
+class BinlogMapping(ListClients, TentativeMapping):
+    """The mapping. Its fact `disk` has a server's states that may be the durable one, each with its count of writes."""
+
+    protocol, machine = code.PROTOCOL, STORE
+    spec, role, length = "binlog.pspec", "Server", "MAX"
+    sizes = {"Server": 3, "MAX": 200, "Server.crashes": 1 << 20, "capacity set": 1 << 16}
+    small_sizes = {"Server": 2, "MAX": 1}
+    start = {"wait": Atom("Wait", 1, "after_sync"), "source": Atom("Server", 0, "Server1")}
+    free, watched = frozenset({"wait"}), frozenset({"durability", "no_phantom_read", "replica_consistency"})
+    elsewhere = {"switch_over": "an order starts a failover", "xa_recover": "a replaced source does not know it"}
+    history = ("acked", "read", "alone")
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """Nothing: the specification is where the disk is, see `flushed`."""
+        return {}
+
+    def kept(self, node: str, state: Any) -> View:
+        """What a server tells others."""
+        return super().kept(node, state) | {("position",): (state.sources, state.end, state.stopped)}
+
+    def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
+        """A position speaks for the disk."""
+        return frozenset({"position"} if isinstance(message, Position) else ())
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """What has become durable since the last step, then what the engine commits."""
+        me, s = self.atom(step.node), step.after
+        if walk.get("wait") != (wait := self.abstract.atom("Wait", s.options.wait)):
+            walk.choose("the setting", wait=wait)
+        disk = self.flushed(walk, step, step.durable)
+        if writes := sum(isinstance(effect, Persist | Rewrite) for effect in step.effects):
+            disk += ((disk[-1][0] + writes, s.sources, s.end),)
+        walk.facts = walk.facts.set(("disk", step.node), disk)
+        cloned = s.copy.snapshot.index > disk[0][2]
+        for _ in range(len(walk.get("Server.engine", me)), 0 if cloned or s.sources != disk[0][1] else s.engine):
+            walk.take("commit" if s.source == s.me else "apply", me)
+
+    def flushed(self, walk: Walk, step: Step, writes: int) -> tuple[Any, ...]:
+        """The moves of so many writes; what is left of `disk`."""
+        me = self.atom(step.node)
+        disk: tuple[Any, ...] = walk.facts.get(("disk", step.node), ((0, step.after.sources[:1], 0),))
+        while len(disk) > 1 and disk[1][0] <= writes:
+            (_, old, _), (_, sources, end), disk = disk[0], disk[1], disk[1:]
+            leads = sources[-1][0] == step.node
+            if sources != old:
+                for action in ("fail_over",) if leads else ("rewind", "come_back") if old[-1][0] == step.node else ():
+                    walk.take(action, me)
+            for _ in range(len(walk.get("Server.log", me)), end):
+                self.place(walk.get("made") + 1)
+                walk.take("write" if leads else "receive", me)
+                walk.take("flush", me)
+            if len(log := walk.get("Server.log", me)) != end:
+                raise Refused(f"{step.node} has {end} transactions on its disk", [f"the specification has {len(log)}"])
+        return disk
+
+    def restarted(self, walk: Walk, step: Step) -> None:
+        """The writes that have survived, the crash, the recovery."""
+        me, s = self.atom(step.node), step.after
+        self.flushed(walk, step, next(row[0] for row in self.flushed(walk, step, 0) if row[1:] == (s.sources, s.end)))
+        walk.facts = walk.facts.set(("disk", step.node), ((0, s.sources, s.end),))
+        resumes = [] if walk.get("Server.member", me) else ["resume"]
+        for action in ("crash", "restart", *resumes, *["recover"] * (s.source == s.me)):
+            walk.take(action, me)
+
+    def visible(self, walk: Walk, step: Step, event: Request) -> int:
+        """The engine; at a source it is that of the specification."""
+        me, s = self.atom(step.node), step.after
+        if s.source != s.me or walk.facts["disk", s.me][0][1] != s.sources:
+            return int(s.engine)
+        for trx in walk.get("Server.engine", me)[-1:]:
+            walk.take("read_at_source", me, trx)
+        return len(walk.get("Server.engine", me))
+
+    def acknowledged(self, walk: Walk, step: Step, asked: Step) -> Iterator[str]:
+        """The specification's answer."""
+        log = walk.get("Server.log", self.atom(step.node))
+        if asked.after.sources != step.after.sources or len(log) < asked.after.end:
+            yield f"{step.node} acknowledges transaction {asked.after.end}, which may not be on its disk"
+        walk.take("answer", self.atom(step.node), log[asked.after.end - 1])
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """Nothing is lost, and the source serves, unless a failover waits for a replica that is down."""
+        if len(states) == len(self.nodes) or not any(s.stopped for s in states.values()):
+            best = max(states.values(), key=lambda s: s.executed)
+            yield from self.wrong_lists(history, {k: row.value for k, row in best.copy.replica.value.items.items()})
+            asked = [call for call in history if call.node == best.source or best.source not in states]
+            yield from super().finished(states, asked, seconds)
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """With each setting. Only the source's clients write, so they are many."""
+        whole = replace(super().walks()[0], calls=(((b"INCR", b"counter"), 40), ((b"GET", b"counter"), 20)))
+        whole = replace(whole, orders=(("campaign", 6), ("propose", 24), ("heartbeat", 60), ("compact", 8)))
+        return tuple(
+            replace(whole, options=(*whole.options, ("wait", wait), ("keep_entries", 1))) for wait in code.WAITS
+        )
+
+    def worlds(self) -> dict[str, Bounds]:
+        """A transaction and a failover."""
+        return {"failover": Bounds(self.nodes, (("propose", 1), ("heartbeat", 1), ("campaign", 1)))}
+
+
+MAPPING = BinlogMapping()

@@ -1,0 +1,119 @@
+"""How impl/galera.py reads as specs/galera.pspec. The order below it is held to its own: refinement/multi_paxos.py.
+
+A transaction takes its step when its write set is first delivered. A node that delivers again after a restart takes
+none until it has come as far as it was.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from impl import galera as code
+from impl.galera import DEADLOCK, Database, State, WriteSet
+from impl.runtime.core.effects import Changed, Command, Request
+from impl.runtime.simulator.world import Bounds
+from refinement.harness.mapping import Step, View
+from refinement.harness.services.lists import LISTS, ListClients
+from refinement.harness.services.ordered import OrderedMapping, replies
+from refinement.harness.specification.walk import Walk
+from refinement.harness.ways import redis_model
+
+ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
+
+
+class GaleraMapping(ListClients, OrderedMapping):
+    """The mapping. Its fact `after` has each write set, the specification's verdict, and the rows that follow."""
+
+    protocol = code.PROTOCOL
+    spec, role, crash, length, isolation = "galera.pspec", "Node", "crash", "MAX", "snapshot-isolation"
+    sizes = {"Node": 3, "Row": len(ROWS), "Trx": 64, "MAX": 64, "Node.crashes": 1 << 20, "capacity set": 1 << 16}
+    symmetric, hurried = False, {"window": 3, "retries": 1, "fc_limit": 2}
+    watched = frozenset({"equal_at_equal_seqno", "order_only_grows"})
+    elsewhere = dict.fromkeys(("begin", "replicate", "roll_back"), "a transaction runs in one step: `arrive`")
+
+    def keys(self, value: Database) -> Any:
+        """The rows."""
+        return value.keys
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """Nothing: the specification's rows hold writers, not values. See `demands`."""
+        return {}
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """Write sets arrive, and are delivered."""
+        me = self.atom(step.node)
+        told = {n: ws for one in step.effects if isinstance(one, Changed) for n, ws, _ in one.events or ()}
+        for seqno in range(walk.get("Node.applied", me) + 1, step.after.copy.replica.value.seqno + 1):
+            trx, new = self.abstract.atom("Trx", f"Trx{seqno}"), seqno > len(walk.get("order"))
+            if new:
+                rows = frozenset(self.abstract.atom("Row", f"Row{ROWS.index(key) + 1}") for key, _ in told[seqno].rows)
+                walk.take("arrive", self.atom(told[seqno].origin), trx, told[seqno].seen, rows)
+            walk.take("deliver", me)
+            if new:
+                passes = trx not in walk.get("Node.failed", me)
+                after = self.rows(walk, seqno - 1) | dict(told[seqno].rows if passes else ())
+                kept = frozenset(row for row in after.items() if row[1] is not None)
+                walk.remember(("after", seqno), (told[seqno], passes, kept))
+
+    restarted = follow
+
+    def rows(self, walk: Walk, seqno: int) -> dict[bytes, bytes]:
+        """The rows after so many write sets."""
+        return dict(walk.facts["after", seqno][2]) if seqno else {}
+
+    def run(self, walk: Walk, seqno: int, commands: tuple[Command, ...]) -> tuple[Any, set[Any]]:
+        """What a dumb model answers on a snapshot, and the rows that it writes."""
+        before = {key: redis_model.Row(value, None, 0, 0) for key, value in self.rows(walk, seqno).items()}
+        model = redis_model.Model(before)
+        results = tuple(redis_model.execute(model, command, 0) for command in commands)
+        changed = [key for key in {*before, *model} if before.get(key) != model.get(key)]
+        return results, {(key, model[key].value if key in model else None) for key in changed}
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """The rows are those of the write sets that pass, and clients are told the truth."""
+        db: Database = step.after.copy.replica.value
+        if walk.remember(("replica", step.after.executed), db) != db:
+            yield f"{step.node} is not what another node was after {step.after.executed} entries"
+        if (found := {key: item.value for key, item in db.keys.items.items()}) != self.rows(walk, db.seqno):
+            yield f"after {db.seqno} write sets {step.node} has {found}, not {self.rows(walk, db.seqno)}"
+        if isinstance(step.event, Request):
+            least = len(walk.get("order")) if step.event.reads and step.after.options.sync_wait else 0
+            walk.facts = walk.facts.set(("asked", step.node, step.event.ticket), (step.event.commands, least))
+        for trx in step.after.waiting[:1]:
+            fresh = trx.ws and trx not in step.before.waiting
+            if fresh and (trx.ws.seen, {*trx.ws.rows}) != (db.seqno, self.run(walk, db.seqno, trx.commands)[1]):
+                yield f"{trx.ws} is not what {trx.commands} writes after {db.seqno} write sets"
+        for reply in replies(step):
+            ws = next((trx.ws for trx in step.before.waiting if trx.ticket == reply.ticket), None)
+            if not self.true(walk, db.seqno, ws, reply.results, *walk.facts["asked", step.node, reply.ticket]):
+                yield f"{step.node} answers {reply.results} to {walk.facts['asked', step.node, reply.ticket][0]}"
+
+    def true(self, walk: Walk, seqno: int, ws: WriteSet | None, told: Any, commands: Any, least: int) -> bool:
+        """Whether an answer is that of a write set that has passed, of reads of the present, or an honest refusal."""
+        verdicts = {walk.facts["after", n + 1][:2] for n in range(ws.seen, seqno)} if ws else set()
+        if redis_model.unserved(told[0]):
+            return (ws, False) in verdicts if told[0] == DEADLOCK else not ws or told[0].text.startswith("UNKNOWN ")
+        if ws and (ws, True) in verdicts and redis_model.fits(told, self.run(walk, ws.seen, commands)[0]):
+            return True
+        results, rows = self.run(walk, seqno, commands)
+        return seqno >= least and not rows and redis_model.fits(told, results)
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """Snapshot isolation; nothing is lost, and all serve."""
+        keys = max(states.values(), key=lambda s: s.executed).copy.replica.value.keys
+        yield from self.wrong_lists(history, {key: row.value for key, row in keys.items.items()})
+        yield from super().finished(states, [call for call in history if call.result != DEADLOCK], seconds)
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Everything in any order; and few elections, with many clients that meet."""
+        calls = (((b"INCR", b"counter"), 40), ((b"GET", b"counter"), 12), ((b"DEL", b"counter"), 6))
+        whole = replace(super().walks()[0], calls=calls)
+        busy = replace(whole, orders=(("campaign", 2), ("heartbeat", 9)), crashes=1, losses=2, ticks=0)
+        return replace(busy, options=(*whole.options, ("sync_wait", True))), whole
+
+    def worlds(self) -> dict[str, Bounds]:
+        """Two write sets to one row."""
+        return {"conflict": Bounds(self.nodes, (("campaign", 1), ("propose", 2)))}
+
+
+MAPPING = GaleraMapping()

@@ -1,0 +1,123 @@
+"""How impl/replica_set.py reads as specs/replica_set_messages.pspec. A dry run is no step there."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+from typing import Any
+
+from impl import replica_set as code
+from impl.replica_set import CANDIDATE, PRIMARY, Pull, RequestVote, State, Vote
+from impl.runtime.core.effects import Command, Receive, Request, Send
+from impl.runtime.services.documents.store import CONCERN, LOCAL, MAJORITY
+from impl.runtime.simulator.world import Bounds
+from pyspec.model.data.values import Rec
+from refinement.harness.mapping import Step, View
+from refinement.harness.services.ordered import replies
+from refinement.harness.services.tentative import TentativeMapping
+from refinement.harness.specification.walk import Walk
+
+
+def terms(s: State) -> tuple[int, ...]:
+    """The term of each entry."""
+    return tuple(term for (_, start), (term, end) in zip(s.oplog, s.oplog[1:]) for _ in range(start, end))
+
+
+class ReplicaSetMapping(TentativeMapping):
+    """The mapping."""
+
+    protocol, machine = code.PROTOCOL, code.MACHINE
+    spec, role, crash, length = "replica_set_messages.pspec", "Node", "crash", "LENGTH"
+    sizes = {"Node": 3, "TERMS": 60, "LENGTH": 400, "crashes": 1 << 20, "capacity set": 1 << 16}
+    small_sizes = {"Node": 2, "TERMS": 2, "LENGTH": 1}
+    alone = code.PROTOCOL.alone
+
+    def keys(self, value: Any) -> Any:
+        """Those of Redis's clients."""
+        return value.first
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """Terms, oplog, mode and commit point."""
+        mode = self.abstract.atom("Mode", {PRIMARY: "primary", CANDIDATE: "candidate"}.get(state.role, "secondary"))
+        found = {"term": state.term, "voted": state.voted, "oplog": terms(state), "commit": state.executed}
+        view: dict[Any, Any] = {(f"Node.{name}", self.atom(node)): value for name, value in found.items()}
+        return view | {("Node.mode", self.atom(node)): mode}
+
+    def kept(self, node: str, state: Any) -> View:
+        """The entries themselves."""
+        return super().kept(node, state) | {("entries",): state.end}
+
+    def says(self, walk: Walk, node: str, to: str, m: Any) -> tuple[Rec, ...]:
+        """Votes and positions; entries travel in `written`."""
+        if isinstance(m, RequestVote) and not m.dry:
+            return (Rec("RequestVote", ("term", "last", "length", "from"), (m.term, *m.last, self.atom(node))),)
+        if isinstance(m, Vote) and not m.dry:
+            return (Rec("Vote", ("term", "choice", "from"), (m.term, self.atom(to), self.atom(node))),)
+        if isinstance(m, Pull) and m.oplog[-1][0] == m.term:
+            return (Rec("Position", ("term", "end", "from"), (*m.oplog[-1], self.atom(node))),)
+        return ()
+
+    def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
+        """They speak for the disk."""
+        said = isinstance(message, RequestVote | Vote | Pull)
+        return frozenset(("Node.term", "Node.voted", "Node.oplog") if said else ())
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """The election, the oplog, the commit point."""
+        me, before, s, oplog = self.atom(step.node), step.before, step.after, terms(step.after)
+        said = {m for e in step.effects if isinstance(e, Send) for m in self.says(walk, step.node, e.to, e.message)}
+        if s.term > before.term:
+            walk.take("stand", me) if s.role == CANDIDATE else walk.take("update_term", me, s.term)
+        elif s.role != before.role:
+            walk.take("become_primary" if s.role == PRIMARY else "step_down", me)
+        if isinstance(step.event, Receive) and any(m._name == "Vote" for m in said):
+            walk.take("on_RequestVote", me, *self.says(walk, step.event.sender, step.node, step.event.message))
+        while (known := walk.get("Node.oplog", me)) != oplog[: len(known)]:
+            walk.take("roll_back_oplog", me)
+        for end in range(len(known), self.place(s.end) + 1):
+            if end > len(known):
+                walk.take("client_write" if s.role == PRIMARY else "append_oplog", me)
+            if any(m._name == "Position" and m["end"] == end for m in said):
+                walk.take("update_position", me)
+        self.restarted(walk, step)
+
+    def restarted(self, walk: Walk, step: Step) -> None:
+        """What a node has executed is its commit point."""
+        me, s = self.atom(step.node), step.after
+        if s.executed > walk.get("Node.commit", me):
+            walk.take("advance_commit_point" if s.role == PRIMARY else "learn_commit_point", me, s.executed)
+
+    def direct(self, event: Request) -> tuple[Command, ...]:
+        """Commands with a concern."""
+        return event.commands[0][2:] if event.commands[0][0] == CONCERN else ()
+
+    def visible(self, walk: Walk, step: Step, event: Request) -> int:
+        """The read concern."""
+        return int(step.after.end if event.commands[0][1] == LOCAL else step.after.executed)
+
+    def acknowledged(self, walk: Walk, step: Step, asked: Step) -> Iterator[str]:
+        """The write concern."""
+        local = isinstance(asked.event, Request) and asked.event.commands[0][1] == LOCAL
+        if not (replies(step)[0].held if local else walk.get("decided")[: asked.after.end] == terms(asked.after)):
+            yield f"{step.node} acknowledges entry {asked.after.end} before it is {'durable' if local else 'committed'}"
+
+    def workload(self, random: Random) -> Command:
+        """Half of the commands have a concern."""
+        command = (CONCERN, random.choice((LOCAL, MAJORITY)), (random.choice((b"INCR", b"GET")), b"visits"))
+        return command if random.random() < 0.5 else super().workload(random)
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """Secondaries may refuse writes with a concern."""
+        return super().finished(states, [call for call in history if call.result != code.NOT_PRIMARY], seconds)
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Also with few elections, and many commands that have a concern."""
+        whole, *others = super().walks()
+        calls = [((CONCERN, one, (name, b"visits")), 20) for one in (LOCAL, MAJORITY) for name in (b"INCR", b"GET")]
+        return replace(whole, orders=(("campaign", 4), ("heartbeat", 20)), calls=tuple(calls)), whole, *others
+
+    def beyond(self, state: State) -> bool:
+        """Near the last term."""
+        return state.term >= self.size("TERMS")
+
+
+MAPPING = ReplicaSetMapping()
