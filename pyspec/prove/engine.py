@@ -22,6 +22,7 @@ from pyspec.prove.conditions.faults import never_crash, without_crashes
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    LIKELY,
     PATIENT,
     QUICK,
     SELECTIVE,
@@ -38,10 +39,12 @@ from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
 from pyspec.prove.dependencies import is_part, property_name, resting, used_properties
-from pyspec.prove.result import Fate, ObligationResult, ProofResult, PropertyProof, Verdict
+from pyspec.prove.result import Fate, ObligationResult, ProofResult, PropertyProof, Verdict, folded, result_of
 
 #: The search for a counterexample that a flaw should have goes on for so many times the time of another.
 FLAWED = 6
+#: Seconds for counterexamples before the longer attempts at a proof.
+GLANCE = 2.0
 Progress = Callable[[int, int, str], None]
 
 
@@ -122,7 +125,7 @@ class _Proof:
         self.until = time.monotonic() + self.options.max_seconds
         self.complete = True  # whether all obligations were made
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
-        self.ways: tuple[Attempt, ...] = (*QUICK, *SELECTIVE[:5]) if instance is None else WRITTEN_OUT
+        self.ways: tuple[Attempt, ...] = (*QUICK, *LIKELY) if instance is None else WRITTEN_OUT
         self.place: Place | None = None
         self.nearby: Nearby | None = None
         self.places: Places = {}
@@ -135,17 +138,27 @@ class _Proof:
             return untried(self.spec, self.setting, self.flaws, found, time.monotonic() - started)
         tasks = list(self._tasks())
         built = time.monotonic() - started
-        self.items = self._following(self.ways[: len(QUICK) + 1], self._unknown(tasks))
+        self.items = self._following(self.quick[:4], self._unknown(tasks))
         follow = {item.result.part for item in self.items}
         self.items += self._solved([(one, task) for one, task in tasks if not self._follows(one, follow)])
-        self._follow_after_all()
         self._refine()
         if self.instance is None:
-            self._refute(glance=True)
+            self._in_turns()
         if not self._enough():
             self._decide()
         properties = self._properties(unsupported)
         return self._result(properties, time.monotonic() - started, built)
+
+    def _in_turns(self) -> None:
+        """Attempts at a proof and looks for counterexamples in turn, each time for longer."""
+        if any(item.result.status == "refuted" for item in self.items):
+            self._refute(glance=True, seconds=GLANCE)
+        for attempts, seconds in ((LIKELY[:4], GLANCE), (LIKELY[4:], math.inf)):
+            if not self._enough():
+                self._follow_after_all(attempts[:1])
+                self._again(attempts)
+                self._follow_after_all(attempts[1:])
+                self._refute(glance=True, seconds=seconds)
 
     def _decide(self) -> None:
         """What is open and has no counterexample that is quickly found."""
@@ -247,7 +260,7 @@ class _Proof:
 
         fresh = iter(solve_all(todo, self.options.processes, told))
         outcomes = [old if old is not None else next(fresh) for old in known]
-        return [_Item(one, _result(one, outcome)) for (one, _), outcome in zip(tasks, outcomes, strict=True)]
+        return [_Item(one, result_of(one, outcome)) for (one, _), outcome in zip(tasks, outcomes, strict=True)]
 
     def _derive(self) -> None:
         """A conjunct that some action does not keep by itself may follow from the others, before or after the step.
@@ -295,7 +308,7 @@ class _Proof:
         parts = {part.label: part for part in self.problem.step_parts if part.prop.kind == "refines"}
         left = [item for item in self.items if item.open and item.result.kind == "step" and item.result.part in parts]
         found = [(item, self._witnessed(item, parts[item.result.part])) for item in left]
-        tasks = [(one, self._task(one, (*QUICK, *SELECTIVE))) for _, several in found for one in several]
+        tasks = [(one, self._task(one, (*QUICK, *LIKELY, *SELECTIVE))) for _, several in found for one in several]
         solved = iter(self._solved(tasks))
         for item, several in found:
             for _ in several:
@@ -359,11 +372,11 @@ class _Proof:
         tasks = [(one, self._task(one, attempts, until)) for one in several]
         return [item for item in self._solved(tasks) if not item.open]
 
-    def _follow_after_all(self) -> None:
+    def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
         """What induction has left open, in more ways than at first."""
-        left = {item.result.part for item in self.items if item.open and item.result.kind == "step"}
-        if self.instance is None and left:
-            found = self._following(self.ways[len(QUICK) + 1 :], left)
+        left = {item.result.part for item in self.items if self._derivable(item)}
+        if left:
+            found = self._following(attempts, left)
             follow = {item.result.part for item in found}
             self.items = [*found, *(item for item in self.items if not self._follows(item.obligation, follow))]
 
@@ -372,14 +385,15 @@ class _Proof:
 
     # ----------------------------------------------------------------------------------------- counterexamples
 
-    def _refute(self, glance: bool = False) -> None:
+    def _refute(self, glance: bool = False, seconds: float = math.inf) -> None:
         """Looks for a counterexample to induction for each property with open obligations; at a `glance`: only in the
         instances that come first, which takes little where there is none."""
+        until = min(time.monotonic() + seconds, self.until)
         for name in dict.fromkeys(item.result.prop for item in self.items if item.open):
             if self._enough():
                 return
             failed = [item for item in self.items if item.open and item.result.prop == name]
-            if name not in self.ctis and (found := self._counterexample(failed, glance)) is not None:
+            if name not in self.ctis and (found := self._counterexample(failed, glance, until)) is not None:
                 self.ctis[name] = found
 
     def _look_nearby(self) -> None:
@@ -400,10 +414,10 @@ class _Proof:
         made = None if sizes is None else instance_of(self.spec, sizes, self.flaws)
         return None if made is None or sizes is None else Nearby(made, sizes)
 
-    def _counterexample(self, failed: list[_Item], glance: bool) -> Cti | None:
+    def _counterexample(self, failed: list[_Item], glance: bool, latest: float) -> Cti | None:
         """A counterexample for the first of the failed obligations that has one in a small instance."""
         failed = sorted(failed, key=lambda item: item.result.status != "refuted")
-        until = min(time.monotonic() + self.options.cti_seconds, self.until)
+        until = min(time.monotonic() + self.options.cti_seconds, latest)
         for target in dict.fromkeys(Target.of(item.obligation) for item in failed):
             if time.monotonic() > until:
                 break
@@ -431,7 +445,7 @@ class _Proof:
         key = prop.name if prop is not None else ""
         results = tuple(item.result for item in self.items if item.result.prop == key)
         if not results and self.complete and problem is None:
-            results = (_folded(prop),)
+            results = (folded(key),)
         weak = {label for one in results for label in one.core if is_part(label) and label not in sound}
         rest = sorted(label for label in weak if property_name(label) != key or not key)
         cti = self.ctis.get(key)
@@ -465,28 +479,6 @@ class _Proof:
         if "unsupported" in fates:
             return "unsupported"
         return "proved" if self.instance is None else "inductive"
-
-
-def _folded(prop: core.Property | None) -> ObligationResult:
-    """Of a property of which nothing was left to solve: true as it is written, or of what no action changes."""
-    assert prop is not None, "evaluation is shown only if it has obligations"
-    return ObligationResult(f"{prop.name}, folded", "folded", None, "", prop.name, "proved", 0.0, "folding")
-
-
-def _result(one: Obligation, outcome: Outcome) -> ObligationResult:
-    part = one.part
-    return ObligationResult(
-        one.name,
-        one.kind,
-        one.action,
-        part.label if part else "",
-        part.prop.name if part else "",
-        outcome.status,
-        outcome.seconds,
-        outcome.by,
-        outcome.core,
-        outcome.cached,
-    )
 
 
 __all__ = ["Options", "Progress", "prove", "prove_instance", "untried"]

@@ -7,7 +7,9 @@ from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import NOWHERE, Span
+from pyspec.prove.conditions.obligations import Obligation
 from pyspec.prove.conditions.smtlib import GOAL
+from pyspec.prove.conditions.solve import Outcome
 from pyspec.prove.counterexamples.induction import Cti
 
 #: "proved"; "refuted" (a counterexample to induction); "undecided" (no answer in time); "depends" (proved from
@@ -70,3 +72,15 @@ class ProofResult:
     flaws: tuple[str, ...] = ()
     not_covered: tuple[str, ...] = ()  # what the verdict says nothing of
     out_of_time: bool = False  # whether all the time allowed was spent
+
+
+def folded(prop: str) -> ObligationResult:
+    """Of a property of which nothing was left to solve: true as it is written, or of what no action changes."""
+    return ObligationResult(f"{prop}, folded", "folded", None, "", prop, "proved", 0.0, "folding")
+
+
+def result_of(one: Obligation, outcome: Outcome) -> ObligationResult:
+    """What the solver has said of an obligation."""
+    label, name = (one.part.label, one.part.prop.name) if one.part else ("", "")
+    said = (outcome.status, outcome.seconds, outcome.by, outcome.core, outcome.cached)
+    return ObligationResult(one.name, one.kind, one.action, label, name, *said)

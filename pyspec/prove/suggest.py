@@ -25,11 +25,12 @@ from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
+from pyspec.prove.conditions import free
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
-from pyspec.prove.lemmas.induct import Induction, after, before
+from pyspec.prove.lemmas.induct import START, Induction, after, before, with_start
 from pyspec.prove.lemmas.vocabulary import Depth, has_hints
 from pyspec.prove.result import ProofResult
 
@@ -49,6 +50,7 @@ LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
 #: Stages of the search: templates of so many variables and what they speak of (hints: if there are any); the next
 #: begins when nothing separates what is left.
 STAGES = ((3, Depth.HINTS), (4, Depth.HINTS), (4, Depth.SOME), (3, Depth.ALL), (4, Depth.ALL))
+WITHOUT_HINTS = ((3, Depth.ALL), (3, Depth.JOINS), (4, Depth.ALL), (5, Depth.ALL), (6, Depth.ALL))
 
 
 @dataclass(frozen=True)
@@ -97,12 +99,13 @@ class _Search:
     def run(self) -> Suggestions:
         """Rounds until nothing is left, nothing helps, or time is up."""
         first, sizes = starting(self.spec, (), 2), starting(self.spec, ())
-        if first is None or sizes is None or not self._induce(first):
+        if first is None or sizes is None or not self._induce(first := self._varied(first)):
             return self._end("nothing", (), "the specification has no instance to sample states from")
-        self.larger = [one for one in (sizes, *larger(sizes, self.spec, ())) if one != first]
-        for some in dict.fromkeys((first, *singles(first, self.spec), *self.larger[:2])):
+        self.larger = [one for one in map(self._varied, (sizes, *larger(sizes, self.spec, ()))) if one != first]
+        sampled = self.larger[: 1 if len(self.spec.sorts) > 2 else 2]
+        for some in dict.fromkeys((first, *singles(first, self.spec), *sampled)):
             self.knowledge.sample(some, SAMPLE_SHARE * self.options.seconds)
-        stages = [stage for stage in STAGES if has_hints(self.spec) or stage[1] is Depth.ALL]
+        stages = list(STAGES if has_hints(self.spec) else WITHOUT_HINTS)
         self._widen(*stages.pop(0))
         found: list[Cti] = []
         while time.monotonic() < self.until:
@@ -120,6 +123,10 @@ class _Search:
                 self._widen(*stages.pop(0))
         return self._end("partial", found[:1], f"time is up; {self._reached(found)}")
 
+    def _varied(self, sizes: Sizes) -> Sizes:
+        """A lemma must hold for all constants that the assumptions allow."""
+        return replace(sizes, free=bool(free.names(self.spec)))
+
     def _reached(self, found: Sequence[Cti]) -> str:
         """How far the search came."""
         if found:
@@ -132,7 +139,7 @@ class _Search:
 
     def _induce(self, sizes: Sizes) -> bool:
         """Looks for counterexamples at these sizes, too; whether there is such an instance."""
-        made = instance(self.spec, sizes, ())
+        made = instance(with_start(self.spec) if sizes.free else self.spec, sizes, ())
         if made is not None:
             self.inductions.append(Induction(self.spec, made, sizes))
             for candidate, prop in self.lemmas.items():
@@ -155,7 +162,9 @@ class _Search:
     def _leave_out_false(self) -> None:
         """Leaves out the lemmas that some reachable state of the explored model violates."""
         claims = tuple(replace(prop, kind="invariant") for prop in self.lemmas.values())
-        made = instance(replace(self.spec, properties=claims, refines=()), self.inductions[0].sizes, ())
+        made = instance(
+            replace(self.spec, properties=claims, refines=()), replace(self.inductions[0].sizes, free=False), ()
+        )
         left = self.began + self.options.seconds - time.monotonic()
         if made is not None and claims and left > 0:
             false = {result.name for result in self.explore(made, left).properties if result.verdict == "violated"}
@@ -177,6 +186,7 @@ class _Search:
     def _round(self, found: Sequence[Cti]) -> list[Cti]:
         """Adds lemmas against the counterexamples, or learns from those that nothing excludes; counterexamples to the
         invariants themselves that nothing excludes."""
+        found = self._with_their_constants(found) if found[0].sizes.free else found
         tables = [self.knowledge.table(cti.sizes, before(cti)) for cti in found]
         offers = [self.knowledge.offers(cti.sizes, before(cti), self._is_new) for cti in found]
         stuck = [cti for cti, offer in zip(found, offers, strict=True) if not offer]
@@ -189,6 +199,17 @@ class _Search:
             for candidate in self._choose(offers, tables):
                 self._admit(candidate)
         return left
+
+    def _with_their_constants(self, found: Sequence[Cti]) -> list[Cti]:
+        """Drops the lemmas that are false for the constants of counterexamples; the counterexamples to the others."""
+        names = {prop.name for prop in self.lemmas.values()}
+        for cti in found:
+            self.knowledge.visit(cti.sizes, before(cti))
+            if cti.target.action == START:
+                self._teach(cti)
+        self.lemmas = {candidate: prop for candidate, prop in self.lemmas.items() if self._holds(candidate)}
+        dropped = names - {prop.name for prop in self.lemmas.values()}
+        return [cti for cti in found if cti.target.prop not in dropped]
 
     def _is_new(self, candidate: Candidate) -> bool:
         return candidate not in self.lemmas and self.knowledge.same(candidate) not in self.met

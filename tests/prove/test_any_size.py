@@ -10,6 +10,7 @@ import os
 import random
 from collections import Counter
 from collections.abc import Sequence
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -24,6 +25,7 @@ from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.execute import execute
 from pyspec.prove.encoding.logic import Truth, conj, disj, same
@@ -54,7 +56,7 @@ class Closed:
         members = [z3.Const(f"{of.name}.{name}", sort) for name in of.elements or ()]
         self.u._members[of.name] = tuple(members)
         x = z3.Const("%0", sort)
-        places = [same(self.u.index(of, member), at) for at, member in enumerate(members)] if of.ordered else []
+        places = [order.before(self.u, of, a, b) for a, b in pairwise(members)] if of.ordered else []
         return conj((z3.Distinct(*members), z3.ForAll([x], z3.Or([x == member for member in members])), *places))
 
     def _const(self, decl: core.ConstDecl) -> Truth:

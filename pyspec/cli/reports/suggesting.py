@@ -26,7 +26,7 @@ EXPLORE_STATES, EXPLORE_SECONDS = 1_000_000, 20.0
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
     "partial": "partial: these lemmas hold in the explored model, but do not make the invariants inductive yet",
-    "nothing": "no lemma was found",
+    "nothing": "open: no candidate has stood the tests so far",
     "false": "an invariant is violated in the explored model: no lemma can help",
 }
 

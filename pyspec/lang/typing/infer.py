@@ -171,8 +171,14 @@ def pair(left: s.Expr, right: s.Expr, env: Env, want: Want = None) -> tuple[c.Ex
 
 def _context(e: s.Expr, other: t.Type) -> t.Type:
     """What to advise for `e` next to something of type `other`."""
-    is_none = isinstance(e, s.Literal) and e.value is None
-    return t.Option(other) if is_none and not isinstance(other, t.Option) else other
+    return t.Option(other) if _says_none(e) and not isinstance(other, t.Option) else other
+
+
+def _says_none(e: s.Expr) -> bool:
+    """Whether it is `none`, or a chain of conditionals with `none` in some branch."""
+    if isinstance(e, s.Ternary):
+        return _says_none(e.then) or _says_none(e.other)
+    return isinstance(e, s.Literal) and e.value is None
 
 
 def joined(a: c.Expr, b: c.Expr, span: Span, what: str) -> tuple[c.Expr, c.Expr, t.Type]:

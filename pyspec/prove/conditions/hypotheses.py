@@ -4,12 +4,15 @@ nothing."""
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
 import z3
+
+from pyspec.prove.conditions.smtlib import TOKEN
 
 #: How the label of what a function means begins (see `pyspec.prove.encoding.opaque`).
 DEFINITION = "definition "
@@ -22,12 +25,15 @@ class Hypotheses:
 
     labels: Sequence[str]
     formulas: Sequence[Any]
-    near: Sequence[str] = ()
+    near: Sequence[str]
+    text: str
 
     @cached_property
     def named(self) -> list[frozenset[str]]:
         """What each of them speaks of."""
-        return [frozenset(_symbols(formula)) for formula in self.formulas]
+        head, *asserts = self.text.split("(assert ")
+        declared = set(re.findall(rf"\(declare-fun\s+({TOKEN.pattern})", head))
+        return [frozenset(name.strip("|").rstrip("'") for name in declared & {*TOKEN.findall(one)}) for one in asserts]
 
     @cached_property
     def goal(self) -> frozenset[str]:
@@ -91,18 +97,6 @@ def property_of(label: str) -> str:
 def is_optional(label: str) -> bool:
     """Whether a hypothesis is an invariant, a lemma, a step property: what there are many of. Others have two words."""
     return " " not in label
-
-
-def _symbols(formula: Any) -> Iterator[str]:
-    todo, seen = [formula], set()
-    while todo:
-        node = todo.pop()
-        if node.get_id() in seen:
-            continue
-        seen.add(node.get_id())
-        if z3.is_app(node) and node.decl().kind() == z3.Z3_OP_UNINTERPRETED:
-            yield node.decl().name().rstrip("'")
-        todo += node.children()
 
 
 def promises(formula: Any, positive: bool) -> bool:

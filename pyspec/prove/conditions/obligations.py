@@ -21,6 +21,7 @@ from pyspec.prove.encoding.defined import defined, is_total
 from pyspec.prove.encoding.encode import Encoder, Env
 from pyspec.prove.encoding.equals import is_congruence
 from pyspec.prove.encoding.execute import Run, execute
+from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.logic import Truth, conj, implies, neg
 from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.structure import fits
@@ -250,7 +251,7 @@ class Obligations:
     def implied(self, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """A conjunct follows from the others (but for some) in the same state."""
         given = [*self.assumptions(), *self.types(), *self.induction(without | {part.label})]
-        yield from self._goal("implied", None, part, given, partial(self.encoder.truth, part.body, Env(self.before)))
+        yield from self._goal("implied", None, part, given, partial(self._claim, part, Env(self.before)))
 
     def relative(self, action: core.Action, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """An action keeps a conjunct if it keeps the others (but for some)."""
@@ -283,7 +284,7 @@ class Obligations:
             if known:
                 given = [self._hypothesis(one.label, partial(e.truth, one.body, env)) for one in known]
                 given = [*self.assumptions(), *self.types(), *given]
-                yield from self._goal("follows", None, part, given, partial(e.truth, part.body, env))
+                yield from self._goal("follows", None, part, given, partial(self._claim, part, env))
             known.append(part)
 
     def all(self) -> Iterator[Obligation]:
@@ -307,7 +308,7 @@ class Obligations:
         if any(formula is False for _, formula in begin):
             return
         for part in self.parts:
-            yield from self._goal("initial", None, part, begin, partial(e.truth, part.body, env))
+            yield from self._goal("initial", None, part, begin, partial(self._claim, part, env))
         for prop in self.spec.properties:
             if prop.kind == "refines" and prop.second is not None:
                 second = Part(prop, 0, prop.second)
@@ -324,6 +325,9 @@ class Obligations:
                 state[var.name], guard = e.value(var.choices, Env({})).pick(f"{var.name} at first")
                 guards.append(guard)
         return state, guards
+
+    def _claim(self, part: Part, env: Env) -> Truth:
+        return self.encoder.truth(part.body if self.encoder.finite else with_greatest(part.body), env)
 
     def _goal(
         self, kind: str, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
@@ -356,7 +360,6 @@ class Obligations:
     def _of_run(
         self, action: core.Action, number: int, run: Run, given: Given, only: str | None
     ) -> Iterator[Obligation]:
-        e = self.encoder
         name = _name_of(action, number)
         changed = frozenset(var for var, value in run.state.items() if value is not self.before[var])
         env, steps = Env(run.state), Env(self.before, run.state)
@@ -367,11 +370,11 @@ class Obligations:
         also = self._step_hypotheses(steps) if only is None else []
         for part in self.parts:
             if only in (None, part.label, part.prop.name) and self.reads(part.body) & changed:
-                yield from self._goal("step", name, part, [*given, *also], partial(e.truth, part.body, env))
+                yield from self._goal("step", name, part, [*given, *also], partial(self._claim, part, env))
         for part in self.step_parts:
             if only in (None, part.label, part.prop.name):
                 known = self._both_sides(run, given) if part.prop.kind == "refines" else given
-                yield from self._goal("step", name, part, known, partial(e.truth, part.body, steps))
+                yield from self._goal("step", name, part, known, partial(self._claim, part, steps))
 
     def _both_sides(self, run: Run, given: Given) -> Given:
         """The hypotheses of a refinement: nothing rests on it, so it may rest on all that is known of both states."""
@@ -394,7 +397,7 @@ class Obligations:
         of_step = part.prop.kind in STEPS
         env = Env(self.before, run.state) if of_step else Env(run.state)
         if False not in run.conds and (of_step or self.reads(part.body) & changed):
-            yield from self._goal("step", name, part, given, partial(self.encoder.truth, part.body, env))
+            yield from self._goal("step", name, part, given, partial(self._claim, part, env))
 
     def _step_hypotheses(self, steps: Env) -> Given:
         """The step properties, which are proved from the state before the step alone, help with the state after it."""
@@ -446,7 +449,7 @@ class Obligations:
                 partial(_all_fit, e, [(kinds[name], value) for name, value in values.items()]),
             )
             env = Env({}, None, values)
-            yield from self._goal("law", None, part, [*self.assumptions(), within], partial(e.truth, part.body, env))
+            yield from self._goal("law", None, part, [*self.assumptions(), within], partial(self._claim, part, env))
 
     def law_values(self, prop: core.Property) -> dict[str, Val]:
         """The parameters of a law as symbols."""

@@ -14,7 +14,7 @@ from pyspec.prove.encoding.universe import Universe
 
 #: The label of the negated goal.
 GOAL = "the goal is false"
-_TOKEN = re.compile(r"\|[^|]*\||[^\s()]+")
+TOKEN = re.compile(r"\|[^|]*\||[^\s()]+")
 
 
 @dataclass
@@ -25,6 +25,7 @@ class Writer:
     _texts: dict[int, tuple[Truth, str, frozenset[str]]] = field(default_factory=dict)
     _digests: dict[int, str] = field(default_factory=dict)
     _declared: dict[str, tuple[str, frozenset[str]]] = field(default_factory=dict)
+    _written: list[tuple[str, frozenset[str]]] = field(default_factory=list)
     _known: int = -1
 
     def text(self, obligation: Obligation) -> tuple[str, tuple[str, ...]]:
@@ -59,7 +60,7 @@ class Writer:
         key = formula.get_id()
         if key not in self._texts:
             body = formula.sexpr()
-            self._texts[key] = (formula, body, frozenset(_TOKEN.findall(body)))
+            self._texts[key] = (formula, body, frozenset(TOKEN.findall(body)))
         return self._texts[key][1:]
 
     def _declarations(self, used: set[str]) -> list[str]:
@@ -74,12 +75,13 @@ class Writer:
         if self._known != len(self.universe.names):
             for declared in list(self.universe.names.values())[max(self._known, 0) :]:
                 body = declared.sexpr()  # type: ignore[attr-defined]
-                tokens = _TOKEN.findall(body)
+                tokens = TOKEN.findall(body)
                 self._declared[tokens[1]] = (body, frozenset(tokens[2:]))
             self._known = len(self.universe.names)
 
     def _sorts(self) -> list[tuple[str, frozenset[str]]]:
-        return [_sort(sort) for sort in self.universe.sorts.values()]
+        self._written += map(_sort, list(self.universe.sorts.values())[len(self._written) :])
+        return self._written
 
 
 def _assertions(obligation: Obligation) -> Iterator[tuple[str, Truth]]:

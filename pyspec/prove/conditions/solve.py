@@ -38,12 +38,14 @@ class Attempt:
     ground: bool = False  # instances by hand (`pyspec.prove.encoding.ground`)
 
 
-#: The first attempts: with the hypotheses that look most useful, then with all, for a moment.
+#: The first attempts. Nine of ten obligations end with the first one; the times of the others have a heavy tail, so
+#: that several short attempts do more than a long one.
 QUICK = (
-    Attempt("closest", 0.02, Selection(1.0, "goal")),
-    Attempt("neighbours", 0.02, Selection(0.0, "goal", 4)),
-    Attempt("neighbours, folded", 0.02, Selection(0.0, "none", 4)),
-    Attempt("all", 0.04),
+    Attempt("all at once", 0.002),
+    Attempt("neighbours at once", 0.002, Selection(0.0, "goal", 8)),
+    Attempt("near at once", 0.002, Selection(0.5, "goal")),
+    Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
+    Attempt("flat", 0.015, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
 )
 #: At the sizes of a model, where quantifiers are written out: some need no invariant, and are lost among them; all
 #: hypotheses decide most of the others, either way, many of them in a moment.
@@ -55,12 +57,22 @@ WRITTEN_OUT = (
 WRITTEN_OUT_LONG = (Attempt("all", 0.4),)
 #: Most obligations need few of the hypotheses, and quantified ones that they do not need can keep z3 busy for ever: so
 #: several selections for a moment each.
-SELECTIVE = (
+LIKELY = (
+    Attempt("instances at once", 0.006, ground=True),
+    Attempt("closest at once", 0.006, Selection(1.0, "goal")),
+    Attempt("few at once", 0.006, Selection(1.0, "goal", share=0.4, seed=3)),
+    Attempt("all for a moment", 0.006),
     Attempt("instances", 0.03, ground=True),
+    Attempt("near", 0.03, Selection(0.5, "goal")),
+    Attempt("all", 0.04),
+)
+SELECTIVE = (
+    Attempt("closest", 0.02, Selection(1.0, "goal")),
+    Attempt("neighbours", 0.02, Selection(0.0, "goal", 4)),
+    Attempt("neighbours, folded", 0.02, Selection(0.0, "none", 4)),
     Attempt("all, folded", 0.03, Selection(0.0, "none")),
     Attempt("flat, folded", 0.03, Selection(0.0, "none", flat=True)),
     Attempt("more neighbours", 0.02, Selection(0.0, "goal", 8)),
-    Attempt("near", 0.03, Selection(0.5, "goal")),
     Attempt("flat near", 0.03, Selection(0.5, "goal", flat=True)),
     Attempt("flat neighbours", 0.02, Selection(0.0, "goal", 5, flat=True)),
     Attempt("near, folded", 0.03, Selection(0.5, "none")),
@@ -111,7 +123,7 @@ def solve(task: Task) -> Outcome:
     if started > task.until:
         return Outcome("unknown", 0.0)
     context = z3.Context()
-    given = Hypotheses(task.labels, list(z3.parse_smt2_string(task.text, ctx=context)), task.near)
+    given = Hypotheses(task.labels, list(z3.parse_smt2_string(task.text, ctx=context)), task.near, task.text)
     for attempt in task.attempts:
         left = task.until - time.monotonic()
         if left <= 0:
@@ -129,10 +141,9 @@ def solve(task: Task) -> Outcome:
 def _try(
     given: Hypotheses, attempt: Attempt, seconds: float, clock: float, context: z3.Context
 ) -> tuple[str, tuple[str, ...]]:
-    solver = z3.Solver(ctx=context)
+    solver = z3.SimpleSolver(ctx=context)
     solver.set("rlimit", max(1, int(WORK * attempt.share * seconds)))
     solver.set("timeout", max(1, int(1000 * clock)))
-    solver.set("smt.core.minimize", True)
     for name, value in attempt.params:
         solver.set(name, value)
     numbers = attempt.uses.choose(given)

@@ -113,6 +113,8 @@ class Place:
 
 #: Instances that were made so far, by their sizes (None: the specification does not allow them).
 Places = dict[Sizes, Place | None]
+#: Seconds that there are to make a counterexample small, however late it was found.
+SHRINKING = 6.0
 
 
 def find(
@@ -130,12 +132,16 @@ def find(
     if sizes is None:
         return None
     found = None
-    more = () if glance else (*flipped(sizes), *with_constants(sizes, spec), *larger(sizes, spec, flaws))
+    more = (
+        with_constants(sizes, spec)[:1]
+        if glance
+        else (*flipped(sizes), *with_constants(sizes, spec), *larger(sizes, spec, flaws))
+    )
     for candidate in (*fewest(sizes, spec), sizes, *more):
         found = at_sizes(spec, target, candidate, flaws, until, places)
         if found is not None or time.monotonic() > until:
             break
-    return None if found is None else _shrink(spec, found, flaws, until, places)
+    return None if found is None else _shrink(spec, found, flaws, max(until, time.monotonic() + SHRINKING), places)
 
 
 def first_of(

@@ -12,7 +12,9 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.bounds import item_type, narrowed
 from pyspec.model.instances.walk import nodes
+from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Encoder, Env, called, position
+from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import fits, plain
 from pyspec.prove.encoding.values import SeqVal, Val
@@ -150,6 +152,8 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
 
     found = domain.each("exists", test)
     tested = True
+    if cond is not None and not e.finite:
+        found = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
     if cond is not None:
         tested = _all_of(e, domain, lambda x: defined(e, cond, env.bind(expr.var, x, of)))
     return conj((defined(e, expr.domain, env), tested, found))
@@ -254,8 +258,8 @@ def _neighbour(offset: int) -> Callable[..., Truth]:
     def exists(e: Encoder, expr: core.Op, a: Val) -> Truth:
         of = expr.args[0].type
         assert isinstance(of, ty.Enum | ty.Sort)
-        size = len(of.members) if isinstance(of, ty.Enum) else e.u.size(of)
-        at = e.u.index(of, a) + offset
+        size = len(of.members) if isinstance(of, ty.Enum) else order.size(e.u, of)
+        at = order.index(e.u, of, a) + offset
         return conj((at >= 0, at < size))
 
     return exists

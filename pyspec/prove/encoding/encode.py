@@ -10,7 +10,8 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
-from pyspec.prove.encoding import constants
+from pyspec.model.instances.walk import bodies, expressions
+from pyspec.prove.encoding import constants, order
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, same
 from pyspec.prove.encoding.opaque import Opaque
 from pyspec.prove.encoding.structure import (
@@ -25,7 +26,7 @@ from pyspec.prove.encoding.structure import (
     lookup,
     within,
 )
-from pyspec.prove.encoding.universe import Universe
+from pyspec.prove.encoding.universe import Universe, kind_name
 from pyspec.prove.encoding.unsupported import too_large, unsupported
 from pyspec.prove.encoding.values import MapVal, Opt, Row, SeqVal, SetVal, Val
 
@@ -55,6 +56,8 @@ class Encoder:
         self.spec, self.finite, self.flaws = spec, finite, flaws
         self.u = Universe(finite)
         self.u.number = self.number
+        counting = (one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op))
+        self.u.counted = {kind_name(one.args[0].type) for one in counting if one.op in ("succ", "pred", "index_of")}
         self.functions = {function.name: function for function in spec.functions}
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # by id: whether nothing in it can fail; it stays alive
@@ -273,7 +276,7 @@ def choose(
     found = domain.each("exists", test)
 
     def before(y: Val) -> Truth:
-        first = e.u.until(item, y, x) if greatest else e.u.until(item, x, y)
+        first = order.until(e.u, item, y, x) if greatest else order.until(e.u, item, x, y)
         return implies(test(y), first)
 
     is_one = conj((domain.contains(x), test(x), domain.each("all", before) if ordered else True))

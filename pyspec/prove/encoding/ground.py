@@ -9,10 +9,13 @@ Instances follow from what they are instances of, so an argument from them is an
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 import z3
+
+from pyspec.prove.encoding.logic import array, conj, disj
 
 #: A formula with more instances than this stays as it is.
 MOST_INSTANCES = 400
@@ -22,9 +25,10 @@ Clause = tuple[list[Any], Any]
 def grounded(formulas: Sequence[Any], context: z3.Context) -> list[Any]:
     """The formulas in the same order, each as the conjunction of its instances."""
     normal = [_skolemized(formula, context) for formula in formulas]
-    instances = _Instances(list(filter(_is_named, _nodes(normal))), _sets_and_members(normal))
+    nodes = list(_nodes(normal))
+    instances = _Instances(list(filter(_is_named, nodes)), _sets_and_members(nodes))
     nothing = z3.BoolVal(True, ctx=context)  # of a formula about a sort of which no term is at hand
-    return [z3.And([nothing, *instances.of(formula)]) for formula in normal]
+    return [conj([nothing, *instances.of(formula)]) for formula in normal]
 
 
 def _skolemized(formula: Any, context: z3.Context) -> Any:
@@ -45,9 +49,9 @@ def _nodes(formulas: Sequence[Any]) -> Iterator[Any]:
             todo += node.children()
 
 
-def _sets_and_members(formulas: Sequence[Any]) -> set[str]:
+def _sets_and_members(nodes: Sequence[Any]) -> set[str]:
     """The sorts of sets and of their members (the symbol of membership is called "in:" and the sort of the set)."""
-    applied = (node.decl() for node in _nodes(formulas) if z3.is_app(node))
+    applied = (node.decl() for node in nodes if z3.is_app(node))
     members = (symbol for symbol in applied if symbol.name().startswith("in:"))
     return {symbol.domain(at).name() for symbol in members for at in range(symbol.arity())}
 
@@ -67,46 +71,50 @@ class _Instances:
     """Instances at these terms, but for variables of some sorts."""
 
     def __init__(self, terms: Sequence[Any], kept: set[str]) -> None:
-        self.terms, self.kept = terms, kept
+        self.terms, self.kept = dict[str, list[Any]](), kept
+        for term in terms:
+            self.terms.setdefault(term.sort().name(), []).append(term)
         self.numbers = itertools.count()
 
     def of(self, formula: Any) -> list[Any]:
         """The instances of one formula; itself if there are too many."""
-        made = self._several(formula)
-        if len(made) > MOST_INSTANCES:
+        clauses = self._several(formula)
+        choices = [[self._values(one) for one in variables] for variables, _ in clauses]
+        if max(len(clauses), sum(math.prod(map(len, one)) for one in choices)) > MOST_INSTANCES:
             return [formula]
-        return [z3.ForAll(variables, body) if variables else body for variables, body in made]
+        made = []
+        for (variables, body), values in zip(clauses, choices):
+            left = [one for one in variables if self._stays(one.sort())]
+            closed, ctx = z3.ForAll(left, body) if left else body, body.ctx
+            for row in map(list, itertools.product(*values)):
+                made.append(
+                    z3.BoolRef(z3.Z3_substitute(ctx.ctx, closed.ast, len(row), array(variables), array(row)), ctx)
+                )
+        return made
 
     def _several(self, formula: Any) -> list[Clause]:
         """The clauses of a formula, up to one more than are of use."""
         return list(itertools.islice(self._clauses(formula), MOST_INSTANCES + 1))
 
     def _clauses(self, formula: Any) -> Iterator[Clause]:
-        """Variables that are left, and what holds for all their values."""
+        """Variables, and what holds for all their values."""
         if z3.is_quantifier(formula) and formula.is_forall():
-            yield from self._values(formula)
+            kinds = map(formula.var_sort, range(formula.num_vars()))
+            bound = [z3.Const(f"instance {next(self.numbers)}", kind) for kind in kinds]
+            for more, body in self._clauses(z3.substitute_vars(formula.body(), *reversed(bound))):
+                yield [*bound, *more], body
         elif z3.is_and(formula):
             for part in formula.children():
                 yield from self._clauses(part)
-        elif z3.is_or(formula) and any(map(z3.is_quantifier, _nodes([formula]))):
+        elif z3.is_or(formula) and "(forall " in formula.sexpr():
             for parts in itertools.product(*map(self._several, formula.children())):
-                yield [one for variables, _ in parts for one in variables], z3.Or([body for _, body in parts])
+                yield [one for variables, _ in parts for one in variables], disj([body for _, body in parts])
         else:
             yield [], formula
 
-    def _values(self, formula: Any) -> Iterator[Clause]:
-        kinds = [formula.var_sort(at) for at in range(formula.num_vars())]
-        variables = [z3.Const(f"instance {next(self.numbers)}", kind) for kind in kinds]
-        body = z3.substitute_vars(formula.body(), *reversed(variables))
-        left = [one for one in variables if self._stays(one.sort())]
-        choices = [
-            [(one, term) for term in self.terms if term.sort() == one.sort()]
-            for one in variables
-            if not self._stays(one.sort())
-        ]
-        for row in itertools.product(*choices):
-            for more, clause in self._clauses(z3.substitute(body, *row) if row else body):
-                yield [*left, *more], clause
+    def _values(self, variable: Any) -> list[Any]:
+        sort = variable.sort()
+        return [variable] if self._stays(sort) else self.terms.get(sort.name(), [])
 
     def _stays(self, sort: Any) -> bool:
         return sort.kind() not in _INSTANTIATED or sort.name() in self.kept

@@ -16,6 +16,16 @@ Truth = Any
 Term = Any
 
 
+def array(terms: list[Term]) -> Any:
+    """Terms for z3's C interface, which checks their sorts: its Python one does so again, at ten times the cost."""
+    return (z3.Ast * len(terms))(*[term.ast for term in terms])
+
+
+def _joined(make: Any, parts: list[Truth]) -> Truth:
+    ctx = parts[0].ctx
+    return z3.BoolRef(make(ctx.ctx, len(parts), array(parts)), ctx)
+
+
 def conj(parts: Iterable[Truth]) -> Truth:
     """The conjunction."""
     kept = []
@@ -26,7 +36,7 @@ def conj(parts: Iterable[Truth]) -> Truth:
             kept.append(part)
     if not kept:
         return True
-    return kept[0] if len(kept) == 1 else z3.And(kept)
+    return kept[0] if len(kept) == 1 else _joined(z3.Z3_mk_and, kept)
 
 
 def disj(parts: Iterable[Truth]) -> Truth:
@@ -39,14 +49,14 @@ def disj(parts: Iterable[Truth]) -> Truth:
             kept.append(part)
     if not kept:
         return False
-    return kept[0] if len(kept) == 1 else z3.Or(kept)
+    return kept[0] if len(kept) == 1 else _joined(z3.Z3_mk_or, kept)
 
 
 def neg(a: Truth) -> Truth:
     """The negation."""
     if isinstance(a, bool):
         return not a
-    return a.arg(0) if z3.is_not(a) else z3.Not(a)
+    return a.arg(0) if z3.is_not(a) else z3.BoolRef(z3.Z3_mk_not(a.ctx.ctx, a.ast), a.ctx)
 
 
 def implies(a: Truth, b: Truth) -> Truth:
@@ -55,7 +65,7 @@ def implies(a: Truth, b: Truth) -> Truth:
         return True
     if a is True:
         return b
-    return neg(a) if b is False else z3.Implies(a, b)
+    return neg(a) if b is False else z3.BoolRef(z3.Z3_mk_implies(a.ctx.ctx, a.ast, b.ast), a.ctx)
 
 
 def ite(cond: Truth, a: Term, b: Term) -> Term:
@@ -95,12 +105,12 @@ def same(a: Term, b: Term) -> Truth:
         return a == b
     if a.eq(b):
         return True
-    return False if _member(a) and _member(b) else a == b
+    return False if _member(a) and _member(b) else z3.BoolRef(z3.Z3_mk_eq(a.ctx.ctx, a.ast, b.ast), a.ctx)
 
 
 def _member(a: Term) -> bool:
     """Whether a term is a member of an enumeration: two different ones are never equal."""
-    return bool(z3.is_app(a) and a.num_args() == 0 and a.decl().kind() == z3.Z3_OP_DT_CONSTRUCTOR)
+    return bool(type(a) is z3.DatatypeRef and a.decl().kind() == z3.Z3_OP_DT_CONSTRUCTOR)
 
 
 def less(a: Term, b: Term) -> Truth:

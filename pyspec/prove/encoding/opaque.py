@@ -8,6 +8,7 @@ function reads leaves its name as it is.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import z3
@@ -53,12 +54,25 @@ class Opaque:
         kinds = [of for _, of in function.params]
         return (
             not self.encoder.finite
+            and function.name in self._claimed
             and bool(kinds)
             and isinstance(function.result, ty.Bool)
             and all(is_flat(of) and len(self.encoder.u.shapes(of)) == 1 for of in kinds)
             and any(isinstance(node, core.Quant) for node in nodes(function.body))
             and bool(self._read_by(function))
         )
+
+    @cached_property
+    def _claimed(self) -> set[str]:
+        """The functions that properties speak of. A guard is better written out: a definition goes both ways, and the
+        way that nothing needs may lead out of the decidable fragment."""
+        found: set[str] = set()
+        todo = [prop.body for prop in self.encoder.spec.properties]
+        while todo:
+            called = {node.name for node in nodes(todo.pop()) if isinstance(node, core.Call)} - found
+            found |= called
+            todo += [self.encoder.functions[name].body for name in called]
+        return found
 
     def _read_by(self, function: core.Function) -> tuple[str, ...]:
         if function.name not in self._reads:

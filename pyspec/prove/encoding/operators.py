@@ -9,8 +9,10 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type
+from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.encode import Encoder, Env, choose
+from pyspec.prove.encoding.halves import more_than_half
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
 from pyspec.prove.encoding.structure import choice, common, each_key, equal, joined_item, literal_set, put, within
 from pyspec.prove.encoding.unsupported import unsupported
@@ -54,6 +56,8 @@ MOST = 4
 
 def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """A comparison of the size of a set with a small number, by quantifiers; None if this is not one."""
+    if (half := more_than_half(e, expr, env)) is not None:
+        return half
     left, right, op = expr.args[0], expr.args[1], expr.op
     if isinstance(right, core.Op) and right.op == "set.size":
         left, right, op = right, left, _TURNED[op]
@@ -129,7 +133,7 @@ def _nth(offset: int) -> Callable[..., Val]:
     def neighbour(e: Encoder, expr: core.Op, a: Term) -> Term:
         of = expr.args[0].type
         assert isinstance(of, ty.Enum | ty.Sort)
-        return e.u.nth(of, e.u.index(of, a) + offset)
+        return order.nth(e.u, of, order.index(e.u, of, a) + offset)
 
     return neighbour
 
@@ -308,15 +312,15 @@ STRICT: dict[str, Callable[..., Val]] = {
     "div": _div,
     "mod": _mod,
     "abs": lambda e, expr, a: ite(a >= 0, a, -a),
-    "lt": _order(lambda e, of, a, b: e.u.before(of, a, b)),
-    "le": _order(lambda e, of, a, b: e.u.until(of, a, b)),
-    "gt": _order(lambda e, of, a, b: e.u.before(of, b, a)),
-    "ge": _order(lambda e, of, a, b: e.u.until(of, b, a)),
-    "min2": _order(lambda e, of, a, b: choice(e.u, e.u.until(of, a, b), a, b)),
-    "max2": _order(lambda e, of, a, b: choice(e.u, e.u.until(of, a, b), b, a)),
+    "lt": _order(lambda e, of, a, b: order.before(e.u, of, a, b)),
+    "le": _order(lambda e, of, a, b: order.until(e.u, of, a, b)),
+    "gt": _order(lambda e, of, a, b: order.before(e.u, of, b, a)),
+    "ge": _order(lambda e, of, a, b: order.until(e.u, of, b, a)),
+    "min2": _order(lambda e, of, a, b: choice(e.u, order.until(e.u, of, a, b), a, b)),
+    "max2": _order(lambda e, of, a, b: choice(e.u, order.until(e.u, of, a, b), b, a)),
     "succ": _nth(1),
     "pred": _nth(-1),
-    "index_of": lambda e, expr, a: e.u.index(expr.args[0].type, a),
+    "index_of": lambda e, expr, a: order.index(e.u, expr.args[0].type, a),
     "set.in": lambda e, expr, x, a: a.contains(x),
     "set.union": _union,
     "set.inter": lambda e, expr, a, b: _filtered(e, a, b.contains),

@@ -21,7 +21,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import show
 from pyspec.prove.encoding import flat
-from pyspec.prove.encoding.logic import Term, Truth, at_most, conj, disj, implies, ite, less, neg
+from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg
 from pyspec.prove.encoding.values import (
     COLLECTIONS,
     BagVal,
@@ -54,12 +54,14 @@ class Universe:
 
     def __init__(self, finite: bool) -> None:
         self.finite = finite
+        self.counted: set[str] = set()  # ordered sorts whose positions are asked for
         self.ctx = z3.Context()
         self.axioms: dict[str, Axiom] = {}
         self.facts: list[Truth] = []
         self.bound: list[Term] = []
         self.number: Callable[[core.Expr | int], Term] = _literal_bound
         self.names: dict[str, object] = {}
+        self._applied: dict[str, tuple[Term, type]] = {}
         self._sorts: dict[str, Term] = {}
         self._members: dict[str, tuple[Term, ...]] = {}
         self._fresh: Counter[str] = Counter()
@@ -110,16 +112,16 @@ class Universe:
 
     def apply(self, name: str, keys: tuple[Term, ...], of: ty.Type) -> Term:
         """A function symbol applied to keys; a constant if there are none."""
-        sort = self.sort(of)
         if not keys:
-            made = z3.Const(name, sort)
+            made = z3.Const(name, self.sort(of))
             self.names.setdefault(name, made.decl())
             return made
         terms = [self.term(key) for key in keys]
-        declared = self.names.get(name)
-        if declared is None:
-            declared = self.names[name] = z3.Function(name, *[term.sort() for term in terms], sort)
-        return declared(*terms)  # type: ignore[operator]
+        if name not in self._applied:
+            self.names[name] = declared = z3.Function(name, *[term.sort() for term in terms], self.sort(of))
+            self._applied[name] = declared, type(declared(*terms))
+        declared, kind = self._applied[name]
+        return kind(z3.Z3_mk_app(self.ctx.ctx, declared.ast, len(terms), array(terms)), self.ctx)
 
     def term(self, a: Term) -> Term:
         """A scalar as a z3 term."""
@@ -296,7 +298,7 @@ class Universe:
     def load(self, of: ty.Type, name: str, keys: tuple[Term, ...] = ()) -> Val:
         """The value of a type that a family of function symbols called `name` has at `keys`: the same object for the
         same keys."""
-        place = (name, of, tuple(key if isinstance(key, int) else key.get_id() for key in keys))
+        place = (name, of, tuple(key if isinstance(key, int) else (key.ast.value,) for key in keys))
         if place not in self._loaded:
             self._loaded[place] = (self._load(of, name, keys), keys)
         return self._loaded[place][0]
@@ -413,69 +415,6 @@ class Universe:
         if isinstance(of, ty.Option):
             return Opt(False, self.junk(of.item))
         return self.load(of, f"any:{kind_name(of)}")
-
-    # ------------------------------------------------------------------------------------------------ order
-
-    def index(self, of: ty.Type, a: Term) -> Term:
-        """The position of an enum member or of an element of an ordered sort, from 0."""
-        if isinstance(of, ty.Sort) and not self.finite:
-            self.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: self._order(of))
-            return self.apply(f"index:{of.name}", (a,), ty.Int())
-        assert isinstance(of, ty.Enum | ty.Sort)
-        members = self.members(of)
-        for at, member in enumerate(members):
-            if member.eq(a):
-                return at
-        found: Term = len(members) - 1
-        for at in reversed(range(len(members) - 1)):
-            found = ite(a == members[at], at, found)
-        return found
-
-    def size(self, of: ty.Sort) -> Term:
-        """How many elements an ordered sort has."""
-        return len(of.elements or ()) if self.finite else self.apply(f"size:{of.name}", (), ty.Int())
-
-    def nth(self, of: ty.Enum | ty.Sort, at: Term) -> Term:
-        """The member at a position (arbitrary if there is none)."""
-        if isinstance(of, ty.Sort) and not self.finite:
-            return self.apply(f"at:{of.name}", (at,), of)
-        members = self.members(of)
-        if isinstance(at, int):
-            return members[min(max(at, 0), len(members) - 1)]
-        found = members[-1]
-        for position in reversed(range(len(members) - 1)):
-            found = ite(at == position, members[position], found)
-        return found
-
-    def _order(self, of: ty.Sort) -> Truth:
-        a, b, i = z3.Const("%0", self.sort(of)), z3.Const("%1", self.sort(of)), z3.Const("%2", z3.IntSort(self.ctx))
-        size, back = self.size(of), self.nth(of, i)
-
-        def place(x: Term) -> Term:
-            return self.apply(f"index:{of.name}", (x,), ty.Int())
-
-        return conj((
-            z3.ForAll([a, b], z3.Implies(place(a) == place(b), a == b)),
-            z3.ForAll([a], z3.And(place(a) >= 0, place(a) < size)),
-            z3.ForAll([i], z3.Implies(z3.And(i >= 0, i < size), place(back) == i)),
-        ))  # fmt: skip
-
-    def before(self, of: ty.Type, a: Val, b: Val) -> Truth:
-        """a < b in an ordered type."""
-        if isinstance(of, ty.Option):
-            both = conj((a.defined, b.defined, self.before(of.item, a.value, b.value)))
-            return disj((conj((neg(a.defined), b.defined)), both))
-        if isinstance(of, ty.Enum | ty.Sort):
-            return less(self.index(of, a), self.index(of, b))
-        return less(a, b)
-
-    def until(self, of: ty.Type, a: Val, b: Val) -> Truth:
-        """a <= b in an ordered type."""
-        if isinstance(of, ty.Option):
-            return disj((neg(a.defined), conj((b.defined, self.until(of.item, a.value, b.value)))))
-        if isinstance(of, ty.Enum | ty.Sort):
-            return at_most(self.index(of, a), self.index(of, b))
-        return at_most(a, b)
 
 
 def kind_name(of: ty.Type) -> str:

@@ -17,16 +17,20 @@ from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions import free
 from pyspec.prove.conditions.obligations import Obligations
-from pyspec.prove.counterexamples.sizes import Sizes
+from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import rows
 from pyspec.prove.lemmas.induct import Claim
+from pyspec.prove.lemmas.samples import reached, sample
 from pyspec.prove.lemmas.separate import MOST_LITERALS, Known, price
 from pyspec.prove.lemmas.stable import steady
 from pyspec.prove.lemmas.vocabulary import Depth, Template, kind_of, op, quantified, templates
 
 #: States sampled in one instance, and seconds for that and for evaluating their atoms.
 MOST_STATES, SAMPLE_SECONDS = 2_500, 3.0
+#: Seconds, and states, for the constants of one counterexample.
+VISIT = (0.03, 60)
 #: All rows are separated by up to so many literals; by more only so many rows of each template.
 FEW_LITERALS, MOST_ROWS = 3, 10
 #: The cheapest candidates that are looked at for one counterexample.
@@ -61,17 +65,25 @@ class Knowledge:
         self.plan = rows.Plan(())
         self.seconds = SAMPLE_SECONDS
         self._samples: dict[Sizes, list[dict[str, Value]]] = {}
+        self._visited: set[object] = set()
         self._evaluators: dict[Sizes, rows.Atoms | None] = {}
 
     def sample(self, sizes: Sizes, seconds: float) -> None:
         """Takes a sample of the reachable states of an instance, which takes so many seconds at most."""
-        made = rows.made(self.spec, sizes)
         self.seconds = min(seconds, SAMPLE_SECONDS)
-        if made is not None:
-            states = list(rows.reach(made, self.seconds, 4 * MOST_STATES).states)
-            random.Random(0).shuffle(states)
-            self._samples[sizes] = [state.values() for state in states[:MOST_STATES]]
+        if states := sample(self.spec, sizes, self.seconds / 3, 4 * MOST_STATES):
+            self._samples[sizes] = states[:MOST_STATES]
             self.told(f"{len(self._samples[sizes])} of {len(states)} states sampled at {sizes.text()}")
+
+    def visit(self, sizes: Sizes, state: State) -> None:
+        """Learns some states that are reached with the constants of a counterexample."""
+        chosen = {name: state.values()[name] for name in free.names(self.spec)}
+        if (key := (sizes, frozenset(chosen.items()))) not in self._visited:
+            self._visited.add(key)
+            found = reached(self.spec, sizes, chosen, *VISIT)
+            for values in found[:: 1 + len(found) // VISIT[1]]:
+                self._samples.setdefault(sizes, []).append(values)
+                self._learn_sample(sizes, values)
 
     def steady(self) -> list[core.Property]:
         """Step properties that sampled steps do not violate: predicates that stay."""
@@ -85,9 +97,10 @@ class Knowledge:
         self.plan = rows.Plan(self.templates)
         self.known = [Known(len(template.atoms)) for template in self.templates]
         self._evaluators.clear()
+        self._visited.clear()
         self.told(f"{len(self.templates)} templates with up to {variables} variables: {depth.value}")
         for sizes, states in self._samples.items():
-            until = min(self.until, time.monotonic() + self.seconds)
+            until = min(self.until, time.monotonic() + self.seconds * min(1, 3 / len(self._samples)))
             for values in states:
                 self._learn_sample(sizes, values)
                 if time.monotonic() > until:
@@ -101,7 +114,7 @@ class Knowledge:
 
     def _evaluator(self, sizes: Sizes) -> rows.Atoms | None:
         if sizes not in self._evaluators:
-            made = rows.made(self.plan.extended(self.spec), sizes)
+            made = instance(self.plan.extended(self.spec), sizes, ())
             self._evaluators[sizes] = None if made is None else rows.Atoms(Machine(made), self.plan)
         return self._evaluators[sizes]
 
@@ -184,16 +197,18 @@ def _namings(kinds: Sequence[ty.Type]) -> Iterator[list[str]]:
 
 def encodable(spec: core.Spec, found: Sequence[Template]) -> list[Template]:
     """The templates without atoms that the prover has no encoding for at any size."""
-    atoms = {
-        f"atom {number} {at}": (template, atom)
-        for number, template in enumerate(found)
-        for at, atom in enumerate(template.atoms)
-    }
-    claims = tuple(core.Property("lemma", name, quantified(t.variables, atom)) for name, (t, atom) in atoms.items())
+    plan = rows.Plan(found)
+    claims = tuple(
+        core.Property(
+            "lemma", f"{number} {at}", quantified([(rows.argument(of, n).name, of) for n, of in enumerate(kinds)], atom)
+        )
+        for number, (kinds, atoms) in enumerate(plan.functions.items())
+        for atom, at in atoms.items()
+    )
     without = Obligations(replace(spec, properties=claims)).leave_out_unsupported()
     kept = []
     for number, template in enumerate(found):
-        good = [at for at in range(len(template.atoms)) if f"atom {number} {at}" not in without]
+        good = [at for at, one in enumerate(plan.placed[number]) if f"{one.function} {one.number}" not in without]
         chosen = tuple(template.atoms[at] for at in good)
         if chosen:
             kept.append(replace(template, atoms=chosen, cost=tuple(template.cost[at] for at in good)))

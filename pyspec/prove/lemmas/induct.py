@@ -30,12 +30,13 @@ from pyspec.prove.encoding.decode import Decoder, TooLarge
 from pyspec.prove.encoding.defined import defined
 from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.execute import Run
-from pyspec.prove.encoding.logic import Truth, conj, implies, neg
+from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import lift
 from pyspec.prove.encoding.values import Val
 
 #: Seconds for one question.
 PATIENCE = 10.0
+START = "the start"
 Literal = tuple[core.Expr, tuple[int, ...], bool]
 
 
@@ -108,7 +109,7 @@ class Induction:
         self._assert(step, step.given)
         self._assert(step, [(f"{part.label} is defined", self._defined(part)) for part in self.base])
         step.solver.add(self._term(conj(implies(check.guard, check.cond) for check in step.run.checks)))
-        for part in (*self.base, *self.promises):
+        for part in (*self.base, *self.promises) if step.action.name != START else ():
             self._goals(step, part)
 
     def _assert(self, step: _Step, formulas: Iterable[tuple[str, Truth]]) -> None:
@@ -141,10 +142,11 @@ class Induction:
         literal = self.literals[name] = z3.Bool(f"use {name}", ctx=u.ctx)
         holds = z3.Not(self._violated(claim, self.problem.before))
         for step in self.steps:
-            step.solver.add(z3.Implies(literal, holds))
+            if step.action.name != START:
+                step.solver.add(z3.Implies(literal, holds))
         reads = self.problem.reads(part.body)
         for step in self.steps:
-            if reads & step.changed(self.problem.before):
+            if step.action.name == START or reads & step.changed(self.problem.before):
                 fails = z3.Bool(f"{name} fails", ctx=u.ctx)
                 step.solver.add(z3.Implies(fails, self._violated(claim, step.run.state)))
                 obligation = Obligation("step", step.action.name, part, (), False)
@@ -156,14 +158,14 @@ class Induction:
         found = []
         for row in itertools.product(*(self._values(claim.kinds[at]) for at in used)):
             values = dict(zip(used, row, strict=True))
-            found.append(z3.And([self._literal(claim, one, values, state) for one in claim.literals]))
-        return z3.Or(found)
+            found.append(conj([self._literal(claim, one, values, state) for one in claim.literals]))
+        return disj(found)
 
     def _literal(self, claim: Claim, literal: Literal, values: Mapping[int, Value], state: Mapping[str, Val]) -> Any:
         atom, places, truth = literal
         kinds = tuple(claim.kinds[at] for at in places)
         term = self._atom(atom, kinds, tuple(values[at] for at in places), state)
-        return term if truth else z3.Not(term)
+        return term if truth else neg(term)
 
     def _atom(
         self, atom: core.Expr, kinds: tuple[ty.Type, ...], values: tuple[Value, ...], state: Mapping[str, Val]
@@ -249,6 +251,16 @@ class Induction:
         return [lemma for lemma in lemmas if lemma.name in used]
 
 
+def with_start(spec: core.Spec) -> core.Spec:
+    """With an action that leads to the initial states, and assumes no lemma: they depend on constants that vary."""
+    body: list[core.Stmt] = []
+    for number, var in enumerate(spec.vars):
+        chosen = core.Local(var.type, f"chosen_at_the_start_{number}")
+        body += [core.Any(chosen.name, var.choices, None)] if var.choices else []
+        body.append(core.Assign(var.name, (), var.init or chosen))
+    return replace(spec, actions=(core.Action(START, (), (*body, *map(core.When, spec.init_where))), *spec.actions))
+
+
 def before(cti: Cti) -> State:
     """The state before the step of a counterexample."""
     state = cti.trace.steps[0].state
@@ -259,6 +271,3 @@ def before(cti: Cti) -> State:
 def after(cti: Cti) -> State | None:
     """The state after it; None where the step ends in an evaluation error."""
     return cti.trace.steps[-1].state
-
-
-__all__ = ["Induction", "after", "before"]

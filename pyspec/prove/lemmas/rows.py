@@ -9,19 +9,18 @@ import itertools
 import random
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
-from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.machine import Machine
-from pyspec.prove.counterexamples.sizes import Sizes
 from pyspec.prove.lemmas.vocabulary import BOOL, Template, substituted
 
 #: How long random walks beyond the explored states are.
@@ -128,18 +127,19 @@ def name(number: int) -> str:
     return f"atoms {number}"
 
 
-def reach(instance: Instance, seconds: float, most: int, seed: int = 0) -> Reach:
-    """The reachable states, breadth first; beyond half of `most`, or of the time, what random walks meet."""
-    machine = Machine(instance)
+def reach(of: Instance, seconds: float, most: int, seed: int = 0) -> Reach:
+    """The reachable states, breadth first; beyond a tenth of `most`, or a fifth of the time, what random walks meet."""
+    machine = Machine(of)
     until = time.monotonic() + seconds
     level = list(dict.fromkeys(state for state in machine.initial() if machine.within_limits(state)))
     seen = dict.fromkeys(level)
-    while level and len(seen) < most // 2 and time.monotonic() < until - seconds / 2:
-        level = _following(machine, level, seen, until - seconds / 2)
+    while level and len(seen) < most // 10 and time.monotonic() < until - 0.8 * seconds:
+        level = _following(machine, level, seen, until - 0.8 * seconds)
     if level:
         chance = random.Random(seed)
         while time.monotonic() < until and len(seen) < most:
-            _walk(machine, chance, chance.choice(level), seen)
+            walk = _walk(machine, chance, chance.choice(level))
+            seen |= dict.fromkeys(itertools.takewhile(lambda _: time.monotonic() < until, walk))
     return Reach(machine, tuple(seen), not level)
 
 
@@ -165,13 +165,23 @@ def successors(machine: Machine, state: State) -> Iterator[State]:
                 continue
 
 
-def _walk(machine: Machine, chance: random.Random, state: State, seen: dict[State, None]) -> None:
+def _walk(machine: Machine, chance: random.Random, state: State) -> Iterator[State]:
+    """Each action is as likely as any other, however many arguments it has."""
     for _ in range(WALK):
-        after = list(successors(machine, state))
-        if not after:
+        after = next(_at_random(machine, chance, state), None)
+        if after is None:
             return
-        seen.update(dict.fromkeys(after))
-        state = chance.choice(after)
+        yield (state := after)
+
+
+def _at_random(machine: Machine, chance: random.Random, state: State) -> Iterator[State]:
+    for runner in chance.sample(machine.runners, len(machine.runners)):
+        with suppress(EvaluationError):
+            choices = list(machine.arguments(runner, state))
+            chance.shuffle(choices)
+            for args in choices:
+                if found := [one for one in machine.runs(runner, state, args) if one != state]:
+                    yield from filter(machine.within_limits, [chance.choice(found)])
 
 
 #: For each choice of arguments of a function the truth of its atoms; None if that cannot be evaluated.
@@ -265,11 +275,3 @@ def _row(bits: Sequence[int], truths: tuple[Value, ...] | None) -> int | None:
 def _choices(kinds: Sequence[ty.Type]) -> list[tuple[Value, ...]]:
     """Every choice of values of these types."""
     return list(itertools.product(*(list(values_of(kind)) for kind in kinds)))
-
-
-def made(spec: core.Spec, sizes: Sizes) -> Instance | None:
-    """The instance of a specification with atoms; None if the sizes do not fit it."""
-    try:
-        return instantiate(spec, None, dict(sizes.values))
-    except SpecError:
-        return None

@@ -19,7 +19,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Machine
-from pyspec.prove.counterexamples.sizes import Sizes
+from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import rows
 from pyspec.prove.lemmas.vocabulary import BOOL, Variables, op, predicates, quantified
 
@@ -71,7 +71,7 @@ def _follow(
 ) -> None:
     """Notes the changes that the steps from some of these states make."""
     functions = tuple(core.Function(_name(at), one.params, BOOL, one.body) for at, one in enumerate(several))
-    made = rows.made(replace(spec, functions=(*spec.functions, *functions)), sizes)
+    made = instance(replace(spec, functions=(*spec.functions, *functions)), sizes, ())
     if made is None:
         return
     machine, until = Machine(made), time.monotonic() + SECONDS

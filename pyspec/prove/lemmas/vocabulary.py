@@ -15,12 +15,13 @@ from functools import partial
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.walk import expressions, nodes, rewritten
+from pyspec.prove.lemmas import mined
 
 BOOL = ty.Bool()
 #: How many parameters a predicate may have.
 MOST_PARAMETERS = 3
 #: How many atoms of one template are kept; hints come first.
-MOST_ATOMS = 110
+MOST_ATOMS = 200
 #: In how many ways one message's fields are filled with variables.
 MOST_FILLINGS = 12
 Variables = tuple[tuple[str, ty.Type], ...]
@@ -85,24 +86,30 @@ class Depth(enum.Enum):
     HINTS = "hints"
     SOME = "hints, also of something that exists"
     ALL = "all"
+    JOINS = "all, and joins of two relations"
+
+
+HINTED = (Depth.HINTS, Depth.SOME)
 
 
 def templates(spec: core.Spec, count: int, depth: Depth = Depth.ALL) -> Iterator[Template]:
     """Every template of a specification with so many variables."""
     types = _quantified(spec)
+    own = [] if has_hints(spec) else [*mined.guards(spec), *mined.projections(spec)]
+    own += mined.joins(spec) if depth is Depth.JOINS else []
     for chosen in itertools.combinations_with_replacement(range(len(types)), count):
         kinds = [types[one] for one in chosen]
         if any(chosen.count(one) > _most(types[one], count, depth) for one in chosen):
             continue
         variables = _named(spec, kinds)
-        found = _Atoms(spec, variables, depth).all()
+        found = _Atoms(spec, variables, depth).all(own)
         if found and _all_used(variables, [atom for atom, _ in found]):
             yield Template(variables, tuple(atom for atom, _ in found), tuple(cost for _, cost in found))
 
 
 def _most(of: ty.Type, count: int, depth: Depth) -> int:
     """How many variables of one type a template has: many make many rows."""
-    return 3 if isinstance(of, ty.Sort) and (depth is not Depth.ALL or count <= 3) else 2
+    return 3 if isinstance(of, ty.Sort) and (depth in HINTED or count <= 3) else 2
 
 
 def _quantified(spec: core.Spec) -> list[ty.Type]:
@@ -141,6 +148,7 @@ def _named(spec: core.Spec, kinds: Sequence[ty.Type]) -> Variables:
     used |= {var.name for var in spec.vars} | {function.name for function in spec.functions}
     used |= {decl.name for decl in spec.consts} | {flaw.name for flaw in spec.flaws} | {*spec.types}
     used |= {member for kind in spec.types.values() if isinstance(kind, ty.Enum) for member in kind.members}
+    used |= {f"x_{depth + 1}" for depth in range(mined.MOST_QUANTIFIERS)}
     found: list[tuple[str, ty.Type]] = []
     for kind in kinds:
         first = getattr(kind, "name", "k")[0].lower()
@@ -185,12 +193,20 @@ class _Atoms:
             for node in expressions(action)
         )
 
-    def all(self) -> list[tuple[core.Expr, int]]:
+    def all(self, own: Sequence[mined.Predicate]) -> list[tuple[core.Expr, int]]:
         """Atoms with their costs, each once, hints first; where there are hints, quorums are left to them."""
         found: dict[core.Expr, int] = {}
-        for atom, cost in itertools.chain(self._hints(), self._plain(), () if self.hinted else self._quorums()):
+        for atom, cost in itertools.chain(
+            self._hints(), self._plain(), self._mined(own), () if self.hinted else self._quorums()
+        ):
             found.setdefault(atom, cost)
         return list(itertools.islice(found.items(), MOST_ATOMS))
+
+    def _mined(self, own: Sequence[mined.Predicate]) -> Iterator[tuple[core.Expr, int]]:
+        for one in own:
+            for args in itertools.product(*(list(self._keys(param.type)) for param in one.params)):
+                if len(set(args)) == len(args):
+                    yield one.of(dict(zip(one.params, args))), 2
 
     def _of_kind(self, of: ty.Type) -> list[core.Expr]:
         return [local for local in self.locals if kind_of(local.type) == kind_of(of)]
@@ -223,12 +239,12 @@ class _Atoms:
         yield from ((atom, 1) for atom in self._comparisons(terms))
 
     def _bases(self) -> list[core.Expr]:
-        """What atoms speak of: the variables of the state, and constants that are relations. Not maps: what they lead
-        to can be followed for ever."""
-        if self.depth is not Depth.ALL:
+        """What atoms speak of: the variables, and constants that are relations or elements. Not maps: what
+        they lead to can be followed for ever."""
+        if self.depth in HINTED:
             return []
         found: list[core.Expr] = [core.StateVar(v.type, v.name) for v in self.spec.vars if v.kind != "budget"]
-        shown = (ty.Bool, ty.Set)
+        shown = (ty.Bool, ty.Set, ty.Sort)
         consts = (decl for decl in self.spec.consts if isinstance(decl.type, shown) and decl.quorum is None)
         return [*found, *(core.Const(decl.type, decl.name) for decl in consts)]
 

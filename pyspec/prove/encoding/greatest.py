@@ -1,0 +1,72 @@
+"""A finite set that is not empty has a greatest element, which no first-order axiom can say of all sets.
+
+So it is said where it is asked for. To prove `exists m in S: P(m) and all x in T: R(x, m)`, one may assume: if R is
+total and transitive on the elements of S with P, and there are some, then one of them is above all of them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import BOOL
+from pyspec.model.instances.walk import expressions, locals_in
+
+
+def with_greatest(goal: core.Expr) -> core.Expr:
+    """A goal that means the same, and brings along what finiteness says of it."""
+    if isinstance(goal, core.Op) and goal.op in ("and", "or"):
+        return replace(goal, args=tuple(map(with_greatest, goal.args)))
+    if isinstance(goal, core.Op) and goal.op == "implies":
+        return replace(goal, args=(goal.args[0], with_greatest(goal.args[1])))
+    if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(goal)):
+        return _op("implies", known, goal)
+    return replace(goal, body=with_greatest(goal.body)) if isinstance(goal, core.Quant | core.LetExpr) else goal
+
+
+def _principle(goal: core.Quant) -> core.Expr | None:
+    *tests, last = goal.body.args if isinstance(goal.body, core.Op) and goal.body.op == "and" else (goal.body,)
+    of = goal.domain.type
+    if not (isinstance(last, core.Quant) and last.kind == "all" and isinstance(of, ty.Set) and _is_finite(goal.domain)):
+        return None
+    compares = any(isinstance(one, core.Call) or getattr(one, "op", "") in _ORDER for one in expressions(last.body))
+    if getattr(last.domain.type, "item", None) != of.item or goal.var in locals_in(last.domain) or not compares:
+        return None
+    a, b, c = (core.Local(of.item, f"{goal.var} {number}") for number in range(3))
+    true = core.Lit(BOOL, True)
+    among = core.SetComp(
+        of, (core.Gen(goal.var, goal.domain),), _op("and", true, *tests), core.Local(of.item, goal.var)
+    )
+
+    def below(x: core.Expr, m: core.Expr) -> core.Expr:
+        return core.LetExpr(BOOL, last.var, x, core.LetExpr(BOOL, goal.var, m, last.body))
+
+    def each(kind: str, body: core.Expr, *variables: core.Local) -> core.Expr:
+        for one in variables:
+            body = core.Quant(BOOL, kind, one.name, among, body)
+        return body
+
+    total = each("all", _op("or", below(a, b), below(b, a)), a, b)
+    transitive = each("all", _op("implies", _op("and", below(a, b), below(b, c)), below(a, c)), a, b, c)
+    greatest = each("exists", each("all", below(a, b), a), b)
+    return _op("implies", _op("and", each("exists", true, a), total, transitive), greatest)
+
+
+_ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
+
+
+def _is_finite(domain: core.Expr) -> bool:
+    """Sorts and ranges are finite, and so is what is made of variables and constants; `int` is not."""
+    bounded = (ty.Sort, ty.Enum, ty.Range)
+    if isinstance(domain.type, ty.Set) and isinstance(domain.type.item, bounded):
+        return True
+    return not any(
+        (isinstance(one, core.Domain) and not isinstance(one.of, bounded))
+        or (isinstance(one, core.Call | core.Local) and not isinstance(one.type, bounded))
+        for one in expressions(domain)
+    )
+
+
+def _op(name: str, *args: core.Expr) -> core.Expr:
+    return core.Op(BOOL, name, args)

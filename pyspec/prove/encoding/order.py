@@ -1,0 +1,96 @@
+"""Ordered types. A sort whose elements are only compared has a relation, with which proofs stay decidable; one that is
+counted (`next`, `prev`, `index`) has positions."""
+
+from __future__ import annotations
+
+import z3
+
+from pyspec.lang.core import types as ty
+from pyspec.prove.encoding.logic import Term, Truth, at_most, conj, disj, ite, less, neg
+from pyspec.prove.encoding.universe import Universe
+from pyspec.prove.encoding.values import Val
+
+
+def index(u: Universe, of: ty.Type, a: Term) -> Term:
+    """The position of an enum member or of an element of an ordered sort, from 0."""
+    if isinstance(of, ty.Sort) and not u.finite:
+        u.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: _order(u, of))
+        return u.apply(f"index:{of.name}", (a,), ty.Int())
+    assert isinstance(of, ty.Enum | ty.Sort)
+    members = u.members(of)
+    for at, member in enumerate(members):
+        if member.eq(a):
+            return at
+    found: Term = len(members) - 1
+    for at in reversed(range(len(members) - 1)):
+        found = ite(a == members[at], at, found)
+    return found
+
+
+def size(u: Universe, of: ty.Sort) -> Term:
+    """How many elements an ordered sort has."""
+    return len(of.elements or ()) if u.finite else u.apply(f"size:{of.name}", (), ty.Int())
+
+
+def nth(u: Universe, of: ty.Enum | ty.Sort, at: Term) -> Term:
+    """The member at a position (arbitrary if there is none)."""
+    if isinstance(of, ty.Sort) and not u.finite:
+        return u.apply(f"at:{of.name}", (at,), of)
+    members = u.members(of)
+    if isinstance(at, int):
+        return members[min(max(at, 0), len(members) - 1)]
+    found = members[-1]
+    for position in reversed(range(len(members) - 1)):
+        found = ite(at == position, members[position], found)
+    return found
+
+
+def _order(u: Universe, of: ty.Sort) -> Truth:
+    a, b, i = z3.Const("%0", u.sort(of)), z3.Const("%1", u.sort(of)), z3.Const("%2", z3.IntSort(u.ctx))
+    count, back = size(u, of), nth(u, of, i)
+
+    def place(x: Term) -> Term:
+        return u.apply(f"index:{of.name}", (x,), ty.Int())
+
+    return conj((
+        z3.ForAll([a, b], z3.Implies(place(a) == place(b), a == b)),
+        z3.ForAll([a], z3.And(place(a) >= 0, place(a) < count)),
+        z3.ForAll([i], z3.Implies(z3.And(i >= 0, i < count), place(back) == i)),
+    ))  # fmt: skip
+
+
+def before(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
+    """a < b in an ordered type."""
+    if isinstance(of, ty.Option):
+        both = conj((a.defined, b.defined, before(u, of.item, a.value, b.value)))
+        return disj((conj((neg(a.defined), b.defined)), both))
+    if _only_compared(u, of):
+        return neg(until(u, of, b, a))
+    if isinstance(of, ty.Enum | ty.Sort):
+        return less(index(u, of, a), index(u, of, b))
+    return less(a, b)
+
+
+def until(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
+    """a <= b in an ordered type."""
+    if isinstance(of, ty.Option):
+        return disj((neg(a.defined), conj((b.defined, until(u, of.item, a.value, b.value)))))
+    if isinstance(of, ty.Sort) and _only_compared(u, of):
+        u.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: _total(u, of))
+        return a.eq(b) or u.apply(f"until:{of.name}", (a, b), ty.Bool())
+    if isinstance(of, ty.Enum | ty.Sort):
+        return at_most(index(u, of, a), index(u, of, b))
+    return at_most(a, b)
+
+
+def _only_compared(u: Universe, of: ty.Type) -> bool:
+    return isinstance(of, ty.Sort) and not u.finite and of.name not in u.counted
+
+
+def _total(u: Universe, of: ty.Sort) -> Truth:
+    a, b, c = (z3.Const(f"%{at}", u.sort(of)) for at in range(3))
+    ab, ba, bc, ac = (until(u, of, *pair) for pair in ((a, b), (b, a), (b, c), (a, c)))
+    return conj((
+        z3.ForAll([a, b], z3.And(z3.Or(ab, ba), z3.Implies(z3.And(ab, ba), a == b))),
+        z3.ForAll([a, b, c], z3.Implies(z3.And(ab, bc), ac)),
+    ))  # fmt: skip

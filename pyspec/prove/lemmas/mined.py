@@ -1,0 +1,176 @@
+"""Predicates with quantifiers, for a specification without hints: from its guards, invariants and relations.
+
+Lemmas often say that a guard was true (a quorum has voted), that it can still become true (a quorum has voted or
+may), or where something has come from (there is a request that this response fits).
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import NamedTuple
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import BOOL
+from pyspec.model.instances.walk import expressions, locals_in, nodes, parts, rewritten
+
+#: A mined predicate has at most so many parameters, and so many quantifiers.
+MOST_PARAMETERS, MOST_QUANTIFIERS = 4, 3
+
+
+class Predicate(NamedTuple):
+    """A condition on its parameters; equal ones have equal names."""
+
+    params: tuple[core.Local, ...]
+    body: core.Expr
+
+    def of(self, args: Mapping[core.Local, core.Expr]) -> core.Expr:
+        """With other expressions for some parameters."""
+        return _put(self.body, {param.name: value for param, value in args.items()})
+
+
+def guards(spec: core.Spec) -> list[Predicate]:
+    """The parts of guards and invariants that have a quantifier; that those about a quorum can still hold."""
+    found = [one for action in spec.actions for one in _of_action(action)]
+    for prop in spec.properties:
+        if prop.kind in ("invariant", "lemma"):
+            found += [one for one in expressions(prop.body) if isinstance(one, core.Quant) and one.kind == "exists"]
+    return _predicates([*found, *(weaker for one in found for weaker in _possible(spec, one))])
+
+
+def projections(spec: core.Spec) -> list[Predicate]:
+    """That a relation has a row with these values in some of its columns."""
+    return _predicates([
+        _exists(hidden, one.body)
+        for one in _relations(spec)
+        for count in range(1, len(one.params))
+        for hidden in itertools.combinations(one.params, count)
+    ])  # fmt: skip
+
+
+def joins(spec: core.Spec) -> list[Predicate]:
+    """That two relations have the same value in one column."""
+    found = []
+    for one, other in itertools.combinations(_relations(spec), 2):
+        apart = {param: replace(param, name=f"other {param.name}") for param in other.params}
+        for mine, theirs in itertools.product(one.params, other.params):
+            if mine.type == theirs.type and len(one.params) + len(other.params) <= 5:
+                found.append(_exists((mine,), core.Op(BOOL, "and", (one.body, other.of(apart | {theirs: mine})))))
+    return _predicates(found)
+
+
+def _relations(spec: core.Spec) -> list[Predicate]:
+    """Sets of elements, of tuples and of records, and maps to these or to truth values."""
+    found = []
+    bases: list[core.Expr] = [core.StateVar(var.type, var.name) for var in spec.vars]
+    for term in (*bases, *(core.Const(decl.type, decl.name) for decl in spec.consts)):
+        numbers = itertools.count()
+        while isinstance(term.type, ty.Map):
+            term = core.Op(term.type.value, "map.at", (term, _row(term.type.key, numbers)))
+        if isinstance(term.type, ty.Set):
+            term = core.Op(BOOL, "set.in", (_row(term.type.item, numbers), term))
+        found += [term] if term.type == BOOL else []
+    return _predicates(found, most=6)
+
+
+def _row(of: ty.Type, numbers: Iterator[int]) -> core.Expr:
+    if isinstance(of, ty.Tuple):
+        return core.TupleExpr(of, tuple(_row(item, numbers) for item in of.items))
+    if isinstance(of, ty.Record):
+        return core.RecordExpr(of, tuple(_row(item, numbers) for _, item in of.fields))
+    return core.Local(of, f"column {next(numbers)}")
+
+
+def _conditions(action: core.Action) -> Iterator[core.Expr]:
+    """The conjuncts of an action's conditions, with what its names stand for."""
+    named: dict[str, core.Expr] = {}
+    for node in nodes(action):
+        if isinstance(node, core.Let) and not _is_simple(node.value.type):
+            named[node.name] = _put(node.value, named)
+        elif isinstance(node, core.When | core.If | core.Any) and node.cond is not None:
+            cond = _put(node.cond, named)
+            yield from cond.args if isinstance(cond, core.Op) and cond.op == "and" else (cond,)
+
+
+def _of_action(action: core.Action) -> Iterator[core.Expr]:
+    """A set that the action chooses, such as a quorum, is one that exists."""
+    chosen = [(p.name, p.domain) for p in action.params]
+    chosen += [(node.var, node.domain) for node in nodes(action) if isinstance(node, core.Any)]
+    for found in (one for cond in _conditions(action) for one in _outermost(cond)):
+        for name, domain in reversed(chosen):
+            if isinstance(getattr(domain.type, "item", None), ty.Set) and name in locals_in(found):
+                found = core.Quant(BOOL, "exists", name, domain, found)
+        yield found
+
+
+def _outermost(expr: object) -> Iterator[core.Expr]:
+    """The largest conditions that are more than a connective and speak of a collection as a whole."""
+    if isinstance(expr, core.Op) and expr.op in ("and", "or", "not", "implies"):
+        for part in parts(expr):
+            yield from _outermost(part)
+    elif isinstance(expr, core.Quant) or (isinstance(expr, core.Op) and any(map(_counts, expressions(expr)))):
+        yield expr
+
+
+def _counts(expr: core.Expr) -> bool:
+    return isinstance(expr, core.Op) and expr.op in ("set.size", "set.majority", "set.subset")
+
+
+def _possible(spec: core.Spec, found: core.Expr) -> Iterator[core.Expr]:
+    """`exists q: all n in q: done(n)` with `or` a guard of an action that does it."""
+    if not (isinstance(found, core.Quant) and isinstance(each := found.body, core.Quant) and each.kind == "all"):
+        return
+    read = {one.name for one in expressions(each.body) if isinstance(one, core.StateVar)}
+    known = _free(each.body)
+    for action in spec.actions:
+        if any(isinstance(node, core.Assign) and node.var in read for node in nodes(action)):
+            for guard in _predicates(list(_conditions(action))):
+                for args in itertools.product(*([x for x in known if x.type == p.type] for p in guard.params)):
+                    if each.var in [one.name for one in args]:
+                        either = core.Op(BOOL, "or", (each.body, guard.of(dict(zip(guard.params, args)))))
+                        yield replace(found, body=replace(each, body=either))
+
+
+def _predicates(bodies: list[core.Expr], most: int = MOST_PARAMETERS) -> list[Predicate]:
+    """Those that variables can be put into, each once."""
+    found = []
+    for body in bodies:
+        free, binders = _free(body), [one for one in nodes(body) if hasattr(one, "var") or type(one) is core.LetExpr]
+        plain = len(binders) <= MOST_QUANTIFIERS and all(isinstance(one, core.Quant) for one in binders)
+        if plain and len(free) <= most and all(_is_simple(one.type) for one in free):
+            params = {one.name: core.Local(one.type, f"parameter {at}") for at, one in enumerate(free)}
+            found.append(Predicate(tuple(params.values()), _renamed(body, params, 1)))
+    return list(dict.fromkeys(found))
+
+
+def _renamed(expr: core.Expr, names: Mapping[str, core.Expr], depth: int) -> core.Expr:
+    def change(part: core.Expr) -> core.Expr | None:
+        if not isinstance(part, core.Quant):
+            return names.get(part.name) if isinstance(part, core.Local) else None
+        bound = core.Local(getattr(part.domain.type, "item", BOOL), f"x_{depth}")
+        body = _renamed(part.body, {**names, part.var: bound}, depth + 1)
+        return replace(part, var=bound.name, domain=_renamed(part.domain, names, depth), body=body)
+
+    return rewritten(expr, change)
+
+
+def _free(expr: core.Expr) -> list[core.Local]:
+    bound = {getattr(node, "var", None) for node in nodes(expr)}
+    used = (one for one in expressions(expr) if isinstance(one, core.Local) and one.name not in bound)
+    return list({one.name: one for one in used}.values())
+
+
+def _put(expr: core.Expr, given: Mapping[str, core.Expr]) -> core.Expr:
+    return rewritten(expr, lambda part: given.get(part.name) if isinstance(part, core.Local) else None)
+
+
+def _exists(hidden: tuple[core.Local, ...], body: core.Expr) -> core.Expr:
+    for one in hidden:
+        body = core.Quant(BOOL, "exists", one.name, core.Domain(ty.Set(one.type), one.type), body)
+    return body
+
+
+def _is_simple(of: ty.Type) -> bool:
+    return isinstance(of, ty.Sort | ty.Enum | ty.Range)

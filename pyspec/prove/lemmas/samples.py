@@ -1,0 +1,96 @@
+"""Reachable states to test lemmas on: with the constants of the model, and with others that the assumptions allow."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+
+import z3
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import cardinality, values_of
+from pyspec.model.data.values import Value
+from pyspec.prove.conditions import free
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.encoding.decode import Decoder, TooLarge
+from pyspec.prove.encoding.logic import Truth, neg
+from pyspec.prove.encoding.structure import equal, lift
+from pyspec.prove.encoding.universe import Universe
+from pyspec.prove.encoding.values import Val
+from pyspec.prove.lemmas import rows
+
+Values = dict[str, Value]
+#: Choices of constants besides the model's; a type of more values than MANY is left to the solver.
+CHOICES, MANY = 6, 64
+
+
+def sample(spec: core.Spec, sizes: Sizes, seconds: float, most: int) -> list[Values]:
+    """States in a random order; where constants are `free`, they stand among the variables."""
+    others = _constants(spec, sizes) if sizes.free else []
+    found = reached(spec, sizes, {}, seconds, most // 2)
+    for chosen in others:
+        found += reached(spec, sizes, chosen, seconds / len(others), most // 2 // len(others))
+    Random(0).shuffle(found)
+    return found
+
+
+def reached(spec: core.Spec, sizes: Sizes, chosen: Values, seconds: float, most: int) -> list[Values]:
+    """States that are reached with these constants in place of the model's; the initial ones first."""
+    made = instance(_with(spec, chosen), replace(sizes, free=False), ())
+    if made is None:
+        return []
+    constants = {name: made.constants[name] for name in free.names(spec) if sizes.free}
+    return [one.values() | constants for one in rows.reach(made, seconds, most).states]
+
+
+def _with(spec: core.Spec, chosen: Values) -> core.Spec:
+    """The specification whose constants have these values in every model."""
+    consts = (replace(d, default=core.Lit(d.type, chosen[d.name])) if d.name in chosen else d for d in spec.consts)
+    models = (replace(m, settings=tuple(s for s in m.settings if s.name not in chosen)) for m in spec.models)
+    return replace(spec, consts=tuple(consts), models=tuple(models))
+
+
+def _constants(spec: core.Spec, sizes: Sizes) -> list[Values]:
+    """Random values, cell by cell, as far as the assumptions let them be."""
+    assumed = tuple(prop for prop in spec.properties if prop.kind == "assume")
+    made = instance(replace(spec, properties=assumed, actions=(), refines=()), sizes, ())
+    if made is None:
+        return []
+    problem, random, found = Obligations(made.spec, finite=True), Random(0), list[Values]()
+    problem.leave_out_unsupported()
+    u, cells = (
+        problem.encoder.u,
+        {name: (made.var(name).type, problem.before[name]) for name in sorted(free.names(spec))},
+    )
+    solver = z3.SimpleSolver(ctx=u.ctx)
+    solver.set("timeout", 1000)
+    types = [one for one in problem.types() if one[0].startswith("type of")]
+    solver.add(*(u.term(formula) for _, formula in (*types, *problem.induction())))
+    for _ in range(CHOICES):
+        wishes = [u.term(one) for of, value in cells.values() for one in _wishes(u, of, value, random)]
+        while (answer := solver.check(*wishes)) == z3.unsat and (blamed := solver.unsat_core()):
+            dropped = random.choice(list(blamed))
+            wishes = [one for one in wishes if not one.eq(dropped)]
+        if answer != z3.sat:
+            break
+        try:
+            chosen = {name: Decoder(u, solver.model()).value(*cell) for name, cell in cells.items()}
+        except TooLarge:
+            break
+        found += [chosen] if chosen not in found else []
+    return found
+
+
+def _wishes(u: Universe, of: ty.Type, value: Val, random: Random) -> Iterator[Truth]:
+    if isinstance(of, ty.Map) and cardinality(of.key) <= MANY:
+        for key in values_of(of.key):
+            yield from _wishes(u, of.value, value.at(lift(u, of.key, key)), random)
+    elif isinstance(of, ty.Set) and cardinality(of.item) <= MANY:
+        for item in values_of(of.item):
+            inside = value.contains(lift(u, of.item, item))
+            yield inside if random.random() < 0.5 else neg(inside)
+    elif cardinality(of) <= MANY:
+        yield equal(u, value, lift(u, of, random.choice(values_of(of))))
