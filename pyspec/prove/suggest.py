@@ -42,8 +42,9 @@ Told = Callable[[str], None]
 MOST_CTIS, MOST_CANDIDATES = 10, 12
 #: How many more are taken for each counterexample: what the proof can do without is left out in the end.
 MORE_CANDIDATES = 1
-#: The share of its time that an obligation gets while larger instances are left to look for counterexamples in.
-EASY = 0.2
+#: The share of its time that an obligation gets while larger instances are left to look for counterexamples in,
+#: and the share of the budget that a whole proof gets at first.
+EASY, EASY_SHARE = 0.2, 0.03
 #: The share of the budget, and the most seconds, in which lemmas of a partial result are held against the explored
 #: model, and the share for a sample of one instance.
 LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
@@ -271,6 +272,8 @@ class _Search:
                 self._keep(self._without_unused(kept))
                 return "inductive", (), ""
         self.told(f"not proved for any size: {', '.join(unproved)}")
+        if time.monotonic() >= self.until:
+            return None
         while self.larger:
             if self._induce(self.larger.pop(0)):
                 return None
@@ -350,6 +353,8 @@ class _Search:
         asked = [prop for prop in self.spec.properties if prop.kind not in ("refines", "law")]
         whole = replace(self.spec, properties=(*asked, *given))
         left, proof = max(0.0, self.until - time.monotonic()), self.options.proof
+        if share < 1 and self.larger:
+            left = min(left, EASY_SHARE * len(self.inductions) ** 2 * self.options.seconds)
         limits = replace(
             proof, cti_seconds=0.0, seconds=share * proof.seconds, max_seconds=min(proof.max_seconds, left)
         )

@@ -61,7 +61,8 @@ def line(name: str, seconds: float) -> Line:
     spent = _used() - began
     lines = tuple(lemma_line(spec, one) for one in found.lemmas)
     whole = load_text(text + "\n".join(lines) + "\n")
-    return Line(name, found, lines, engine.prove(whole, options=PROOF).verdict == "proved", spent)
+    proved = found.status == "inductive" and engine.prove(whole, options=PROOF).verdict == "proved"
+    return Line(name, found, lines, proved, spent)
 
 
 def _used() -> float:

@@ -27,7 +27,7 @@ def names(spec: core.Spec) -> frozenset[str]:
 
 
 def freed(spec: core.Spec) -> core.Spec:
-    """The specification with these constants as variables."""
+    """The specification with these constants as variables; see `opened`."""
     free = {decl.name: decl for decl in spec.consts if decl.name in names(spec)}
 
     def read(expr: core.Expr) -> core.Expr | None:
@@ -37,9 +37,7 @@ def freed(spec: core.Spec) -> core.Spec:
     def first(expr: core.Expr) -> core.Expr | None:
         return plain(free[expr.name].type) if isinstance(expr, core.Const) and expr.name in free else None
 
-    frozen = tuple(
-        core.Var(d.name, d.type, None, core.Domain(ty.Set(d.type), d.type), span=d.span) for d in free.values()
-    )
+    frozen = tuple(core.Var(d.name, d.type, plain(d.type), None, span=d.span) for d in free.values())
     about = {p.name for p in spec.properties if any(read(node) for node in expressions(p))}
     properties = (_property(prop, read, prop.name in about) for prop in spec.properties)
     return dataclasses.replace(
@@ -90,6 +88,16 @@ def plain(of: ty.Type) -> core.Expr:
     if isinstance(of, ty.Record):
         return core.RecordExpr(of, tuple(plain(kind) for _, kind in of.fields))
     return core.Choose(of, "value", core.Domain(ty.Set(of), of), None)
+
+
+def opened(instance: Instance, free: frozenset[str]) -> Instance:
+    """The instance in which they begin with any value. It is for solvers: a relation has too many to list them."""
+
+    def open_(var: core.Var) -> core.Var:
+        return dataclasses.replace(var, init=None, choices=core.Domain(ty.Set(var.type), var.type))
+
+    variables = tuple(open_(var) if var.name in free else var for var in instance.spec.vars)
+    return dataclasses.replace(instance, spec=dataclasses.replace(instance.spec, vars=variables))
 
 
 def settled(instance: Instance, free: frozenset[str], state: State | None = None) -> Instance:

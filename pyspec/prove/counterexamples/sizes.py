@@ -11,7 +11,7 @@ from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.conditions import free
-from pyspec.prove.conditions.free import freed
+from pyspec.prove.conditions.free import freed, names, opened
 
 #: No sort is made larger than this in the search for a counterexample.
 LARGEST = 4
@@ -79,7 +79,8 @@ def _constants(spec: core.Spec, base: Instance) -> list[tuple[str, int]]:
 
 def instance(spec: core.Spec, sizes: Sizes, flaws: tuple[str, ...]) -> Instance | None:
     """The instance with these sizes; None if the specification does not allow them."""
-    return _instance(freed(spec) if sizes.free else spec, dict(sizes.values), flaws)
+    made = _instance(freed(spec) if sizes.free else spec, dict(sizes.values), flaws)
+    return opened(made, names(spec)) if made and sizes.free else made
 
 
 def _instance(spec: core.Spec, overrides: dict[str, int], flaws: tuple[str, ...]) -> Instance | None:

@@ -22,6 +22,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions import free
 from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
 from pyspec.prove.counterexamples.confirm import Confirmation, Target
 from pyspec.prove.counterexamples.induction import Cti
@@ -86,7 +87,7 @@ class Induction:
         self.problem.leave_out_unsupported()
         self.promises = [part for part in self.problem.step_parts if part.prop.kind == "step"]
         self.problem.step_parts = []
-        self.machine = Machine(made)
+        self.machine = Machine(free.settled(made, free.names(spec)))
         self.base = list(self.problem.parts)
         self.literals: dict[str, Any] = {}
         self.atoms: dict[tuple[core.Expr, tuple[Value, ...], int], Any] = {}

@@ -194,11 +194,13 @@ class _Atoms:
         )
 
     def all(self, own: Sequence[mined.Predicate]) -> list[tuple[core.Expr, int]]:
-        """Atoms with their costs, each once, hints first; where there are hints, quorums are left to them."""
+        """Atoms with their costs, each once, hints first. Quorums are left to hints, and at first to the guards."""
         found: dict[core.Expr, int] = {}
-        for atom, cost in itertools.chain(
-            self._hints(), self._plain(), self._mined(own), () if self.hinted else self._quorums()
-        ):
+        systems = {decl.name for decl in self.spec.consts if decl.quorum is not None}
+        parts = [part for one in own for part in expressions(one.body)] if self.depth is not Depth.JOINS else []
+        guarded = any(getattr(p, "op", "") == "set.majority" or getattr(p, "name", "") in systems for p in parts)
+        quorums = () if self.hinted or guarded else self._quorums()
+        for atom, cost in itertools.chain(self._hints(), self._plain(), self._mined(own), quorums):
             found.setdefault(atom, cost)
         return list(itertools.islice(found.items(), MOST_ATOMS))
 

@@ -1,0 +1,102 @@
+"""Majorities of configurations, greatest elements, and published protocols: what is true is proved, and no more."""
+
+import re
+from itertools import product
+from pathlib import Path
+
+import pytest
+import z3
+
+from pyspec.lang import load_text
+from pyspec.prove import engine
+from pyspec.prove.lemmas.spell import lemma_line
+from tests.prove import lemma_table
+
+PUBLISHED = {path.stem: path.read_text() for path in sorted((Path(__file__).parent / "published").glob("*.pspec"))}
+
+
+def proved(text, seconds=60):
+    options = engine.Options(seconds=seconds, cti_seconds=0, threads=1, use_cache=False)
+    return engine.prove(load_text(text), options=options).verdict == "proved"
+
+
+def test_the_laws_of_majorities_follow_from_counting():
+    """An integer for each region of the Venn diagram of four sets."""
+    regions = {inside: z3.FreshInt() for inside in product((False, True), repeat=4)}
+    p, c, q, d = ({inside for inside in regions if inside[n]} for n in range(4))
+
+    def size(some):
+        return z3.Sum([regions[inside] for inside in sorted(some)])
+
+    def most(part, whole):
+        return 2 * size(part) > size(whole)
+
+    def follows(claim, *given):
+        return z3.Solver().check(*(n >= 0 for n in regions.values()), *given, z3.Not(claim)) == z3.unsat
+
+    assert follows(size(q) > 0, most(q, c)) and follows(most(q, c), size(q) > 0, size(c - q) == 0)
+    assert follows(most(q, d), most(p, c), size(p - q) == 0, size(d - c) == 0)
+    both = (most(p, c), most(q, d), size(p - c) == 0, size(q - d) == 0)
+    assert follows(size(p & q) > 0, *both, size(c ^ d) <= 1)
+    assert not follows(size(p & q) > 0, *both, size(c ^ d) <= 2)
+    assert follows(most(q, c) == (size(q) > size(c) / 2))
+
+
+RANKS = """protocol ranks
+sort Node
+const TOP: int = 2
+var rank: map[Node, 0..TOP] = {n: 0 for n in Node}
+var up: set[Node] = {}
+action change(n: Node, k in 0..TOP, some in subsets(Node)):
+    rank[n] = k
+    up = some
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize(
+    ("claim", "true"),
+    [
+        ("up != {} implies exists m in up: all x in up: rank[x] <= rank[m]", True),
+        ("up != {} implies exists m in up: all x in up: rank[x] >= rank[m]", True),
+        ("up != {} implies exists m in up: all x in up: x == m or rank[x] < rank[m]", False),
+        ("up != {} implies exists m in up: all x in Node: rank[x] <= rank[m]", False),
+        ("all n in Node: rank[n] > 0 implies exists m in up: all x in up: rank[x] <= rank[m]", False),
+        ("all n in up: (0 if rank[n] == 0 else 1 if n in up else none) != none", True),
+    ],
+)
+def test_a_claim_of_ranks(claim, true):
+    assert proved(f"{RANKS}invariant claim: {claim}\n", 60 if true else 1) == true
+
+
+@pytest.mark.parametrize("name", PUBLISHED)
+def test_a_published_protocol_is_proved(name):
+    assert proved(PUBLISHED[name])
+
+
+@pytest.mark.parametrize(
+    ("name", "right", "wrong"),
+    [
+        ("one_change", "else OLD + {CHANGED}", "else {CHANGED}"),
+        ("one_change", "votes[s] & config[s]", "votes[s]"),
+        ("gateway", "when a in known", "when a != b"),
+        ("simple_election", "p & q != {}", "p | q != {}"),
+        ("echo_broadcast", "not q <= FAULTY", "q != {}"),
+    ],
+)
+def test_with_a_mistake_it_is_not(name, right, wrong):
+    assert not proved(PUBLISHED[name].replace(right, wrong), 1)
+
+
+def test_a_constant_with_too_many_values_to_list_varies_all_the_same():
+    assert lemma_table.line("ring_election", 300).proved
+
+
+SEARCHED = [pytest.param(n, marks=[pytest.mark.slow] * (n != "gateway")) for n in PUBLISHED if n != "retransmit"]
+
+
+@pytest.mark.parametrize("name", SEARCHED)
+def test_its_lemmas_are_found_without_hints(name):
+    bare = re.sub(r"^lemma .*\n( .*\n)*", "", PUBLISHED[name], flags=re.MULTILINE)
+    spec, found = lemma_table.searched(bare, 300)
+    assert found.lemmas and proved(bare + "".join(f"{lemma_line(spec, one)}\n" for one in found.lemmas))
