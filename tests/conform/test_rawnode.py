@@ -173,3 +173,13 @@ def test_a_vote_without_a_request(mapping: TraceMapping, log: list[Record], tmp_
     assert log[asked]["event"]["nid"] == log[at]["event"]["nid"]
     result = checked(mapping, [*log[:asked], *log[asked + 1 : at + 1]], tmp_path)
     assert result.rejection is not None and result.rejection.line in range(asked + 1, at + 1), result.text()
+
+
+@pytest.mark.parametrize("lacking", [None, "BecomeLeader", "Commit"])
+def test_majorities_are_counted_among_the_voters_of_a_node(mapping, log, lacking, tmp_path):
+    """Four servers of seven never speak: that is a mistake only where a line counts them among the voters."""
+    servers, records = list("1234567"), json.loads(json.dumps(log))
+    for event in (record["event"] for record in records if record["event"]["name"] == lacking):
+        event["conf"][0] = servers[:6]
+    result = mapping.validate([write(tmp_path / "log.jsonl", records)], {"Server": servers})
+    assert (result.rejection and records[result.rejection.line - 1]["event"]["name"]) == lacking

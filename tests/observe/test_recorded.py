@@ -44,9 +44,10 @@ def test_an_entry_that_etcd_saved_with_a_later_term_without_a_leader(capsys: Sai
     assert observed(capsys, "etcd", *servers(HERE / "etcd_paused"), code=0)["verdict"] == "accepted"
 
 
-def test_etcd_with_a_disk_that_was_lost(capsys: Said) -> None:
-    trace = observed(capsys, "etcd", *servers(HERE / "etcd_blank_disk"), code=1)
-    assert trace["rejection"]["record"]["said"] == "n2 has stopped, with 3 entries on its disk"
+@pytest.mark.parametrize("folder", ["etcd_blank_disk", "etcd_two_leaders"])
+def test_etcd_with_a_disk_that_was_lost(folder: str, capsys: Said) -> None:
+    trace = observed(capsys, "etcd", *servers(HERE / folder), code=1)
+    assert trace["rejection"]["record"]["said"].startswith("n2 starts with an empty disk")
     assert suspects(trace) == {"blank_restart"}
 
 

@@ -37,6 +37,6 @@ def test_an_entry_that_differs_is_found_in_a_later_stretch(monkeypatch, capsys):
 
 
 def test_a_cluster_that_grew_from_one_server_through_a_snapshot(capsys):
-    assert verdicts("etcd_grown", capsys) == ["accepted"]
+    assert verdicts("etcd_grown", capsys) == ["accepted"] * 3
     assert guarded(["observe", "etcd", str(HERE / "etcd_grown" / "n2")]) == 2
     assert "the cluster has 3 servers" in capsys.readouterr().err

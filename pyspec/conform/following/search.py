@@ -13,7 +13,7 @@ import itertools
 from collections import deque
 from collections.abc import Callable
 
-from pyspec.conform.following.detours import Detours
+from pyspec.conform.following.detours import FEW, Detours
 from pyspec.conform.following.explore import Explorer
 from pyspec.conform.following.moments import NO_EVENT, Event, Limits, Moment, Node, Silent
 from pyspec.conform.following.pools import Covering
@@ -87,7 +87,11 @@ class Search(Explorer):
         self.events += 1
         cut = self.cut
         self.cut = (cut[0] + 1,) if self._single else (*cut[:chain], cut[chain] + 1, *cut[chain + 1 :])
-        if len(history) > self.limits.window:
+        self._forget()
+
+    def _forget(self) -> None:
+        history = self.history
+        while len(history) > self.limits.window:
             gone = history.popleft()
             if gone.aside:
                 self.conclusive = False
@@ -97,6 +101,8 @@ class Search(Explorer):
 
     def _go_back(self) -> bool:
         """Tries what was left aside, until one more event is explained. False if nothing helps."""
+        if self.limits.silent and self._single and self._nearby():
+            return True
         moments = [*self.history, Moment(self.cut, self.states, NO_EVENT, self._aside)]
         if self.feed.single and not self.limits.silent and not any(moment.aside for moment in moments):
             return False
@@ -119,6 +125,18 @@ class Search(Explorer):
         self.more_silent = more
         self.conclusive = self.conclusive and more is False
         return False
+
+    def _nearby(self) -> bool:
+        """Whether silent steps right before the event explain it, as they mostly do: that costs no look back."""
+        here = [Moment(self.cut, self.states, NO_EVENT, self._aside)]
+        found = self.levels(here, [FEW], sum(self.cut) + 1)
+        if found is not None:
+            history = self.history
+            self._adopt(here, *found)
+            history.extend(self.history)
+            self.history = history
+            self._forget()
+        return found is not None
 
     def _detour(self, moments: list[Moment]) -> bool:
         """Whether one file had only gone on too early."""

@@ -7,10 +7,11 @@ entry, and the election of that term as one without a dissenting vote.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import islice
+from itertools import islice, takewhile
 
 from pyspec.observe.etcd.wal import Entry, Log, State, Written, written
 
@@ -64,9 +65,11 @@ class _Meeting:
     votes: tuple[int, ...]
 
 
-def stretches(logs: Sequence[Log], after: int) -> Iterator[Stretch]:
-    """The logs from their beginning, or, if `after` is not 0, from the first meeting after that entry."""
-    readers = [_Reader(written(log), after) for log in logs]
+def stretches(logs: Sequence[Log], after: int, before: float = math.inf) -> Iterator[Stretch]:
+    """The logs from their beginning, or, if `after` is not 0, from the first meeting after that entry; to their end,
+    or to the last meeting `before` an entry."""
+    early = (takewhile(lambda one: getattr(one[0], "index", 0) < before, written(log)) for log in logs)
+    readers = [_Reader(records, after) for records in early]
     start: _Meeting | None = None
     while reading := [reader for reader in readers if not reader.ended]:
         behind = min(reading, key=lambda reader: reader.index)
@@ -83,8 +86,12 @@ def stretches(logs: Sequence[Log], after: int) -> Iterator[Stretch]:
             if not skipping:
                 yield _from(start, parts)
             start = end
-    if start is not None or not after:
+    if start is None and after:
+        return
+    if before == math.inf:
         yield _from(start, [reader.held for reader in readers])
+    elif meetings := _meetings(readers, {log.id for log in logs}):
+        yield _from(start, [reader.take(reader.met[meetings[-1].entry][0]) for reader in readers])
 
 
 def _meetings(readers: Sequence[_Reader], servers: set[int]) -> list[_Meeting]:

@@ -10,18 +10,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import google_crc32c
+
 from pyspec.observe.sources import unfit
 
 METADATA, ENTRY, STATE, CRC, SNAPSHOT = range(1, 6)
 CONFIG_CHANGE = 1  #: the type of an entry that changes the members
-ADD, REMOVE = 0, 1  #: types of such changes; the others leave the voters as they are
-
-#: The checksum of RFC 3720 (Castagnoli), a byte at a time.
-CASTAGNOLI = []
-for _byte in range(256):
-    for _ in range(8):
-        _byte = _byte >> 1 ^ (0x82F63B78 if _byte & 1 else 0)
-    CASTAGNOLI.append(_byte)
+ADD, REMOVE, LEARNER = 0, 1, 3  #: types of such changes; only the first two change the voters
 
 Message = dict[int, Any]  # numbers and bytes
 
@@ -58,8 +53,8 @@ Written = tuple[Entry | State | Snapshot, str]
 
 @dataclass
 class Log:
-    """What a log says of the cluster. `first` is its first entry, `changed` the last one that changed the voters after
-    the cluster began, `commit` how far it knows the log to be committed."""
+    """What a log says of the cluster. `first` is its first entry, `commit` how far it knows the log to be committed;
+    `eras` has the voters from each entry on that changed them, the first ones from 0."""
 
     folder: Path
     id: int = 0
@@ -67,7 +62,7 @@ class Log:
     names: dict[int, str] = field(default_factory=dict)
     voters: set[int] = field(default_factory=set)
     first: int = 0
-    changed: int = 0
+    eras: dict[int, frozenset[int]] = field(default_factory=dict)
     commit: int = 0
 
 
@@ -108,7 +103,7 @@ def survey(path: Path) -> Log:
 
 def _voters(log: Log, changes: list[tuple[Entry, Message]]) -> None:
     """Those of the last snapshot, if there is one, and what committed entries have made of them."""
-    known = 0
+    known, committed, learners = 0, [], set()
     for file in sorted(wal_folder(log.folder).parent.glob("snap/*.snap"))[-1:]:
         about = message(message(message(file.read_bytes())[2])[2])
         known, log.voters = about[2], {value for number, value in _fields(about[1]) if number == 1}
@@ -118,9 +113,16 @@ def _voters(log: Log, changes: list[tuple[Entry, Message]]) -> None:
         if context.startswith(b"{") and (name := json.loads(context).get("name")):
             log.names[who] = name
         if kind in (ADD, REMOVE) and entry.index <= log.commit:
-            log.changed = entry.index if entry.term > 1 else 0
+            committed += [(entry.index, kind, who)] if entry.term > 1 else []
             if entry.index > known:
                 (log.voters.add if kind == ADD else log.voters.discard)(who)
+        elif kind == LEARNER:
+            learners.add(who)
+    voters, learners = frozenset(log.voters), learners - {who for _, kind, who in committed if kind == ADD}
+    for index, kind, who in reversed(committed):
+        log.eras[index] = voters
+        voters = voters - {who} if kind == ADD else voters | ({who} - learners)
+    log.eras[0] = voters
 
 
 def written(log: Log) -> Iterator[Written]:
@@ -179,10 +181,7 @@ def _records(file: Path, last: bool, verify: bool) -> Iterator[tuple[int, Messag
 
 def checksum(data: bytes, start: int) -> int:
     """The checksum of all records so far."""
-    crc = start ^ 0xFFFFFFFF
-    for byte in data:
-        crc = CASTAGNOLI[(crc ^ byte) & 255] ^ crc >> 8
-    return crc ^ 0xFFFFFFFF
+    return int(google_crc32c.extend(start, data))
 
 
 def message(data: bytes) -> Message:
