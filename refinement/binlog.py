@@ -5,8 +5,8 @@ from dataclasses import replace
 from typing import Any
 
 from impl import binlog as code
-from impl.binlog import Position, State
-from impl.runtime.core.effects import Persist, Request, Rewrite
+from impl.binlog import Events, Position, State
+from impl.runtime.core.effects import Persist, Request, Rewrite, Send
 from impl.runtime.services.timeless import STORE
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom
@@ -79,6 +79,17 @@ class BinlogMapping(ListClients, TentativeMapping):
         resumes = [] if walk.get("Server.member", me) else ["resume"]
         for action in ("crash", "restart", *resumes, *["recover"] * (s.source == s.me)):
             walk.take(action, me)
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Only what is on disk is shipped, and a replica that has stopped takes none of it."""
+        yield from super().demands(walk, step)
+        for one in (effect.message for effect in step.effects if isinstance(effect, Send)):
+            if isinstance(one, Events) and one.first + len(one.entries) > walk.facts["disk", step.node][0][2] + 1:
+                yield f"{step.node} ships transactions that are not on its disk"
+        old, new = step.before, step.after
+        shipped = isinstance(getattr(step.event, "message", None), Events)
+        if shipped and old.stopped and old.sources == new.sources and new.end > old.end:
+            yield f"{step.node} has stopped for a failover, and takes more transactions"
 
     def visible(self, walk: Walk, step: Step, event: Request) -> int:
         """The engine; at a source it is that of the specification."""

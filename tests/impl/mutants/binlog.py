@@ -7,7 +7,7 @@ from tests.impl.mutants.tentative import SERVICE
 MUTANTS = (
     edited("asynchronous", Binlog, "finish", "wait == NEVER", "True"),
     edited("commits_first", Binlog, "finish", "wait == AFTER_SYNC", "False"),
-    edited("ships_unflushed", Binlog, "finish", "first, s.flushed", "first, s.end"),
+    edited("ships_unflushed", Binlog, "finish", "else s.executed)", "else s.executed); s.flushed = s.end"),
     edited("acks_before_flush", Binlog, "on_events", "s.position", "s.position, False"),
     edited("receives_when_stopped", Binlog, "on_events", " or s.stopped", ""),
     edited("stop_in_memory", Binlog, "stop", "turn.persist(Follows(s.sources, True))", "pass"),

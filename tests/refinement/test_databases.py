@@ -1,0 +1,48 @@
+"""The databases' replication against its specifications: clean as it is, rejected with a mistake."""
+
+from random import Random
+
+import pytest
+
+from refinement import binlog, galera, replica_set
+from refinement.harness.following.worlds import Judged
+from refinement.harness.ways.steering import Steering, never_tried
+from tests.impl.mutants import binlog as shipping
+from tests.impl.mutants import galera as certifying
+from tests.impl.mutants import replica_set as pulling
+from tests.refinement import hold
+
+MUTANTS = {replica_set.MAPPING: pulling.MUTANTS, binlog.MAPPING: shipping.MUTANTS, galera.MAPPING: certifying.MUTANTS}
+MISTAKES = [pytest.param(m, one, id=f"{m.protocol.name}-{one.name}") for m in MUTANTS for one in MUTANTS[m]]
+
+
+@pytest.mark.parametrize("mapping", MUTANTS, ids=lambda mapping: mapping.protocol.name)
+def test_walks_and_simulated_clusters_take_steps_of_the_specification(mapping):
+    assert hold.walks(mapping, range(2)) is None
+    assert hold.simulations(mapping, range(1), 4.0) is None
+
+
+@pytest.mark.parametrize(("mapping", "mistake"), MISTAKES)
+def test_a_mistake_is_rejected(mapping, mistake):
+    with mistake.planted():
+        rejection = next(filter(None, (hold.walks(mapping, range(n, n + 1)) for n in range(1, 60))), None)
+    assert rejection is not None and rejection.kind != "stopped"
+
+
+def steered(count):
+    mapping, known, random = binlog.MAPPING, Steering(), Random(1)
+    fresh = Judged(mapping, mapping.walks()[0])
+    return known, next(filter(None, (known.walk(known.start(fresh, random), random) for _ in range(count))), None)
+
+
+def test_steered_walks_say_what_they_have_not_come_to():
+    known, wrong = steered(12)
+    assert wrong is None and any(start.choices for start in known.starts.values())
+    assert "flush" in never_tried(binlog.MAPPING, set())
+    left = never_tried(binlog.MAPPING, known.tried)
+    assert "flush" not in left and any(one.startswith("impl/binlog.py:") for one in left)
+
+
+def test_a_steered_walk_that_goes_wrong_is_given_from_its_beginning():
+    with next(one for one in shipping.MUTANTS if one.name == "promotes_any").planted():
+        assert "fail_over is not possible" in str(steered(500)[1].rejection)
