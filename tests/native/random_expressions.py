@@ -122,6 +122,8 @@ class Expressions:
         if not ways or isinstance(of, t.Range):
             return None
         name, takes, found = self.r.choice(ways)
+        if name == "or_else" and isinstance(of, t.Option):
+            return None  # the language has no option of an option
         for variable, kinds in (("N", [NODE]), ("E", [COLOUR, RANK]), ("O", [COLOUR, RANK, SMALL])):
             found.setdefault(variable, self.r.choice(kinds))
         for variable in "TKV":

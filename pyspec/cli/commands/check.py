@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import click
 from rich.console import Console
@@ -28,6 +29,9 @@ from pyspec.cli.running.runner import Request, models, run
 @options.property_option()
 @options.search_options()
 @click.option("--keep-going", is_flag=True, help="Go on after the first violation, until every property is decided.")
+@click.option("--partial-order", is_flag=True, help="Leave out interleavings that no property can tell apart.")
+@click.option("--bitstate", is_flag=True, help="Three bits a state, in --memory: finds violations, proves nothing.")
+@click.option("--mpi", is_flag=True, help="Share one search among the processes of mpiexec.")
 @click.option("--strict", is_flag=True, help="Actions that never fire and warnings are failures.")
 @click.option("--checkpoint", metavar="DIR", help="Save the search in DIR from time to time, and when it is stopped.")
 @click.option("--resume", metavar="DIR", help="Go on with the search saved in DIR, and save it there again.")
@@ -48,7 +52,30 @@ from pyspec.cli.running.runner import Request, models, run
     "--shard", metavar="K/N", callback=shards.parse, help="Only every N-th specification; see `pyspec merge`."
 )
 @options.output_options()
-def command(
+def command(mpi: bool, **given: Any) -> int:
+    """Search every reachable state of a model for a violated property.
+
+    Each SPEC is a file, or a folder: then all .pspec files in it. `-m 'ci*'` searches every model whose name fits. The
+    exit code is 0 if every expectation is met.
+    """
+    if given["engine"] == "python" and (mpi or given["partial_order"] or given["bitstate"]):
+        raise click.UsageError("--partial-order, --bitstate and --mpi need the native engine")
+    if not mpi:
+        return checked(**given)[0]
+    from pyspec.cli.running.mpi import on_all_ranks
+
+    if len(spec_files(given["specs"])) > 1 or any(
+        given[name] for name in ("with_flaws", "budgets", "shard", "threads")
+    ):
+        raise click.UsageError("--mpi is for one specification, without --flaws, --budget, --shard and --threads")
+    one_search(1, given)
+    silent = dict.fromkeys(("junit_file", "sarif_file", "github", "snapshot", "update_snapshot"))
+    return on_all_ranks(
+        lambda ranks: checked(**given | (silent if ranks.rank else {}) | {"no_cache": True}, ranks=ranks)
+    )
+
+
+def checked(
     specs: tuple[str, ...],
     as_json: bool,
     strict: bool,
@@ -64,12 +91,8 @@ def command(
     no_cache: bool,
     only: tuple[str, ...],
     **asked: object,
-) -> int:
-    """Search every reachable state of a model for a violated property.
-
-    Each SPEC is a file, or a folder: then all .pspec files in it. `-m 'ci*'` searches every model whose name fits. The
-    exit code is 0 if every expectation is met.
-    """
+) -> tuple[int, bool]:
+    """The exit code, and whether every search has come to a result."""
     paths = spec_files(specs)
     one_search(len(paths), asked)
     base = Request("", symmetry=not no_symmetry, use_cache=not no_cache, only=only or None, **asked)  # type: ignore[arg-type]
@@ -100,7 +123,7 @@ def command(
         table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
     if not as_json and snapshot:
         tell_drift(console, snapshot, drift, reports, update=update_snapshot)
-    return code
+    return code, not misread(reports)
 
 
 def gathered(

@@ -196,8 +196,8 @@ def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, alrea
     if flawed["errors"]:
         return "error"
     if not set(flaw.violates) <= violated:
-        return "incomplete" if flawed["stopped_by"] else "missed"
-    return "incomplete" if clean["stopped_by"] else "caught"
+        return "incomplete" if flawed["stopped_by"] or flawed["verdict"] == "unknown" else "missed"
+    return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" else "caught"
 
 
 def summary_rows(group: Report, *, alone: bool = False) -> list[table.Row]:

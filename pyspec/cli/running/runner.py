@@ -59,6 +59,7 @@ class Request(SearchOptions):
             "bounds_of": self.bounds_of,
             "unpinned": self.unpinned,
             "keep_going": self.keep_going,
+            **{kind: True for kind in ("partial_order", "bitstate") if getattr(self, kind)},
         }
 
 
@@ -190,6 +191,7 @@ def search(
             {"what": e.kind, "expected": e.number, "found": "no reduction by symmetry", "met": False} for e in never
         ]
     report["notes"] = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
+    report["notes"] += result.notes
     report["notes"] += instance.notes if request.symmetry else []
     report["notes"] += endless(instance) if report["stopped_by"] else []
     if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
@@ -235,6 +237,8 @@ def prepared(request: Request, spec: core.Spec) -> Prepared:
     instance = instantiate(spec, model, dict(request.consts), request.flaws)
     known(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
+    if request.partial_order or request.bitstate:  # their counts are others
+        expects = tuple(one for one in expects if one.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
     full_only = request.symmetry and False in wanted and True not in wanted and bool(instance.symmetric)
     request = leaving_out(request, spec)
@@ -317,8 +321,9 @@ def execute(
         code = "E0901" if no_compiler else "E0902"
         why = f"the native engine cannot run: {problem}"
         hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`" if no_compiler else None
-        if request.engine == "native" or request.checkpoint or request.resume:
+        if request.engine == "native" or request.checkpoint or request.resume or request.ranks is not None:
             asked = "--engine native" if request.engine == "native" else "--checkpoint and --resume"
+            asked = asked if request.ranks is None else "--mpi"
             raise error(code, why, hint=hint or f"leave out {asked}") from None
         result = execute_python(request, instance, progress)
         slow = Diagnostic(

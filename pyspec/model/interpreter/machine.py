@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import itertools
 import linecache
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from types import CodeType, TracebackType
@@ -68,7 +69,8 @@ class Machine:
     def _load(self) -> dict[str, Any]:
         source = self.generated.source
         try:
-            code = compile(source, self._file, "exec", dont_inherit=True)
+            with warnings.catch_warnings(action="ignore", category=SyntaxWarning):  # `1 is None` is meant
+                code = compile(source, self._file, "exec", dont_inherit=True)
         except (SyntaxError, RecursionError, MemoryError) as problem:
             message = f"{self.instance.spec.name} nests expressions or statements too deeply ({problem})"
             raise error("E0712", message) from None

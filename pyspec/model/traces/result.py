@@ -72,6 +72,7 @@ class CheckResult:
     viewed: bool = False  # states with the same view counted as one
     partial: bool = False  # all that was asked for was decided before every state was seen
     beyond: int = 0  # states met by a second search, for properties that matter more than those violated first
+    notes: tuple[str, ...] = ()  # what a reduction did, and how sure the answer is
 
     def __repr__(self) -> str:
         return f"<{self.protocol}, model {self.model}: {self.verdict}, {self.distinct:,} distinct states>"

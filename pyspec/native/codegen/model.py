@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 
 from pyspec.base.source import Span
@@ -255,7 +256,8 @@ class Model:
             if position == len(action.params):
                 if action.fair and self.lively:
                     label(em, [self.held(p) for p in action.params])
-                w.action(action.body, lambda: done(run))
+                with self.around(number):
+                    w.action(action.body, lambda: done(run))
                 return
             em.state = "c"
             p = action.params[position]
@@ -266,6 +268,10 @@ class Model:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
             params(0)
         self.function(f"static void action_{number}(Cx *cx) /* {action.name} */", em.kept(lines))
+
+    def around(self, action: int) -> AbstractContextManager[None]:
+        """What stands around the body of an action once its parameters are bound."""
+        return nullcontext()
 
     def held(self, param: core.Param) -> V:
         """The value of a parameter as one piece."""

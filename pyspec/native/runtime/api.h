@@ -8,6 +8,7 @@
 API void search_free(Search *g) {
     if (!g) return;
     table_close(&g->table);
+    table_close(&g->closed);
     log_close(&g->log);
     for (U i = 0; i < g->runs; i++) close(g->run[i].fd);
     for (int i = 0; g->cx && i < g->o.threads; i++)
@@ -32,6 +33,11 @@ API Search *search_new(const Options *o) {
     pthread_cond_init(&g->turn, NULL);
     pthread_cond_init(&g->finished, NULL);
     if (!g->cx || !g->thread || !table_open(&g->table, 14, (unsigned)o->max_slots_log2)) { search_free(g); return NULL; }
+#ifdef BITSTATE
+    g->table.log2 = g->table.max_log2;
+    g->table.limit = ~(U)0;
+    table_advise(&g->table);
+#endif
     for (int i = 0; i < o->threads; i++) {
         g->cx[i].g = g;
         for (int m = 0; m < N_MEMOS; m++) memo_open(&g->cx[i].memo[m], MEMO_WORDS[m]);
@@ -90,7 +96,7 @@ API int search_paused(const Search *g) { return g->paused && !g->done; }
 API void search_checkpoint(Search *g) { __atomic_fetch_or(&g->want, WANT_CHECKPOINT, __ATOMIC_RELAXED); }
 
 /* distinct, generated, depth, stop, fault, table slots, chunks to do in this level, chunks of the next, runs, outside,
- * checkpoints, states waiting. While threads run the numbers are a little behind. */
+ * checkpoints, states waiting, states reduced. While threads run the numbers are a little behind. */
 API void search_progress(Search *g, U *to) {
     U generated = g->generated, fresh = g->pending, expanded = 0;
     for (int i = 0; i < g->o.threads; i++) {
@@ -100,7 +106,7 @@ API void search_progress(Search *g, U *to) {
     }
     U all[] = {g->distinct + fresh, generated, g->depth, (U)g->stop, (U)g->fault, table_slots(&g->table),
                g->now_taken < g->now.n ? g->now.n - g->now_taken : 0, g->next.n, g->runs, g->outside, g->checkpoints,
-               g->distinct + fresh > expanded ? g->distinct + fresh - expanded : 0};
+               g->distinct + fresh > expanded ? g->distinct + fresh - expanded : 0, g->reduced};
     memcpy(to, all, sizeof all);
 }
 
@@ -193,6 +199,10 @@ API I search_successors(Search *g, const U *words, int n, U *to, U room) {
     free(cx);
     return (I)t.n;
 }
+
+#ifdef RANKS
+#include "ranks.h"
+#endif
 
 #ifdef N_CLASSES
 #include "classes.h"

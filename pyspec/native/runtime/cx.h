@@ -17,6 +17,7 @@
 #define NO_ACTION (-1)
 #define MOST_PICKS 64
 #define MOST_LABELS 32
+#define T_WORDS ((N_TRANSITIONS + 63) / 64) /* of a set of transitions: stubborn.h */
 
 enum { CHECKING, EXPANDING, STARTING }; /* phases of process() */
 enum { RUNNING, S_DONE, S_TIME, S_STATES, S_MEMORY, S_INTERRUPT, S_FAULT, S_ROOM };
@@ -75,6 +76,9 @@ typedef struct Search {
     U runs;
     uint8_t *old; /* spilling: a bit per slot, set when the fingerprint is already in a run */
     U checkpoints, log_summed, log_sum; /* the sum of the part of the log that never changes */
+    Table closed;                       /* stubborn.h: the levels so far */
+    U reduced;                          /* ... and their states of which not all steps were taken */
+    struct Ranks *ranks;                /* ranks.h */
 } Search;
 
 /* Successors of one state for Python: action, words, packed state, words, packed representative; see TAP_STRIDE. */
@@ -114,6 +118,11 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     U changed[2]; /* variables in which cur differs from last, and nxt from cur */
     S last;       /* the state that this thread checked before cur */
     struct Calls calls;
+    U reduced;
+#ifdef N_TRANSITIONS
+    U transition, skipped[T_WORDS];
+    int probing, passed[N_TRANSITIONS];
+#endif
 };
 
 /* n of them, zeroed; or NULL. */
@@ -170,6 +179,10 @@ FN void completed(Cx *cx, int action) {
     cx->generated++;
     cx->successors++;
 }
+
+#ifdef N_TRANSITIONS
+FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transition = transition); }
+#endif
 
 FN int wanted(const Cx *cx, int property) { return cx->g->wanted[property]; }
 

@@ -7,6 +7,25 @@
 #define PYSPEC_SEARCH_H
 #include "spill.h"
 
+/* The kinds of search differ in these four. */
+#ifdef N_TRANSITIONS
+#include "stubborn.h"
+#else
+#define choose_transitions(cx)
+#define close_level(g)
+#endif
+#ifdef RANKS
+static int is_new(Cx *cx, const Entry *e);
+static U shared_position(const Search *g, U at);
+#else
+#define shared_position(g, at) (at)
+#ifdef BITSTATE
+#define is_new(cx, e) table_mark(&(cx)->g->table, (e)->fp)
+#else
+#define is_new(cx, e) table_insert(&(cx)->g->table, (e)->fp, (cx)->g->o.threads > 1)
+#endif
+#endif
+
 /* ---------------------------------------------------------------------------------------------------- findings */
 
 FN int ends_search(const Search *g, int property) {
@@ -131,11 +150,10 @@ static void write_out(Cx *cx) {
 /* Look up the batch; new states go to the log. */
 static void drain(Cx *cx) {
     Search *g = cx->g;
-    int shared = g->o.threads > 1;
     unsigned n = cx->bn;
     for (unsigned i = 0; i < n; i++) {
         Entry *e = &cx->b[i];
-        if (!table_insert(&g->table, e->fp, shared)) continue;
+        if (!is_new(cx, e)) continue;
         cx->inserted++;
         cx->fresh++;
         if (cx->on + e->n + 1 > OUT_WORDS) write_out(cx);
@@ -215,6 +233,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     cx->phase = EXPANDING;
     cx->item = 0;
     cx->successors = 0;
+    choose_transitions(cx);
     expand_state(cx);
 }
 
@@ -238,7 +257,7 @@ static void process_chunk(Cx *cx, Chunk c, int expand) {
     for (U i = 0; i < c.n && !__atomic_load_n(stop, __ATOMIC_RELAXED);) {
         unsigned n = (unsigned)(cx->in[i] & 0xffff);
         cx->stamp[0] = ++cx->stamps;
-        process(cx, cx->in + i + 1, n, c.at + i, expand);
+        process(cx, cx->in + i + 1, n, shared_position(cx->g, c.at + i), expand);
         cx->stamp[0] = 0;
         i += n + 1;
     }
@@ -249,11 +268,12 @@ static void collect(Cx *cx, int keep) {
     Search *g = cx->g;
     if (keep) {
         g->generated += cx->generated;
+        g->reduced += cx->reduced;
         for (int i = 0; i < N_ACTIONS; i++) g->fired[i] += cx->fired[i];
     }
     for (int i = 0; i < N_COVER; i++) g->cover[i] |= cx->cover[i];
     g->pending += cx->fresh;
-    cx->generated = cx->fresh = 0;
+    cx->generated = cx->fresh = cx->reduced = 0;
     memset(cx->fired, 0, sizeof cx->fired);
 }
 
@@ -278,6 +298,7 @@ static void next_level(Search *g) {
     g->now_taken = g->verified_chunks = 0;
     g->level++;
     g->depth = g->level;
+    close_level(g);
 }
 
 /* All threads stand still. Returns 1 when the search is over. */
@@ -327,6 +348,7 @@ static void first_level(Cx *cx) {
     g->now = g->next;
     memset(&g->next, 0, sizeof g->next);
     g->verified_chunks = 0;
+    close_level(g);
     if (g->bad_state || g->bad_step) {
         g->bad_state = g->bad_step = 0;
         check_last_level(g);

@@ -71,6 +71,12 @@ FN int table_insert(const Table *t, U fp, int shared) {
     }
 }
 
+/* The table as a Bloom filter (Holzmann's bit-state hashing): three bits of one word. 1 if they were not all set. */
+FN int table_mark(const Table *t, U fp) {
+    U bits = (U)1 << (fp & 63) | (U)1 << (fp >> 6 & 63) | (U)1 << (fp >> 12 & 63), *p = table_home(t, fp);
+    return (bits & ~__atomic_load_n(p, __ATOMIC_RELAXED)) && (bits & ~__atomic_fetch_or(p, bits, __ATOMIC_RELAXED));
+}
+
 /* Slot of fp, or -1. */
 FN I table_find(const Table *t, U fp) {
     for (U *p = table_home(t, fp);; p++) {

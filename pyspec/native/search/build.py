@@ -68,7 +68,8 @@ def available() -> bool:
     return next(compilers(), None) is not None
 
 
-def _runtime() -> bytes:
+def runtime_text() -> bytes:
+    """All headers that generated code includes."""
     return b"".join(path.name.encode() + path.read_bytes() for path in sorted(RUNTIME.glob("*.h")))
 
 
@@ -119,7 +120,7 @@ def _build(source: str, folder: Path, draft: bool) -> Library:
 
 def _key(source: str, command: tuple[str, ...]) -> str:
     digest = hashlib.blake2b(digest_size=16)
-    for part in (source.encode(), _runtime(), "\0".join((*command, sys.platform)).encode()):
+    for part in (source.encode(), runtime_text(), "\0".join((*command, sys.platform)).encode()):
         digest.update(len(part).to_bytes(8, "little") + part)
     return digest.hexdigest()
 

@@ -23,7 +23,9 @@ from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import liveness
 from pyspec.native.search.build import CannotBuild, Library, available
 from pyspec.native.search.code import GRAPH, Code, code_of
-from pyspec.native.search.library import S_FAULT, S_INTERRUPT, S_ROOM, S_TIME, Options, Search, Unsaved
+from pyspec.native.search.kinds import qualified, refuse_impossible
+from pyspec.native.search.library import S_FAULT, S_INTERRUPT, S_ROOM, S_TIME, Options, Progress, Search, Unsaved
+from pyspec.native.search.reduced import reduced
 from pyspec.native.search.saved import FirstOften, begin_anew, discard, folder_for
 
 __all__ = ["CannotEmit", "available", "check", "compile_model", "compile_variants"]
@@ -47,14 +49,22 @@ class Compiled:
         return self.code.library
 
 
-def compile_model(instance: Instance, symmetry: bool = True, draft: bool | None = False) -> Compiled:
-    """Generate, compile and load; for `draft` see SearchOptions. Raises CannotEmit and CannotBuild."""
+def compile_model(
+    instance: Instance, symmetry: bool = True, draft: bool | None = False, kind: SearchOptions = USUAL
+) -> Compiled:
+    """Generate, compile and load, for a `kind` of search. Raises CannotEmit and CannotBuild."""
     began = time.perf_counter()
     try:
-        made = generate(instance, symmetry)
+        if kind.partial_order:
+            from pyspec.native.codegen.stubborn import ReducedModel
+
+            made = ReducedModel(instance, symmetry).write()
+        else:
+            made = generate(instance, symmetry)
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
-    code = code_of(made.source, instance, draft)
+    switch = "#define BITSTATE\n" if kind.bitstate else "" if kind.ranks is None else "#define RANKS\n"
+    code = code_of(switch + made.source, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
 
 
@@ -87,9 +97,18 @@ def check(
     written (E0907), nothing to resume (E0908), a folder in use (E0909).
     """
     asked = replace(options, **changes)
+    refuse_impossible(instance, asked)
+    if asked.partial_order:
+        return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
+    return _check(instance, asked, fallback and asked.ranks is None, None if asked.bitstate else shared)
+
+
+def _check(
+    instance: Instance, asked: SearchOptions, fallback: bool, shared: tuple[Compiled, int] | None
+) -> CheckResult:
     lively = bool(liveness.wanted(instance, asked.only))
     folder = asked.resume if isinstance(asked.resume, str) else asked.checkpoint
-    anew = begin_anew(folder) if asked.resume and folder else None
+    anew = begin_anew(folder) if asked.resume and folder and asked.ranks is None else None
     options = replace(
         asked,
         threads=_threads(instance, asked.threads),
@@ -101,7 +120,11 @@ def check(
     )
     began = time.perf_counter()
     try:
-        ready, variant = shared or (compile_model(instance, options.symmetry, options.draft), 0)
+        if options.ranks is not None:
+            from pyspec.native.search import ranks
+
+            return ranks.check(instance, options, options.ranks)
+        ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
         result = _search(instance, options, ready, variant, began)
     except (CannotEmit, CannotBuild) as problem:
         if folder or not fallback:
@@ -157,19 +180,24 @@ def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, varian
             code.begin()
             search.start()
             stopped = _watch(search, asked, began, code)
-            state = search.progress()
-            if state.stop == S_FAULT:
-                raise OSError(state.fault, os.strerror(state.fault))
-            if state.stop == S_ROOM:
-                raise CannotEmit("a temporary collection grew larger than generated code plans for")
+            raise_failure(search.progress())
             if not stopped and liveness.wanted(instance, asked.only) and code.lasts(GRAPH):
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
+            result = qualified(result, asked, search.progress())
             code.end()
         if asked.checkpoint and not stopped:
             discard(Path(asked.checkpoint))
         return result
+
+
+def raise_failure(state: Progress) -> None:
+    """What has kept a search from a result."""
+    if state.stop == S_FAULT:
+        raise OSError(state.fault, os.strerror(state.fault))
+    if state.stop == S_ROOM:
+        raise CannotEmit("a temporary collection grew larger than generated code plans for")
 
 
 def c_options(asked: SearchOptions, made: Generated, folder: str, variant: int = 0) -> Options:
@@ -195,9 +223,10 @@ def _slots(asked: SearchOptions, memos: int) -> int:
     """The greatest table, as a power of two: what fits the memory budget, or the machine."""
     if asked.memory is None:
         room = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
+        room = min(room // 4, 1 << 30) if asked.bitstate else room
         return max(14, (room // 8).bit_length() - 1)
     room = max(asked.memory - _resident() - (memos * (asked.threads or 1) + 2 << 20), 1 << 20)
-    return max(14, (room * 63 // 64 // 8).bit_length() - 1)
+    return max(14, (room * 63 // 64 // 8).bit_length() - 1 - asked.partial_order)  # which has two tables
 
 
 def _resident() -> int:

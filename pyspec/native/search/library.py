@@ -6,6 +6,7 @@ import ctypes as c
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Self
 
 from pyspec.native.codegen.model import Generated
 
@@ -52,6 +53,7 @@ class Progress:
     outside: int
     checkpoints: int
     queue: int
+    reduced: int
 
 
 @dataclass(frozen=True)
@@ -89,7 +91,7 @@ class Search:
         self.most = max(made.layout.most, 1)
         self.abandoned = False  # threads still run: nothing may be freed
 
-    def __enter__(self) -> Search:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -132,7 +134,7 @@ class Search:
 
     def progress(self) -> Progress:
         """Where the search stands."""
-        to = (U64 * 12)()
+        to = (U64 * 13)()
         self.lib.search_progress(self.handle, to)
         return Progress(*to)
 

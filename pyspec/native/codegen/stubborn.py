@@ -1,0 +1,53 @@
+"""A model whose actions are divided into transitions, with the tables of runtime/stubborn.h."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from itertools import accumulate
+
+from pyspec.model.instances.instance import Instance
+from pyspec.native.codegen.emitter import emit
+from pyspec.native.codegen.model import Model
+from pyspec.native.reduction.transitions import NUMBER, transitions
+
+
+class ReducedModel(Model):
+    """Writes the C of one instance for a search with partial-order reduction."""
+
+    def __init__(self, instance: Instance, symmetry: bool) -> None:
+        self.transitions = transitions(instance)
+        spec = replace(instance.spec, actions=tuple(one.action for one in self.transitions.actions))
+        super().__init__(replace(instance, spec=spec), symmetry)
+
+    def defines(self) -> list[str]:
+        """With the number of transitions."""
+        return [*super().defines(), f"#define N_TRANSITIONS {len(self.transitions.needs)}"]
+
+    @contextmanager
+    def around(self, action: int) -> Iterator[None]:
+        """A transition runs if it is chosen; while they are probed, each says how many of its guards hold."""
+        em, divided = self.em, self.transitions.actions[action]
+        em.line(f"if (chosen(cx, {divided.first} + {em.env[NUMBER].text})) {{")
+        em.line("if (cx->probing) {")
+        em.state = "c"
+        em.line(f"cx->passed[cx->transition] = {emit(em, divided.passed).text};")
+        em.line("}")
+        yield
+        em.line("}")
+
+    def expand(self) -> None:
+        """With NEEDS, the row of it for each transition and count of guards, and model_visible."""
+        super().expand()
+        needs = self.transitions.needs
+        rows = {mask: at for at, mask in enumerate(dict.fromkeys(mask for own in needs for mask in own))}
+        words = (f"{(mask >> at) % (1 << 64)}ULL" for mask in rows for at in range(0, len(needs), 64))
+        self.functions += [
+            f"static const U NEEDS[] = {{{', '.join(words)}}};",
+            f"static const int ROW[] = {{{', '.join(str(rows[mask]) for own in needs for mask in own)}}};",
+            f"static const int FIRST_ROW[] = {{{', '.join(map(str, accumulate(map(len, needs), initial=0)))}}};",
+        ]
+        members = [var.member for var in self.em.vars.values() if var.name in self.transitions.visible]
+        differs = " || ".join(f"memcmp(&a->{one}, &b->{one}, sizeof a->{one})" for one in members)
+        self.function("static int model_visible(const S *a, const S *b)", [f"return {differs or 0};"])

@@ -1,0 +1,235 @@
+"""What a piece of an action may read and write, as exactly as its known parameters tell."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.values import Rec, Value
+from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.walk import nodes, parts
+
+#: What is known of a value: its parts by their paths; the empty path leads to all of it.
+Facts = dict[tuple[object, ...], Value]
+Names = Mapping[str, Facts]
+#: A loop over at most so many known values is looked at for each.
+UNROLLED = 16
+
+
+class Mode(enum.Enum):
+    """How a place is used."""
+
+    READ, WRITE = "read", "write"
+    ADD = "add to a set or a bag"
+    TAKE = "run once for each element"
+    REMOVE = "remove from a bag the element that was taken"
+    APPEND = "append to a sequence"
+    HEAD = "read the first item of a sequence that a guard says is there"
+    POP = "remove that item"
+
+
+READING = (Mode.READ, Mode.TAKE, Mode.HEAD)
+#: A step that is possible now, and uses a place in the first way, can go before steps that use it in the second.
+COMMUTING = {
+    *((one, other) for one in READING for other in READING),
+    *((Mode.ADD, other) for other in (Mode.ADD, Mode.TAKE, Mode.REMOVE)),
+    *((Mode.APPEND, other) for other in (Mode.HEAD, Mode.POP)),
+    *((one, Mode.APPEND) for one in (Mode.HEAD, Mode.POP)),
+}
+
+
+class Place(NamedTuple):
+    """A part of a variable: what is known of the key, field or element at each level."""
+
+    var: str
+    levels: tuple[frozenset[tuple[object, Value]], ...] = ()
+
+    def below(self, facts: Facts) -> Place:
+        """One level further down."""
+        return Place(self.var, (*self.levels, frozenset(facts.items())))
+
+    def overlaps(self, other: Place) -> bool:
+        """Whether nothing tells the two apart."""
+        both = (mine | theirs for mine, theirs in zip(self.levels, other.levels))
+        return self.var == other.var and all(len(dict(level)) == len(level) for level in both)
+
+    @property
+    def exact(self) -> bool:
+        """Whether every key is known."""
+        return all(() in dict(level) for level in self.levels)
+
+
+Access = tuple[Mode, Place]
+
+
+def facts_of(value: Value) -> Facts:
+    """All there is to know of a value."""
+    named = zip(value._names, value._values) if isinstance(value, Rec) else ()
+    items = enumerate(value) if type(value) is tuple else named
+    return {(): value} | {(key, *path): one for key, item in items for path, one in facts_of(item).items()}
+
+
+def operands(expr: object, *names: str) -> tuple[core.Expr, ...]:
+    """The operands of one of these operators; none of anything else."""
+    return expr.args if isinstance(expr, core.Op) and expr.op in names else ()
+
+
+def is_literal(expr: core.Expr, value: object) -> bool:
+    """Whether it is this constant."""
+    return isinstance(expr, core.Lit) and expr.value == value
+
+
+class Accesses:
+    """Goes through an action in its order.
+
+    `fronts` are the sequences that a guard has found not empty, `taken` the bag that each name is an element of; both
+    only until the action writes there.
+    """
+
+    def __init__(self, spec: core.Spec) -> None:
+        self.types = {var.name: var.type for var in spec.vars}
+        self.functions = {function.name: function for function in spec.functions}
+        self.fronts: set[Place] = set()
+        self.taken: dict[str, Place] = {}
+        self._calls: dict[object, frozenset[Access]] = {}
+
+    def facts(self, expr: core.Expr, names: Names) -> Facts:
+        """What is known of a value in every state."""
+        if isinstance(expr, core.Local):
+            return names.get(expr.name, {})
+        known = {name: facts[()] for name, facts in names.items() if () in facts}
+        try:
+            return facts_of(evaluate(expr, Scope(functions=self.functions, locals=known)))
+        except (KeyError, EvaluationError):  # it reads the state, or a name that is not known
+            return self._in_part(expr, names)
+
+    def _in_part(self, expr: core.Expr, names: Names) -> Facts:
+        if isinstance(expr, core.Field):
+            return {path[1:]: one for path, one in self.facts(expr.item, names).items() if path[:1] == (expr.name,)}
+        items: list[tuple[object, core.Expr]] = list(enumerate(expr.items)) if isinstance(expr, core.TupleExpr) else []
+        if isinstance(expr, core.RecordExpr) and isinstance(expr.type, ty.Record):
+            items = [(name, item) for (name, _), item in zip(expr.type.fields, expr.fields)]
+        return {(key, *path): one for key, item in items for path, one in self.facts(item, names).items()}
+
+    def place(self, expr: object, names: Names) -> Place | None:
+        """The part of a variable that an expression names."""
+        if isinstance(expr, core.StateVar):
+            return Place(expr.name)
+        if isinstance(expr, core.Field) and (whole := self.place(expr.item, names)):
+            return whole.below({(): expr.name})
+        if (args := operands(expr, "map.at")) and (whole := self.place(args[0], names)):
+            return whole.below(self.facts(args[1], names))
+        return None
+
+    def keys(self, expr: object, names: Names) -> Iterator[Access]:
+        """What is read to find a place."""
+        if isinstance(expr, core.Field):
+            yield from self.keys(expr.item, names)
+        elif args := operands(expr, "map.at"):
+            yield from (*self.keys(args[0], names), *self.reads(args[1], names))
+
+    def reads(self, expr: object, names: Names) -> Iterator[Access]:
+        """What an expression reads."""
+        index = operands(expr, "seq.at")
+        first = index if index and is_literal(index[1], 0) else operands(expr, "seq.first")
+        if place := self.place(expr, names):
+            yield from ((Mode.READ, place), *self.keys(expr, names))
+        elif first and (place := self.place(first[0], names)) and place in self.fronts:
+            yield Mode.HEAD, place
+        elif (args := operands(expr, "set.in", "bag.in")) and (place := self.place(args[1], names)):
+            yield Mode.READ, place.below(self.facts(args[0], names))
+            yield from (*self.keys(args[1], names), *self.reads(args[0], names))
+        else:
+            if isinstance(expr, core.Call):
+                yield from self._called(self.functions[expr.name], [self.facts(one, names) for one in expr.args])
+            for part in parts(expr):
+                yield from self.reads(part, names)
+
+    def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
+        key = (function.name, frozenset(self.fronts), *[frozenset(one.items()) for one in args])
+        if key not in self._calls:
+            given = {name: facts for (name, _), facts in zip(function.params, args)}
+            self._calls[key] = frozenset(self.reads(function.body, given))
+        return self._calls[key]
+
+    def block(self, block: core.Block, names: Names) -> Iterator[Access]:
+        """What statements read and write."""
+        for one in block:
+            if isinstance(one, core.Assign):
+                yield from self._assign(one, names)
+                continue
+            for part in parts(one):
+                yield from () if isinstance(part, core.Stmt) else self.reads(part, names)
+            if isinstance(one, core.Let):
+                names = {**names, one.name: self.facts(one.value, names)}
+            for inner, more in self._blocks(one, names):
+                yield from self.block(inner, {**names, **more})
+
+    def _blocks(self, one: core.Stmt, names: Names) -> list[tuple[core.Block, Names]]:
+        if isinstance(one, core.If):
+            known = self.facts(one.cond, names).get(())
+            return [(block, {}) for block, never in ((one.then, False), (one.other, True)) if known is not never]
+        if isinstance(one, core.For):
+            for var in {node.var for node in nodes(one) if isinstance(node, core.Assign)}:
+                self._written(Place(var))
+            values = self.facts(one.domain, names).get(())
+            if isinstance(values, frozenset | tuple) and len(values) <= UNROLLED:
+                return [(one.body, {one.var: facts_of(value)}) for value in values]
+            return [(one.body, {})]
+        if isinstance(one, core.Either):
+            return [(branch, {}) for branch in one.branches]
+        assert not any(isinstance(part, core.Stmt) for part in parts(one)), "a statement with blocks that is not known"
+        return []
+
+    def _assign(self, one: core.Assign, names: Names) -> Iterator[Access]:
+        target: core.Expr = core.StateVar(self.types[one.var], one.var)
+        for step in one.path:
+            yield from self.reads(step, names)
+            if isinstance(step, core.IndexStep) and isinstance(target.type, ty.Map):
+                target = core.Op(target.type.value, "map.at", (target, step.key))
+            elif isinstance(step, core.FieldStep) and isinstance(target.type, ty.Record):
+                target = core.Field(dict(target.type.fields)[step.name], target, step.name)
+        place = self.place(target, names)
+        assert place is not None
+        changes = len(place.levels) == len(one.path) and list(self._change(place, target, one.value, names))
+        yield from changes or ((Mode.WRITE, place), *self.reads(one.value, names))
+        self._written(place)
+
+    def _change(self, place: Place, target: core.Expr, value: core.Expr, names: Names) -> Iterator[Access]:
+        """The accesses of `target = value` if that only adds to a collection, or takes from it."""
+        args = operands(value, "set.union", "bag.add", "set.diff", "bag.diff", "seq.concat", "seq.slice")
+        if not args or not _same(args[0], target) or not isinstance(value, core.Op):
+            return
+        if value.op == "seq.slice":
+            end = operands(args[2], "seq.len")
+            if place in self.fronts and is_literal(args[1], 1) and end and _same(end[0], target):
+                yield Mode.POP, place
+            return
+        yield from self.reads(args[1], names)
+        if value.op == "seq.concat":
+            yield Mode.APPEND, place
+            return
+        items = args[1].items if isinstance(args[1], core.SetLit | core.BagLit) else ()
+        mode = Mode.WRITE if value.op.endswith("diff") else Mode.ADD
+        only = items[0] if len(items) == 1 else None
+        if value.op == "bag.diff" and isinstance(only, core.Local) and self.taken.get(only.name) == place:
+            mode = Mode.REMOVE
+        yield from [(mode, place.below(self.facts(item, names))) for item in items] or [(mode, place)]
+
+    def _written(self, place: Place) -> None:
+        self.fronts = {one for one in self.fronts if not one.overlaps(place)}
+        self.taken = {name: one for name, one in self.taken.items() if not one.overlaps(place)}
+
+
+def _same(one: core.Expr, place: core.Expr) -> bool:
+    """Whether an expression names this place in the same words, whatever types it has been given."""
+    if isinstance(place, core.StateVar):
+        return isinstance(one, core.StateVar) and one.name == place.name
+    if isinstance(place, core.Field):
+        return isinstance(one, core.Field) and one.name == place.name and _same(one.item, place.item)
+    mine, theirs = operands(one, "map.at"), operands(place, "map.at")
+    return bool(mine) and mine[1] == theirs[1] and _same(mine[0], theirs[0])

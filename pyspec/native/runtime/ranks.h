@@ -1,0 +1,156 @@
+/* One rank of a search on several machines (search/ranks.py): it has the states that hash to it, and one thread.
+ *
+ * Successors of other ranks wait in a box for each. A position in a log is told to others as position * ranks + rank.
+ * A wide state has two independent fingerprints in the table, and is new unless both are there. */
+#ifndef PYSPEC_RANKS_H
+#define PYSPEC_RANKS_H
+
+#define RECENT ((U)1 << 18) /* states that were sent of late, and are not sent again */
+
+typedef struct { U *word, n, room; } Box;
+struct Ranks { U rank, size, waiting, recent[RECENT]; Box box[]; };
+
+FN U second_fingerprint(const U *w, unsigned n) {
+    U mixed[W_MAX];
+    for (unsigned i = 0; i < n; i++) mixed[i] = mix(w[i]);
+    return fingerprint_words(mixed, n);
+}
+
+static U shared_position(const Search *g, U at) { return at * g->ranks->size + g->ranks->rank; }
+
+static void post(Search *g, Box *b, const Entry *e) {
+    if (b->n + e->n + 1 > b->room) {
+        U room = 2 * b->room + OUT_WORDS, *more = realloc(b->word, room * sizeof(U));
+        if (!more) { spill_fault(g, ENOMEM); return; }
+        b->word = more;
+        b->room = room;
+    }
+    b->word[b->n] = e->parent << 16 | e->n;
+    memcpy(b->word + b->n + 1, e->w, e->n * sizeof(U));
+    b->n += e->n + 1;
+    g->ranks->waiting += e->n + 1;
+}
+
+/* 1 if the state is this rank's, and new. Every rank finds all initial states by itself. */
+static int is_new(Cx *cx, const Entry *e) {
+    Search *g = cx->g;
+    struct Ranks *r = g->ranks;
+    U owner = (U)((UU)mix(e->fp) * r->size >> 64), second = ONE_WORD ? e->fp : second_fingerprint(e->w, e->n);
+    if (owner != r->rank) {
+        U *sent = r->recent + e->fp % RECENT;
+        if (*sent != second && e->parent != NO_PARENT) post(g, r->box + owner, e);
+        *sent = second;
+        return 0;
+    }
+    if (g->table.log2 == g->table.max_log2 && g->table.count + 4 * BATCH > g->table.limit) g->stop = S_MEMORY;
+    if (g->stop) return 0;
+    int fresh = table_insert(&g->table, e->fp, 0) + (!ONE_WORD && table_insert(&g->table, second, 0));
+    cx->inserted += fresh == 2;
+    return fresh > 0;
+}
+
+/* 0, or an errno. */
+API int rank_open(Search *g, U rank, U size) {
+    if (!(g->ranks = calloc(1, sizeof(struct Ranks) + size * sizeof(Box)))) return ENOMEM;
+    g->ranks->rank = rank;
+    g->ranks->size = size;
+    return log_open(&g->log, g->o.checkpoint ? g->o.checkpoint : g->o.folder, g->o.checkpoint != NULL);
+}
+
+API void rank_close(Search *g) {
+    for (U i = 0; g->ranks && i < g->ranks->size; i++) free(g->ranks->box[i].word);
+    free(g->ranks);
+}
+
+/* 1 if the search ends with the initial states. */
+API int rank_begin(Search *g) {
+    first_level(g->cx);
+    g->done = 0;
+    if (g->ranks->rank) g->generated = g->outside = 0;
+    return g->bad_step;
+}
+
+/* Expands so many chunks, or until so many words wait; 1 if the level has more. */
+API int rank_expand(Search *g, U chunks, U words) {
+    Chunk c;
+    g->ranks->waiting = 0;
+    while (chunks-- && g->ranks->waiting < words && take_chunk(g->cx, &c)) process_chunk(g->cx, c, 1);
+    drain(g->cx);
+    return g->now_taken < g->now.n;
+}
+
+/* The words for a rank; its box is empty afterwards. */
+API U *rank_take(Search *g, U to, U *n) {
+    *n = g->ranks->box[to].n;
+    g->ranks->box[to].n = 0;
+    return g->ranks->box[to].word;
+}
+
+API void rank_give(Search *g, const U *w, U words) {
+    Cx *cx = g->cx;
+    for (U i = 0, n; i < words; i += n + 1) {
+        n = w[i] & 0xffff;
+        cx->pos = w[i] >> 16;
+        memcpy(slot(cx), w + i + 1, n * sizeof(U));
+        push(cx, (unsigned)n, fingerprint(w + i + 1, (unsigned)n));
+    }
+    drain(cx);
+}
+
+/* Bit 0: a state of this level ends the search; bit 1: a step does. */
+API int rank_bad(Search *g) { return g->bad_state | g->bad_step << 1; }
+
+/* As level_end(), with what all ranks have found. */
+API void rank_end_level(Search *g, int discard) {
+    write_out(g->cx);
+    collect(g->cx, !discard);
+    if (discard) discard_steps(g);
+    else g->distinct += g->pending;
+    g->pending = 0;
+}
+
+API void rank_next_level(Search *g, int last) {
+    next_level(g);
+    if (last) check_last_level(g);
+}
+
+/* ------------------------------------------------------------------------------- saved between two levels */
+
+/* The counters and findings stand together in Search, from `level` to `undecided`. */
+API char *rank_counters(Search *g, U *bytes) {
+    *bytes = (U)((char *)(&g->undecided + 1) - (char *)&g->level);
+    return (char *)&g->level;
+}
+
+/* Makes the log durable. to: where the level begins in it, its end, its sum. 0, or an errno. */
+API int rank_save(Search *g, U *to) {
+    int e = sum_file(g->log.fd, g->log_summed, g->log.end, &g->log_sum);
+    to[0] = g->now.n ? g->now.item[0].at : g->log.end;
+    to[1] = g->log_summed = g->log.end;
+    to[2] = g->log_sum;
+    return e ? e : fsync(g->log.fd) ? errno : 0;
+}
+
+/* The table and the level from the log; 0 if that is not the one that was saved. */
+API int rank_resume(Search *g, U level, U end, U sum) {
+    Cx *cx = g->cx;
+    if (sum_file(g->log.fd, 0, end, &g->log_sum) || g->log_sum != sum) return 0;
+    g->log.end = g->log_summed = end;
+    for (U at = 0, i; at < end && !g->stop; at += i) {
+        U left = (at < level ? level : end) - at, n = left < OUT_WORDS ? left : OUT_WORDS;
+        if (log_read(&g->log, cx->in, at, n)) return 0;
+        for (i = 0; i < n && i + (cx->in[i] & 0xffff) < n; i += 1 + cx->b->n) {
+            cx->b->n = cx->in[i] & 0xffff;
+            cx->b->fp = fingerprint(memcpy(cx->b->w, cx->in + i + 1, cx->b->n * sizeof(U)), cx->b->n);
+            int fresh = is_new(cx, cx->b);
+            g->table.count += fresh + cx->inserted;
+            cx->inserted = 0;
+            cx->expanded += at < level;
+            make_room(g);
+        }
+        if (at >= level && !chunks_add(&g->now, (Chunk){at, i})) spill_fault(g, ENOMEM);
+    }
+    return 1;
+}
+
+#endif

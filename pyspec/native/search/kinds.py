@@ -1,0 +1,54 @@
+"""Reduced, bit-state and distributed searches: what each cannot do, and what its result means."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import replace
+
+from pyspec.base.diagnostics import error
+from pyspec.check.options import SearchOptions
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult, overall
+from pyspec.native.search import liveness
+from pyspec.native.search.library import Progress
+
+
+def refuse_impossible(instance: Instance, asked: SearchOptions) -> None:
+    """Raises SpecError."""
+    flags = {"--partial-order": asked.partial_order, "--bitstate": asked.bitstate, "--mpi": asked.ranks is not None}
+    kinds = [flag for flag, given in flags.items() if given]
+    if len(kinds) > 1:
+        raise error("E0911", f"{' and '.join(kinds)} exclude each other")
+    if kinds and asked.ranks is None and (asked.checkpoint or asked.resume):
+        raise error("E0911", f"a search with {kinds[0]} cannot be saved")
+    if kinds and not asked.partial_order and (lively := liveness.wanted(instance, asked.only)):
+        message = f"{kinds[0]} cannot decide liveness: {', '.join(one.name for one in lively)}"
+        raise error("E0911", message, lively[0].span, "name the other properties with --property")
+    if asked.ranks is not None and instance.view is not None:
+        raise error("E0911", "--mpi cannot search a model with a view", instance.view.span)
+
+
+def qualified(result: CheckResult, asked: SearchOptions, state: Progress) -> CheckResult:
+    """The result with what the kind of its search means for it."""
+    if asked.partial_order:
+        note = f"partial-order reduction has left out steps of {state.reduced:,} of these states"
+        more = "; traces may be longer than needed, and a full queue or pool may go unnoticed" if state.reduced else ""
+        return replace(result, notes=(note + more,))
+    if not asked.bitstate:
+        return result
+    found = tuple(
+        one if one.trace or one.kind == "law" else replace(one, verdict="unknown", evidence="sampled")
+        for one in result.properties
+    )
+    verdict = overall([*(one.verdict for one in found), "unknown"], bool(result.error), bool(result.stopped_by))
+    load = max(state.distinct, 1) / (1 << state.slots.bit_length() - 1)
+    covered = 1 - sum(_taken_for_known(load * (tenth + 0.5) / 10) for tenth in range(10)) / 10
+    note = f"bit-state search with {64 / load:,.1f} bits for each state: about {math.floor(1e4 * covered) / 100} % of"
+    note += " the states that it met were taken for new; what lies only behind the others is not counted"
+    return replace(result, verdict=verdict, properties=found, warnings=(), notes=(note,), collision_probability=0.0)
+
+
+def _taken_for_known(load: float) -> float:
+    """The chance that three bits of a word are set, if a word has so many states on average."""
+    chances = (math.exp(count * math.log(load) - load - math.lgamma(count + 1)) for count in range(200))
+    return sum(chance * (1 - (63 / 64) ** (3 * count)) ** 3 for count, chance in enumerate(chances))

@@ -1,0 +1,113 @@
+"""What each rank saves between two levels: its log of states, and a small file for each of the last two levels.
+
+A rank that dies may not have saved the level that others have; then all go on from the one before.
+"""
+
+from __future__ import annotations
+
+import ctypes as c
+import fcntl
+import hashlib
+import json
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.check.options import Ranks, SearchOptions
+from pyspec.native.codegen.model import Generated
+from pyspec.native.search.build import runtime_text
+from pyspec.native.search.library import U64, Search
+
+FORM = 1
+
+
+class Levels:
+    """The folder of one rank. All ranks call each method together."""
+
+    def __init__(self, asked: SearchOptions, made: Generated, ranks: Ranks) -> None:
+        self.asked, self.ranks, self.folder = asked, ranks, Path(asked.checkpoint or "", f"rank-{ranks.rank}")
+        self.key = _digest((made.source, runtime_text(), ranks.size, asked.only, asked.keep_going, asked.whole))
+        if len(set(ranks.allgather(self.key))) > 1:
+            raise error("E0911", "the ranks have different specifications, options, or versions of pyspec")
+
+    @contextmanager
+    def claimed(self) -> Iterator[str | None]:
+        """The folder for this process alone, if the search is to be saved."""
+        if not self.asked.checkpoint:
+            yield None
+            return
+        there = self.ranks.allgather(bool(self._files()))
+        if self.asked.resume and not all(there):
+            raise self._nothing(f"rank {there.index(False)} has saved nothing there")
+        if any(there) and not self.asked.resume:
+            raise error("E0909", f"a search is saved in {self.asked.checkpoint}", hint="go on with --resume")
+        self.folder.mkdir(parents=True, exist_ok=True)
+        with (self.folder / "states.log").open("ab") as log:
+            try:
+                fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise error("E0909", f"another process is using {self.folder}") from None
+            yield str(self.folder)
+
+    def save(self, search: Search) -> None:
+        """Save the level that comes next; the ones before go once all ranks have."""
+        log, size, level = (U64 * 3)(), U64(), search.progress().depth
+        if failed := search.lib.rank_save(search.handle, log):
+            raise OSError(failed, os.strerror(failed))
+        counters = search.lib.rank_counters(search.handle, c.byref(size))
+        saved = [self.key, level, list(log), c.string_at(counters, size.value).hex()]
+        with (self.folder / "part").open("w", encoding="utf-8") as file:
+            json.dump({"form": FORM, "saved": saved, "sum": _digest(saved)}, file)
+            file.flush()
+            os.fsync(file.fileno())
+        (self.folder / "part").replace(self.folder / f"level-{level}.json")
+        folder = os.open(self.folder, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+        self.ranks.allgather(None)
+        self._keep(level)
+
+    def resume(self, search: Search) -> None:
+        """Go on from the last level that all ranks have."""
+        mine: dict[int, Any] = {}
+        for path in self._files():
+            with suppress(ValueError, LookupError, TypeError):
+                said = json.loads(path.read_bytes())
+                if (said["form"], said["sum"], said["saved"][0]) == (FORM, _digest(said["saved"]), self.key):
+                    mine[said["saved"][1]] = said["saved"][2:]
+        level = max(set(mine).intersection(*self.ranks.allgather(set(mine))), default=None)
+        if level is None:
+            raise self._nothing("it is damaged, or of another model, number of ranks or version of pyspec")
+        log, counters = mine[level]
+        c.memmove(search.lib.rank_counters(search.handle, c.byref(U64())), bytes.fromhex(counters), len(counters) // 2)
+        whole = self.ranks.allgather(search.lib.rank_resume(search.handle, *map(U64, log)))
+        if not all(whole):
+            raise self._nothing(f"the states of rank {whole.index(0)} are damaged")
+        self._keep(level)
+
+    def discard(self) -> None:
+        """The search has ended."""
+        self._keep(None)
+        (self.folder / "states.log").unlink()
+        with suppress(OSError):
+            self.folder.rmdir()
+
+    def _files(self) -> list[Path]:
+        return list(self.folder.glob("level-*.json"))
+
+    def _keep(self, level: int | None) -> None:
+        for path in self._files():
+            if path.name != f"level-{level}.json":
+                path.unlink()
+
+    def _nothing(self, why: str) -> SpecError:
+        return error("E0908", f"nothing to resume in {self.asked.checkpoint}: {why}")
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(repr(value).encode()).hexdigest()

@@ -1,0 +1,125 @@
+"""One search on several machines, level by level (Stern and Dill, Parallelizing the Murphi Verifier, CAV 1997).
+
+Every rank runs this with the same arguments, and gets the same result. See runtime/ranks.h for its part in C.
+"""
+
+from __future__ import annotations
+
+import ctypes as c
+import os
+import tempfile
+import time
+from dataclasses import replace
+from typing import Any
+
+from pyspec.check.options import Ranks, SearchOptions
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult
+from pyspec.native.codegen.model import Generated
+from pyspec.native.search.engine import c_options, compile_model, raise_failure
+from pyspec.native.search.levels import Levels
+from pyspec.native.search.library import NO_PARENT, S_STATES, S_TIME, U64, Finding, Options, P, Progress, Search
+from pyspec.native.search.outcome import outcome
+
+#: A rank expands so many chunks, or until so many words wait for others; then all exchange.
+CHUNKS, WORDS = 64, 1 << 20
+#: A level is saved if the last one was saved at least so many seconds ago.
+SAVE_SECONDS = 1.0
+
+
+class Shared(Search):
+    """A rank's search. Its results are those of all ranks: all must ask for them at the same time."""
+
+    def __init__(self, handle: c.CDLL, made: Generated, options: Options, ranks: Ranks) -> None:
+        super().__init__(handle, made, options)
+        self.ranks = ranks
+        handle.rank_take.restype = handle.rank_counters.restype = P
+        if failed := handle.rank_open(self.handle, U64(ranks.rank), U64(ranks.size)):
+            raise OSError(failed, os.strerror(failed))
+
+    def __exit__(self, *_: object) -> None:
+        self.lib.rank_close(self.handle)
+        super().__exit__()
+
+    def progress(self) -> Progress:
+        """The sums."""
+        every = [vars(one) for one in self.ranks.allgather(super().progress())]
+        joins: dict[str, Any] = {name: max if name in ("depth", "stop", "fault") else sum for name in every[0]}
+        return Progress(**{name: join(one[name] for one in every) for name, join in joins.items()})
+
+    def counters(self) -> tuple[list[int], list[bool]]:
+        """The sums."""
+        fired, cover = zip(*self.ranks.allgather(super().counters()))
+        return list(map(sum, zip(*fired))), list(map(any, zip(*cover)))
+
+    def finding(self, number: int) -> Finding | None:
+        """The one with the shortest trace."""
+        found: list[Finding] = [one for one in self.ranks.allgather(super().finding(number)) if one]
+        return min(found, key=lambda one: (one.at != NO_PARENT, one.level, bool(one.words)), default=None)
+
+    def record(self, at: int) -> tuple[list[int], int]:
+        """From the rank that has it."""
+        place, owner = divmod(at, self.ranks.size)
+        words, parent = self.ranks.allgather(super().record(place) if owner == self.ranks.rank else None)[owner]
+        return words, parent
+
+    def exchange(self) -> bool:
+        """Expand some states, and hand their successors to their owners; whether any rank has more of this level."""
+        more, size, boxes = self.lib.rank_expand(self.handle, U64(CHUNKS), U64(WORDS)), U64(), []
+        for rank in range(self.ranks.size):
+            words = self.lib.rank_take(self.handle, U64(rank), c.byref(size))
+            boxes.append((more, c.string_at(words, 8 * size.value)))
+        received = self.ranks.alltoall(boxes)
+        for _, data in received:
+            self.lib.rank_give(self.handle, data, U64(len(data) // 8))
+        return any(more for more, _ in received)
+
+    def level(self, asked: SearchOptions, began: float, deciding: list[int] | None) -> bool:
+        """Expand one level; whether the search goes on. It ends once the properties of `deciding` are decided."""
+        state = before = self.progress()
+        more = True
+        while more and not state.stop:
+            more = self.exchange()
+            if asked.max_seconds is not None and time.perf_counter() - began > asked.max_seconds:
+                self.stop(S_TIME, at_once=True)
+            if asked.max_states and state.distinct >= asked.max_states:
+                self.stop(S_STATES, at_once=True)
+            state = self.progress()
+            if asked.progress:
+                asked.progress(state.distinct, state.generated, state.depth, state.queue)
+        bad = self.ranks.allgather(self.lib.rank_bad(self.handle))
+        self.lib.rank_end_level(self.handle, any(one & 1 for one in bad))
+        if state.stop or self.progress().distinct == before.distinct:
+            return False
+        last = any(bad) or (deciding is not None and all(map(self.finding, deciding)))
+        self.lib.rank_next_level(self.handle, last)
+        return not last
+
+
+def check(instance: Instance, asked: SearchOptions, ranks: Ranks) -> CheckResult:
+    """This rank's part of a search, and the result of all. Whoever calls this ends the others if it raises."""
+    began, asked = time.perf_counter(), replace(asked, threads=1)
+    compiled = compile_model(instance, asked.symmetry, bool(asked.draft), asked)
+    made, levels = compiled.made, Levels(asked, compiled.made, ranks)
+    with tempfile.TemporaryDirectory(prefix="pyspec-") as folder, levels.claimed() as saved:
+        options = c_options(replace(asked, checkpoint=saved, max_states=None), made, folder)
+        names = [one.name for one in (*made.properties, made.deadlock) if one]
+        deciding = [at for at, name in enumerate(names) if name in (asked.only or ())]
+        with Shared(compiled.library.handle, made, options, ranks) as search:
+            if asked.resume:
+                levels.resume(search)
+            going = bool(asked.resume) or not any(ranks.allgather(search.lib.rank_begin(search.handle)))
+            due = 0.0
+            while going:
+                if saved and ranks.allgather(time.perf_counter() >= due)[0] and not search.progress().stop:
+                    levels.save(search)
+                    due = time.perf_counter() + SAVE_SECONDS
+                going = search.level(asked, began, deciding if options.stop_when_decided else None)
+            raise_failure(search.progress())
+            result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
+        if saved and not result.stopped_by:
+            levels.discard()
+    notes = [f"{ranks.size} ranks have shared the search"]
+    notes += [f"it is saved: go on with --resume {asked.checkpoint}"] if saved and result.stopped_by else []
+    both = result.distinct * (2 * result.distinct / 2.0**64) ** 2
+    return replace(result, notes=tuple(notes), collision_probability=min(both, result.collision_probability))

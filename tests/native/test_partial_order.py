@@ -1,0 +1,97 @@
+"""Partial-order reduction changes no verdict. PYSPEC_RANDOM sets how many random specifications are tried."""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from pyspec.check import search
+from pyspec.check.options import SearchOptions
+from pyspec.lang import load_spec
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.codegen.layout import decode_state
+from pyspec.native.reduction import transitions
+from pyspec.native.reduction.accesses import Mode
+from pyspec.native.search import engine
+from pyspec.native.search.library import Search
+from tests.native import random_processes, random_specs
+
+SEEDS = range(int(os.environ.get("PYSPEC_RANDOM", "6")))
+RING = Path(__file__).with_name("ring.pspec")
+REDUCED = SearchOptions(partial_order=True, draft=True, keep_going=True)
+
+
+def made(folder, text):
+    (folder / "made.pspec").write_text(text)
+    return instantiate(load_spec(folder / "made.pspec"))
+
+
+def verdicts(result):
+    return "error" if result.error else {one.name: one.verdict for one in result.properties}
+
+
+def kept(instance, options, folder):
+    """What a reduction must keep: errors, or else the states without a successor, all that is seen, all that fires."""
+    compiled = engine.compile_model(instance, False, True, options)
+    code = compiled.made
+    asked = engine.c_options(options, code, str(folder))
+    with Search(compiled.library.handle, code, asked) as running:
+        running.start()
+        assert running.wait(60)
+        if running.finding(len(code.properties) + 1):
+            return "error"
+        states = [list(words) for *_, words in running.log()]
+        ends = {tuple(words) for words in states if not running.successors(words)}
+        seen = {decode_state(code.em, code.layout, words)["seen"] for words in states}
+        return ends, seen, list(map(bool, running.counters()[0]))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_processes_end_in_the_same_states(seed, tmp_path):
+    instance = made(tmp_path, random_processes.text(seed))
+    assert kept(instance, REDUCED, tmp_path) == kept(instance, SearchOptions(), tmp_path)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_specifications_have_the_verdicts_of_the_interpreter(seed):
+    instance = instantiate(random_specs.make(seed), "random")
+    full = search.check(instance, keep_going=True, max_states=3000)
+    assert full.stopped_by or verdicts(engine.check(instance, REDUCED, fallback=False)) == verdicts(full)
+
+
+def test_a_ring_of_seven_is_nearly_one_path_with_any_number_of_threads():
+    instance = instantiate(load_spec(RING))
+    for threads in (1, 3):
+        result = engine.check(instance, REDUCED, threads=threads)
+        assert result.verdict == "holds" and (result.distinct, result.generated) == (79, 85)
+        assert "has left out steps" in result.notes[0]
+    assert engine.check(instantiate(load_spec(RING), flaws=("hasty",)), REDUCED).verdict == "violated"
+
+
+TWO = "protocol p\nvar x: 0..1 = 0\nvar y: 0..1 = 0\naction a:\n{}action b:\n    when y == 0\n    y = 1\n"
+ONCE = "    when x == 0\n    x = 1\n"
+
+
+@pytest.mark.parametrize(
+    ("rest", "note"),
+    [
+        ("    x = 1 - x\ninvariant put_off_by_a_cycle: y == 0\n", "has left out"),
+        (ONCE + "step nothing_after_b: y == 0\n", "a step property rules out"),
+        (ONCE + "action c:\n    when 1 // (1 + x - y) > 0\n    when x > 5\n", "has left out"),
+        (ONCE + "liveness unfair: eventually y == 1\n", "liveness"),
+    ],
+)
+def test_what_a_careless_reduction_misses(rest, note, tmp_path):
+    result = engine.check(made(tmp_path, TWO.format(rest)), REDUCED)
+    assert result.verdict == "violated" and note in result.notes[0]
+
+
+def test_a_wrong_independence_shows(tmp_path, monkeypatch):
+    text = (
+        random_processes.SHARED
+        + "    action push:\n        when x == 0\n        x = 1\n        queue += [index(self)]\n"
+    )
+    instance = made(tmp_path, text + "model ci: Seat = 2\n")
+    assert len(kept(instance, REDUCED, tmp_path)[0]) == 2
+    monkeypatch.setattr(transitions, "COMMUTING", {*transitions.COMMUTING, (Mode.APPEND, Mode.APPEND)})
+    assert len(kept(instance, REDUCED, tmp_path)[0]) == 1
