@@ -17,7 +17,7 @@ from refinement.harness.specification.walk import Refused, Walk
 
 
 class BinlogMapping(ListClients, TentativeMapping):
-    """The mapping. Its fact `disk` has a server's states that may be the durable one, each with its count of writes."""
+    """The mapping. Its fact `disk` has a server's states that may be the durable one, each with the writes since."""
 
     protocol, machine = code.PROTOCOL, STORE
     spec, role, length = "binlog.pspec", "Server", "MAX"
@@ -45,19 +45,20 @@ class BinlogMapping(ListClients, TentativeMapping):
         me, s = self.atom(step.node), step.after
         if walk.get("wait") != (wait := self.abstract.atom("Wait", s.options.wait)):
             walk.choose("the setting", wait=wait)
-        disk = self.flushed(walk, step, step.durable)
+        life = walk.lives.get(step.node) if step.event is not None else None
+        disk = self.flushed(walk, step, life.written - step.durable if life else 0)
         if writes := sum(isinstance(effect, Persist | Rewrite) for effect in step.effects):
-            disk += ((disk[-1][0] + writes, s.sources, s.end),)
+            disk = (*((later + writes, *rest) for later, *rest in disk), (0, s.sources, s.end))
         walk.facts = walk.facts.set(("disk", step.node), disk)
         cloned = s.copy.snapshot.index > disk[0][2]
         for _ in range(len(walk.get("Server.engine", me)), 0 if cloned or s.sources != disk[0][1] else s.engine):
             walk.take("commit" if s.source == s.me else "apply", me)
 
-    def flushed(self, walk: Walk, step: Step, writes: int) -> tuple[Any, ...]:
-        """The moves of so many writes; what is left of `disk`."""
+    def flushed(self, walk: Walk, step: Step, pending: float) -> tuple[Any, ...]:
+        """The moves of all writes but the last few; what is left of `disk`."""
         me = self.atom(step.node)
         disk: tuple[Any, ...] = walk.facts.get(("disk", step.node), ((0, step.after.sources[:1], 0),))
-        while len(disk) > 1 and disk[1][0] <= writes:
+        while len(disk) > 1 and disk[1][0] >= pending:
             (_, old, _), (_, sources, end), disk = disk[0], disk[1], disk[1:]
             leads = sources[-1][0] == step.node
             if sources != old:
@@ -74,7 +75,8 @@ class BinlogMapping(ListClients, TentativeMapping):
     def restarted(self, walk: Walk, step: Step) -> None:
         """The writes that have survived, the crash, the recovery."""
         me, s = self.atom(step.node), step.after
-        self.flushed(walk, step, next(row[0] for row in self.flushed(walk, step, 0) if row[1:] == (s.sources, s.end)))
+        disk = self.flushed(walk, step, float("inf"))
+        self.flushed(walk, step, next(row[0] for row in disk if row[1:] == (s.sources, s.end)))
         walk.facts = walk.facts.set(("disk", step.node), ((0, s.sources, s.end),))
         resumes = [] if walk.get("Server.member", me) else ["resume"]
         for action in ("crash", "restart", *resumes, *["recover"] * (s.source == s.me)):
@@ -124,8 +126,11 @@ class BinlogMapping(ListClients, TentativeMapping):
         )
 
     def worlds(self) -> dict[str, Bounds]:
-        """A transaction and a failover."""
-        return {"failover": Bounds(self.nodes, (("propose", 1), ("heartbeat", 1), ("campaign", 1)))}
+        """A transaction and a failover; one that is shipped, and a crash."""
+        return {
+            "failover": Bounds(self.nodes, (("propose", 1), ("campaign", 1))),
+            "shipping": Bounds(self.nodes, (("propose", 1), ("heartbeat", 1)), crashes=1),
+        }
 
 
 MAPPING = BinlogMapping()

@@ -26,6 +26,7 @@ class ReplicaSetMapping(TentativeMapping):
     """The mapping."""
 
     protocol, machine = code.PROTOCOL, code.MACHINE
+    deep = frozenset()
     spec, role, crash, length = "replica_set_messages.pspec", "Node", "crash", "LENGTH"
     sizes = {"Node": 3, "TERMS": 60, "LENGTH": 400, "crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Node": 2, "TERMS": 2, "LENGTH": 1}
@@ -114,6 +115,13 @@ class ReplicaSetMapping(TentativeMapping):
         whole, *others = super().walks()
         calls = [((CONCERN, one, (name, b"visits")), 20) for one in (LOCAL, MAJORITY) for name in (b"INCR", b"GET")]
         return replace(whole, orders=(("campaign", 4), ("heartbeat", 20)), calls=tuple(calls)), whole, *others
+
+    def worlds(self) -> dict[str, Bounds]:
+        """An election with a crash, and with an entry."""
+        return {
+            "crashes": Bounds(self.nodes, (("campaign", 1),), crashes=1),
+            "entries": Bounds(self.nodes, (("campaign", 1), ("propose", 1))),
+        }
 
     def beyond(self, state: State) -> bool:
         """Near the last term."""

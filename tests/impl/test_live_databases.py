@@ -8,7 +8,10 @@ import redis
 from pymongo import ReadPreference, WriteConcern, errors
 from pymongo.read_concern import ReadConcern
 
+from impl.runtime.core import protocol
 from impl.runtime.processes import cluster
+from impl.runtime.processes.options import options_of
+from impl.runtime.processes.plan import PlanError
 from tests.impl.live import running, until
 
 
@@ -107,3 +110,22 @@ def test_transfers_at_all_nodes_of_galera_lose_no_update(tmp_path):
             until(lambda: cluster.status(tmp_path)["n3"]["leader"] is None)
             with pytest.raises(redis.ResponseError, match="not in the primary component"):
                 client.get("a")
+
+
+@pytest.mark.parametrize(
+    ("name", "setting", "said"),
+    [
+        ("binlog", "wait=soon", "wait is one of"),
+        ("binlog", "weight=1", "has no option 'weight'"),
+        ("galera", "sync_wait=2", "true or false"),
+        ("galera", "retries", "a whole number"),
+    ],
+)
+def test_a_wrong_option_is_refused(name, setting, said):
+    with pytest.raises(PlanError, match=said):
+        options_of(protocol.find(name), (setting,))
+
+
+@pytest.mark.parametrize("name", protocol.names())
+def test_every_protocol_starts_without_options(name):
+    assert options_of(protocol.find(name), ()) == {}

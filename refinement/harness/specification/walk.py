@@ -104,7 +104,7 @@ class Walk:
         self.abstract = abstract
         self.state: State = position.state
         self.sent = position.sent
-        self.facts = position.facts
+        self.facts, self.lives = position.facts, position.lives
         self.moves: list[Move] = []
         self.changed: set[str] = set()
         self.spoken: set[Rec] = set()

@@ -1,0 +1,13 @@
+"""A snapshot that comes in pieces."""
+
+from impl.multi_paxos import PROTOCOL
+from impl.runtime.core.effects import Receive
+from impl.runtime.core.protocol import Setup
+from impl.runtime.services.copies import Part
+
+
+def test_pieces_of_two_donors_are_not_put_together():
+    state, _ = PROTOCOL.boot(Setup("n1", ("n1", "n2", "n3")), (), 0, 1)
+    for donor, offset, data in (("n2", 0, b"ab"), ("n3", 2, b"XY"), ("n2", 2, b"cd")):
+        state, _ = PROTOCOL.step(state, Receive(donor, Part(7, offset, 100, data), 0))
+    assert state.copy.received.parts == (b"ab", b"cd")
