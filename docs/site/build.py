@@ -33,7 +33,7 @@ NAVIGATION = {
     "Learn": ["tutorial", "editors"],
     "How to": [
         "finding-a-bug", "exploring", "checking-in-ci", "testing", "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
-        "refinement", "clusters", "diagrams",
+        "refinement", "clusters", "databases", "large-models", "diagrams",
     ],
     "Reference": ["language", "cli", "python", "errors", "formats", "performance", "inductive", "api"],
     "Background": ["architecture", "decisions/index", "contributing"],
