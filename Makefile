@@ -1,7 +1,8 @@
 # Two commands matter: `make check` and `make test`. Both set everything up in .venv first; see README.md.
 PYTHON_BIN := .venv/bin/python
 PYTEST     := $(PYTHON_BIN) -m pytest
-WORKERS    ?= 2
+# One more than two cores: tests of clusters wait much of their time.
+WORKERS    ?= 3
 SPECS      ?= specs
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
@@ -18,7 +19,7 @@ setup:           ## make .venv with the pinned dependencies (repeats only when t
 check: setup     ## check every specification (models named ci...) and run every flaw; one table at the end
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SPECS)
 
-test: setup lint ## lint, types, all tests
+test: setup lint ## lint, types, all but the slow tests
 	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not slow and not bench$(REDIS)"
 
 lint: setup      ## ruff, formatting, strict types

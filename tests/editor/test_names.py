@@ -23,6 +23,7 @@ OTHERS = {
 
 
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
+@pytest.mark.sampled(3)
 def test_every_name_of_the_library_is_known(path: Path) -> None:
     answers = Answers(Session([path.parent]))
     uses = answers.known(path).uses

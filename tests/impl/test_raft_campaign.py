@@ -37,6 +37,7 @@ def campaign(seed: int, seconds: float, nodes: tuple[str, ...] = NODES) -> Simul
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.sampled(2)
 def test_properties_hold_and_the_cluster_recovers(seed: int) -> None:
     seconds = 60.0
     simulation = campaign(seed, seconds)

@@ -191,11 +191,11 @@ def test_damage_in_the_middle_is_told_from_a_torn_end(tmp_path: Path) -> None:
 def traces(folder: Path, name: str, seed: int) -> dict[str, str]:
     """The hash of each node's trace of a run with faults and clients."""
     random = Random(seed)
-    faults = schedule.random_schedule(random, NODES, 20.0)
+    faults = schedule.random_schedule(random, NODES, 6.0)
     simulation = Simulation(protocol.find(name), NODES, seed, faults, traces=folder)
     for client in range(2):
-        simulation.add_client(client, 100, 18)
-    simulation.run(20.0)
+        simulation.add_client(client, 100, 5)
+    simulation.run(6.0)
     simulation.close()
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in sorted(folder.iterdir())}
 

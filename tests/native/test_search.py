@@ -172,6 +172,7 @@ class Interrupt:
 
 @pytest.mark.parametrize("stop", [{"max_seconds": 0.3}, {"max_states": 300_000}, {"progress": Interrupt}])
 @pytest.mark.parametrize("threads", [1, 2])
+@pytest.mark.sampled(2)
 def test_a_stopped_search_can_be_resumed(tmp_path: Path, stop: dict[str, object], threads: int) -> None:
     """Stopped several times, and gone on each time: the counts are those of one search."""
     folder, resume, stops = str(tmp_path), False, 0

@@ -55,6 +55,7 @@ def model(protocol: Protocol, alias: str = "") -> str:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.sampled(2)
 def test_a_protocol_means_the_same_wherever_it_stands(seed: int, tmp_path: Path) -> None:
     protocol = Protocol(seed)
     text = protocol.text()
@@ -78,6 +79,7 @@ def test_a_protocol_means_the_same_wherever_it_stands(seed: int, tmp_path: Path)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.sampled(2)
 def test_refinement_is_what_its_definition_says(seed: int, tmp_path: Path) -> None:
     """Of any two states: a step that the abstract protocol has, taken by itself, or that changes nothing."""
     protocol = Protocol(seed)

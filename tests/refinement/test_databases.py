@@ -23,6 +23,7 @@ def test_walks_and_simulated_clusters_take_steps_of_the_specification(mapping):
 
 
 @pytest.mark.parametrize(("mapping", "mistake"), MISTAKES)
+@pytest.mark.sampled(3)
 def test_a_mistake_is_rejected(mapping, mistake):
     with mistake.planted():
         rejection = next(filter(None, (hold.walks(mapping, range(n, n + 1)) for n in range(1, 60))), None)

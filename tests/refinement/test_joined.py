@@ -37,6 +37,7 @@ def test_walks_and_simulated_clusters_take_steps_of_the_specification(mapping: J
 
 
 @pytest.mark.parametrize(("mapping", "mistake"), MISTAKES, ids=[f"{m.protocol.name}-{one.name}" for m, one in MISTAKES])
+@pytest.mark.sampled(2)
 def test_a_mistake_is_rejected(mapping: JoinedMapping, mistake: Mutant) -> None:
     with mistake.planted():
         rejection = hold.walks(mapping, range(20)) or hold.simulations(mapping, range(6))

@@ -60,6 +60,7 @@ def test_a_small_world_has_every_property() -> None:
         ("installs_snapshot_alone", "step", "store"),
     ],
 )
+@pytest.mark.sampled(3)
 def test_a_mistake_is_rejected_by_walks(name: str, kind: str, title: str) -> None:
     with BY_NAME[name].planted():
         rejection = hold.walks(MAPPING, range(12))

@@ -4,20 +4,22 @@ All flaws run under `make check`; here the first of each specification, and that
 """
 
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
 
+from pyspec import lang
 from pyspec.cli.commands.flaws import Campaign
 from pyspec.cli.output.report import exit_code
 from pyspec.cli.running.runner import Request, run
-from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 
 FOLDER = Path(__file__).parents[2] / "specs"
 SPECS = sorted(FOLDER.glob("*.pspec"))
 MODULES = sorted((FOLDER / "lib").glob("*.pspec"))
 
+load_spec = cache(lang.load_spec)
 pytestmark = pytest.mark.usefixtures("unoptimized")
 every_spec = pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 
@@ -33,6 +35,7 @@ def test_it_says_what_it_is(path: Path) -> None:
 
 
 @every_spec
+@pytest.mark.sampled(3)
 def test_every_model_is_finite(path: Path) -> None:
     spec = load_spec(path)
     for model in spec.models:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
@@ -14,6 +15,8 @@ from pyspec.lang.modules.link import read
 from pyspec.lang.text.parser import parse
 
 ABOUT_WIDTH = 210.0
+#: The chains of the protocols of one folder are all made from the same texts.
+_parsed = lru_cache(maxsize=128)(parse)
 
 
 def refinement_chain(path: str | Path) -> Graph:
@@ -25,7 +28,7 @@ def refinement_chain(path: str | Path) -> Graph:
     broken: list[str] = []
     for file in sorted(folder.glob("*.pspec")):
         try:
-            files[file.stem] = parse(read(file))
+            files[file.stem] = _parsed(read(file))
         except SpecError:
             broken.append(file.name)
     links = [(name, d) for name, f in files.items() for d in f.decls if isinstance(d, s.RefinesDecl)]
