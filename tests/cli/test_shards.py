@@ -45,3 +45,22 @@ def test_shards_that_do_not_belong_together(shard, capsys):
     assert guarded(["merge", "1.json", shard(2, 2)]) == 2
     assert "p3.pspec:2" in capsys.readouterr().err
     assert guarded([*CHECK, "--shard", "0/2"]) == 2
+
+
+@pytest.mark.parametrize(
+    ("command", "code", "said"),
+    [("prove .", 2, "p3"), ("flaws .", 2, "p4"), ("mutate p2.pspec --threshold 100", 1, "%")],
+)
+def test_shards_of_other_commands_say_what_the_whole_says(command, code, said, shard, capsys):
+    def found(*words):
+        assert guarded([*words, "--json"]) == code
+        report = json.loads(capsys.readouterr().out)
+        return report.get("mutants") or [(one["file"], one["exit_code"]) for one in report["results"]]
+
+    Path("p4.pspec").write_text("protocol p4\nvar")
+    for number in (1, 2):
+        guarded([*command.split(), "--json", "--shard", f"{number}/2"])
+        Path(f"{number}.json").write_text(capsys.readouterr().out)
+    assert found("merge", "2.json", "1.json") == found(*command.split())
+    assert guarded(["merge", "1.json", "2.json"]) == code and said in capsys.readouterr().out
+    assert guarded(["merge", "1.json", shard(2, 2)]) == 2 and "different commands" in capsys.readouterr().err

@@ -18,6 +18,7 @@ from pyspec.cli.output import snapshot
 from pyspec.cli.running import shards
 from pyspec.draw import saved as traces
 from pyspec.explorer import places
+from pyspec.native.search import levels
 from pyspec.native.search import saved as searches
 from refinement.harness import saving
 from refinement.raft import MAPPING
@@ -30,10 +31,11 @@ VERSIONS = {
     "`n1/data/`": store.FORM,
     **{name: protocol.find(name).codec.version for name in protocol.names()},
     "`check --checkpoint`": searches.FORM,
+    "`check --mpi --checkpoint`": levels.FORM,
     "`check --json`": traces.FORM,
     "`check --snapshot`": snapshot.FORM,
     "`--at`": places.FORM,
-    "`check --shard`": shards.FORM,
+    "`--shard`": shards.FORM,
 }
 """What stands in a row of the table -> the version of the format."""
 

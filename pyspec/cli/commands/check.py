@@ -48,9 +48,7 @@ from pyspec.cli.running.runner import Request, models, run
 )
 @click.option("--snapshot", metavar="FILE", help="Compare counts and verdicts with those in FILE; other ones fail.")
 @click.option("--update-snapshot", is_flag=True, help="Write what differs to the snapshot instead of failing.")
-@click.option(
-    "--shard", metavar="K/N", callback=shards.parse, help="Only every N-th specification; see `pyspec merge`."
-)
+@shards.option()
 @options.output_options()
 def command(mpi: bool, **given: Any) -> int:
     """Search every reachable state of a model for a violated property.

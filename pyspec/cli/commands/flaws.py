@@ -14,7 +14,7 @@ from pyspec.cli.output import exits, table
 from pyspec.cli.output.console import count, duration, make_console, plural
 from pyspec.cli.output.progress import progress_line
 from pyspec.cli.output.report import Report, of_errors
-from pyspec.cli.running import options
+from pyspec.cli.running import options, shards
 from pyspec.cli.running.idle import same_behaviour
 
 if TYPE_CHECKING:
@@ -32,9 +32,16 @@ if TYPE_CHECKING:
 @click.option("--flaw", "flaws", multiple=True, metavar="NAME", help="Only this flaw. Repeatable.")
 @options.search_options()
 @click.option("--trace", is_flag=True, help="Print the counterexample of each flaw.")
+@shards.option()
 @options.output_options()
 def command(
-    specs: tuple[str, ...], as_json: bool, trace: bool, no_symmetry: bool, no_cache: bool, **asked: object
+    specs: tuple[str, ...],
+    as_json: bool,
+    shard: shards.Shard | None,
+    trace: bool,
+    no_symmetry: bool,
+    no_cache: bool,
+    **asked: object,
 ) -> int:
     """Switch each declared flaw on and see it caught.
 
@@ -44,11 +51,20 @@ def command(
     from pyspec.cli.running.runner import Request
 
     base = Request("", symmetry=not no_symmetry, use_cache=not no_cache, **asked)  # type: ignore[arg-type]
-    groups = [run_flaws(path, base, as_json) for path in spec_files(specs)]
+    paths = spec_files(specs)
+    groups = [run_flaws(path, base, as_json) for path in (shard.share(paths) if shard else paths)]
     code = exits.worst(g["exit_code"] for g in groups)
-    if as_json:
+    if as_json and shard:
+        print(shard.report("flaws", paths, base.decides(), results=groups, exit_code=code))
+    elif as_json:
         print(json.dumps(groups[0] if len(groups) == 1 else {"results": groups, "exit_code": code}))
-        return code
+    else:
+        show(groups, trace)
+    return code
+
+
+def show(groups: Sequence[Report], trace: bool = False) -> None:
+    """One table of the flaws of all specifications."""
     console = make_console()
     if trace:
         for found in (f for g in groups for f in g["flaws"] if f["trace"]):
@@ -59,7 +75,6 @@ def command(
         table.show(console, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
     else:
         console.print("no flaw is declared")
-    return code
 
 
 def run_flaws(path: str, base: Request, quiet: bool) -> Report:

@@ -23,7 +23,7 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.text import lines_of, read_text
 from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
-from pyspec.cli.running import options
+from pyspec.cli.running import options, shards
 from pyspec.cli.running.runner import Request, execute, execute_native, load
 
 if TYPE_CHECKING:
@@ -80,6 +80,7 @@ class Plain:
     "--then", "more", metavar="MODEL", multiple=True, help="Search what is left in this model too. Repeatable."
 )
 @click.option("--threshold", type=click.FloatRange(0, 100), default=0.0, help="Fail below this score (in per cent).")
+@shards.option("mutant")
 @options.output_options()
 def command(
     spec: str,
@@ -89,6 +90,7 @@ def command(
     more: tuple[str, ...],
     threshold: float,
     as_json: bool,
+    shard: shards.Shard | None,
 ) -> int:
     """Mutate a specification mechanically and list the mutants that no property notices.
 
@@ -99,7 +101,16 @@ def command(
     twenty times the states is unfinished; it counts as not noticed.
     """
     request = Request(spec, model=model, consts=consts, flaws=flaws, threads=1)
-    fates = [_explain(fate) for fate in _run(request, more)]
+    fates = [_explain(fate) for fate in _run(request, more, shard or shards.Shard(1, 1))]
+    if as_json and shard:  # the score is that of all shards
+        found = {"spec": spec, "threshold": threshold, "mutants": [vars(f) for f in fates], "exit_code": exits.OK}
+        print(shard.report("mutate", load(spec).files, (request.decides(), more, threshold), **found))
+        return exits.OK
+    return conclude(spec, fates, threshold, as_json)
+
+
+def conclude(spec: str, fates: list[Fate], threshold: float, as_json: bool) -> int:
+    """Prints the score; the exit code."""
     score = _score(fates)
     code = exits.OK if (score or 0.0) >= threshold else exits.FAILED  # no score meets no threshold
     if as_json:
@@ -111,14 +122,14 @@ def command(
     return code
 
 
-def _run(request: Request, more: tuple[str, ...]) -> list[Fate]:
+def _run(request: Request, more: tuple[str, ...], shard: shards.Shard) -> list[Fate]:
     """The fate of each mutant, in the order of the text: that of the first model in which it was noticed, if any."""
     from pyspec.check.mutants import mutants
     from pyspec.model.instances.instance import choose_model
 
     spec = load(request.path)
     models = [choose_model(spec, name).name for name in (request.model, *more)]
-    every = list(mutants(spec))
+    every = list(mutants(spec))[shard.number - 1 :: shard.of]
     fates: dict[int, Fate] = {}
     with ProcessPoolExecutor(max_workers=WORKERS) as pool:
         for name in models:

@@ -23,7 +23,7 @@ from pyspec.cli.reports.explaining import tell as tell_fragment
 from pyspec.cli.reports.proving import Asked, has_laws, prove_file, tell
 from pyspec.cli.reports.suggesting import suggest_file
 from pyspec.cli.reports.suggesting import tell as tell_lemmas
-from pyspec.cli.running import options
+from pyspec.cli.running import options, shards
 from pyspec.cli.running.isolated import apart
 
 
@@ -43,6 +43,7 @@ from pyspec.cli.running.isolated import apart
 )
 @click.option("--needed", is_flag=True, help="Prove again without each lemma in turn: does the proof need it?")
 @click.option("--explain", is_flag=True, help="Prove nothing; say whether it is decidable, and what is in the way.")
+@shards.option()
 @options.output_options()
 def command(
     specs: tuple[str, ...],
@@ -51,6 +52,7 @@ def command(
     max_seconds: float | None,
     explain: bool,
     as_json: bool,
+    shard: shards.Shard | None,
     **asked: Any,
 ) -> int:
     """Prove invariants, lemmas and step properties by induction.
@@ -84,19 +86,30 @@ def command(
         paths = [path for path in paths if has_laws(path)]
         if not paths:
             raise click.UsageError("nothing here states a law")
-    for path in paths:
+    for path in shard.share(paths) if shard else paths:
         report = _reported(path, as_json, make)
         reports.append(report)
         if not as_json:
             _teller(report)(console, report)
     code = exits.worst(report["exit_code"] for report in reports)
-    if as_json:
+    if as_json and shard:
+        print(shard.report("prove", paths, (request.decides(), suggest, explain), results=reports, exit_code=code))
+    elif as_json:
         single = len(paths) == 1 and not Path(specs[0]).is_dir()
         print(json.dumps(reports[0] if single else {"results": reports, "exit_code": code}))
     elif len(reports) > 1 and not suggest and not explain:
         console.print()
         table.show(console, [_row(report) for report in reports], COLUMNS)
     return code
+
+
+def show(reports: Sequence[Report]) -> None:
+    """What shards have reported."""
+    console = make_console()
+    for report in reports:
+        _teller(report)(console, report)
+    if all(_teller(report) is tell for report in reports):
+        table.show(console, [_row(report) for report in reports], COLUMNS)
 
 
 COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")

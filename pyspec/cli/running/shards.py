@@ -1,10 +1,11 @@
-"""`--shard K/N`: the specifications of one command, shared out among N jobs that do not talk to each other."""
+"""`--shard K/N`: the specifications or mutants of one command, shared out among N jobs that run apart."""
 
 from __future__ import annotations
 
 import hashlib
+import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,6 +31,15 @@ class Shard:
         """What `pyspec merge` knows the shards of one command by."""
         job = hashlib.sha256(repr((sorted(map(digest, paths)), asked)).encode()).hexdigest()[:16]
         return {"form": FORM, "number": self.number, "of": self.of, "job": job}
+
+    def report(self, command: str, paths: Sequence[str], asked: object, **found: object) -> str:
+        """The JSON of this job."""
+        return json.dumps({**found, "shard": {**self.label(paths, (command, asked)), "command": command}})
+
+
+def option(what: str = "specification") -> Callable[[Callable[..., int]], Callable[..., int]]:
+    """The option of a command."""
+    return click.option("--shard", metavar="K/N", callback=parse, help=f"Only every N-th {what}; see `pyspec merge`.")
 
 
 def parse(context: click.Context, parameter: click.Parameter, value: str | None) -> Shard | None:
