@@ -20,6 +20,7 @@ class BinlogMapping(ListClients, TentativeMapping):
     """The mapping. Its fact `disk` has a server's states that may be the durable one, each with the writes since."""
 
     protocol, machine = code.PROTOCOL, STORE
+    deep = frozenset()
     spec, role, length = "binlog.pspec", "Server", "MAX"
     sizes = {"Server": 3, "MAX": 200, "Server.crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Server": 2, "MAX": 1}

@@ -141,7 +141,7 @@ def test_whatever_a_peer_says_the_node_goes_on(name: str) -> None:
         simulation.run(1)
         assert host.node is not None
     assert taken
-    assert refused or name in ("crdt_set", "pbft", "zab")  # which take no notice of it
+    assert refused or name in ("crdt_set", "galera", "pbft", "zab")  # which take no notice of it
 
 
 # Storage
