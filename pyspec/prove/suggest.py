@@ -263,10 +263,10 @@ class _Search:
         little time as long as there are larger instances, in which a counterexample may be found."""
         fewest, unproved = self._fewest(self._needed()), list[str]()
         everything = [*self.steady, *self.lemmas.values()]
-        easy = [(fewest, EASY), (everything, EASY)]
+        easy = [(fewest, EASY), (everything, EASY)] if len(self.inductions) == 1 else [(everything, 1.0)]
         hard = [([*self.steady, *fewest], 1.0), (everything, 1.0)]
         self.told(f"no counterexample is left; {len(fewest)} lemmas are put to the prover, then all {len(self.lemmas)}")
-        for given, share in easy if self.larger else [*easy, *hard]:
+        for given, share in easy if self.larger else easy + [one for one in hard if one not in easy]:
             kept, unproved = self._provable(given, share)
             if not unproved:
                 self._keep(self._without_unused(kept))
@@ -353,7 +353,7 @@ class _Search:
         asked = [prop for prop in self.spec.properties if prop.kind not in ("refines", "law")]
         whole = replace(self.spec, properties=(*asked, *given))
         left, proof = max(0.0, self.until - time.monotonic()), self.options.proof
-        if share < 1 and self.larger:
+        if self.larger:
             left = min(left, EASY_SHARE * len(self.inductions) ** 2 * self.options.seconds)
         limits = replace(
             proof, cti_seconds=0.0, seconds=share * proof.seconds, max_seconds=min(proof.max_seconds, left)
