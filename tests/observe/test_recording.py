@@ -6,6 +6,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
+import pymongo
 import pytest
 
 from pyspec.cli.main import guarded
@@ -28,6 +29,14 @@ def test_redis_py_on_raft(tmp_path):
         assert linearizable(tmp_path / "registers", recorded) == 0
         record(tmp_path / "lists", recorded, lists, seconds=1)
     assert guarded(["trace", "transactions", str(tmp_path / "lists"), "--level", "strict-serializable"]) == 0
+
+
+def test_pymongo_on_our_replica_set(tmp_path):
+    with running(tmp_path, "replica_set") as live:
+        live.leader()
+        with pymongo.MongoClient(list(live.plan.clients.values()), readConcernLevel="majority") as client:
+            client.admin.command("ping")
+            assert linearizable(tmp_path / "history", [clients.MongoDB(client.test.registers)] * 3) == 0
 
 
 class Faulty:
@@ -88,7 +97,7 @@ def test_etcd(tmp_path):
 @pytest.mark.slow
 @needs("mongod")
 def test_pymongo(tmp_path):
-    pymongo, (port,) = pytest.importorskip("pymongo"), free_ports(1)
+    (port,) = free_ports(1)
     with Cluster(tmp_path) as cluster, pymongo.MongoClient(HOST, port, directConnection=True) as client:
         cluster.server("a", ["mongod", "--dbpath=.", f"--bind_ip={HOST}", f"--port={port}", "--nounixsocket"])
         client.admin.command("ping")
