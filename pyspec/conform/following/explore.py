@@ -48,7 +48,8 @@ class Explorer:
 
     def after_silent(self, states: list[State]) -> list[State]:
         """The states after one silent step."""
-        return list(dict.fromkeys(after for state in states for after in self._silent.steps(state)))
+        found = [after for state in states for after in self._silent.steps(state)]
+        return found if len(found) < 2 else list(dict.fromkeys(found))
 
     def levels(self, moments: list[Moment], budget: list[int], goal: int) -> Found | None:
         """The search for so many events explained, with no silent step, then with one more and one more."""

@@ -66,15 +66,14 @@ class Search(Explorer):
             after = self.advance(self.states, event)
             if after:
                 self.reordered += bool(rejected)
-                self._take(chain, event, after)
+                self._take(chain, Moment(self.cut, self.states, event, self._aside), after)
                 return True
             rejected.append(event)
         self.failed = rejected
         return self._go_back()
 
-    def _take(self, chain: int, event: Event, after: list[State]) -> None:
-        history = self.history
-        history.append(Moment(self.cut, self.states, event, self._aside))
+    def _take(self, chain: int, moment: Moment, after: list[State]) -> None:
+        self.history.append(moment)
         self._aside = []
         if len(after) > 1 and self._covering.due(self.events):
             after = self._covering.left(after, self.events)
@@ -87,9 +86,6 @@ class Search(Explorer):
         self.events += 1
         cut = self.cut
         self.cut = (cut[0] + 1,) if self._single else (*cut[:chain], cut[chain] + 1, *cut[chain + 1 :])
-        self._forget()
-
-    def _forget(self) -> None:
         history = self.history
         while len(history) > self.limits.window:
             gone = history.popleft()
@@ -128,15 +124,18 @@ class Search(Explorer):
 
     def _nearby(self) -> bool:
         """Whether silent steps right before the event explain it, as they mostly do: that costs no look back."""
-        here = [Moment(self.cut, self.states, NO_EVENT, self._aside)]
-        found = self.levels(here, [FEW], sum(self.cut) + 1)
-        if found is not None:
-            history = self.history
-            self._adopt(here, *found)
-            history.extend(self.history)
-            self.history = history
-            self._forget()
-        return found is not None
+        (event,), first = self.failed, [*self.states, *self._aside]
+        states, tried = first, 0
+        for count in range(not self._aside, self.limits.silent + 1):
+            states = self.after_silent(states) if count else states
+            tried += len(states)
+            if not states or tried > FEW:
+                break
+            if after := self.advance(states, event):
+                self.silent_steps += count
+                self._take(0, Moment(self.cut, states, event, [], count, first), after)
+                return True
+        return False
 
     def _detour(self, moments: list[Moment]) -> bool:
         """Whether one file had only gone on too early."""
