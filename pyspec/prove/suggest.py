@@ -263,7 +263,8 @@ class _Search:
         little time as long as there are larger instances, in which a counterexample may be found."""
         fewest, unproved = self._fewest(self._needed()), list[str]()
         everything = [*self.steady, *self.lemmas.values()]
-        easy = [(fewest, EASY), (everything, EASY)] if len(self.inductions) == 1 else [(everything, 1.0)]
+        likely = has_hints(self.spec) and len(self.inductions) > 1
+        easy = [(everything, 1.0)] if likely else [(fewest, EASY), (everything, EASY)]
         hard = [([*self.steady, *fewest], 1.0), (everything, 1.0)]
         self.told(f"no counterexample is left; {len(fewest)} lemmas are put to the prover, then all {len(self.lemmas)}")
         for given, share in easy if self.larger else easy + [one for one in hard if one not in easy]:
