@@ -36,8 +36,10 @@ def text(seed: int) -> str:
     messages = random.sample("ABCD", random.choice((1, 2)))
     values, statements = random.sample(VALUES, 3), random.sample(STATEMENTS, 5)
 
+    def given():
+        return {"v": random.choice(values), "n": random.randrange(3), "m": random.choice(messages)}
+
     def some(forms, count):
-        given = lambda: {"v": random.choice(values), "n": random.randrange(3), "m": random.choice(messages)}  # noqa: E731
         return [random.choice(forms).format(**given()) for _ in range(count)]
 
     def body(*first):

@@ -6,7 +6,7 @@ That life is on no disk. It is taken to have been that of a server that has the 
 from __future__ import annotations
 
 import math
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
@@ -45,18 +45,17 @@ def amnesia(parts: Sequence[Sequence[Written]]) -> Amnesia | None:
 
 def _committed(part: Sequence[Written]) -> list[Entry]:
     """The entries that a server has written and then known to be committed."""
-    found, waiting = [], list[Entry]()
+    found, waiting = [], deque[Entry]()
     for one, _ in part:
         if isinstance(one, Entry):
             while waiting and waiting[-1].index >= one.index:
                 waiting.pop()
             waiting.append(one)
         elif isinstance(one, State):
-            done = list(takewhile(lambda entry: entry.index <= one.commit, waiting))  # noqa: B023
-            found += done
-            del waiting[: len(done)]
+            while waiting and waiting[0].index <= one.commit:
+                found.append(waiting.popleft())
         elif waiting and (one.index, one.term) not in {(entry.index, entry.term) for entry in waiting}:
-            waiting = []  # a snapshot may have replaced them
+            waiting.clear()  # a snapshot may have replaced them
     return [entry for entry in found if entry.term > 1]  # term 1 has the members, which nobody replicates
 
 
