@@ -63,11 +63,11 @@ def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]]) -
     whole = dataclasses.replace(instance, view=None)
     with explore(whole, symmetry=True, max_states=MOST + 1) as graph:
         values = cache(lambda words: [graph.value(name, words) for name in found.met])  # most are met several times
-        for number, node in enumerate(graph.states()):
+        for number, steps in enumerate(graph.changes(list(found.met))):
             if number >= MOST:
                 return
-            for edge in graph.edges(node.words):
-                for met, old, new in zip(found.met.values(), values(node.words), values(edge.words)):
+            for before, edge in steps:
+                for met, old, new in zip(found.met.values(), values(before), values(edge.words)):
                     if old is not new:
                         met.update((p, q, edge.action) for p, q in changed(old, new))
             if number % 512 == 0 and all(wanted.get(name, set()) <= met for name, met in found.met.items()):

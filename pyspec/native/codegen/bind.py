@@ -15,7 +15,8 @@ from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.walk import expressions
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
-from pyspec.native.codegen.emitter import Em, V, emit, truth
+from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
+from pyspec.native.codegen.guards import early_guards
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
 from pyspec.native.data.values import initializer, tight
@@ -34,10 +35,14 @@ class over:
         self._ends: list[str] = []
 
     def __enter__(self) -> V:
+        before = self.em.fallible
         try:
-            return self._begin(self.domain)
+            item = self._begin(self.domain)
         except d.CannotEmit as problem:
             raise problem.at(self.domain.span) from None
+        if self.em.fallible != before:
+            self.em.can_fail.add(id(self.domain))
+        return item
 
     def _begin(self, e: core.Expr) -> V:
         if isinstance(e, core.Domain):
@@ -103,7 +108,7 @@ class over:
 
     def _codes(self, dom: Dom) -> V:
         i = self.em.fresh("i")
-        self.em.line(f"for (U {i} = 0; {i} < {dom.card}ULL; {i}++) {{")
+        self.em.line(f"for (register U {i} = 0; {i} < {dom.card}ULL; {i}++) {{")
         self._ends.append("}")
         return code_item(self.em, dom, i)
 
@@ -200,7 +205,7 @@ class over:
             em.line(f"if ({lo.text} <= {hi.text} && (UU)((U){hi.text} - (U){lo.text}) >= (1 << 20)) "
                     + em.fail("capacity", e.span))  # fmt: skip
         i = em.fresh("i")
-        em.line(f"for (I {i} = {lo.text}; {i} <= {hi.text}; {i}++) {{")
+        em.line(f"for (register I {i} = {lo.text}; {i} <= {hi.text}; {i}++) {{")
         stop = f"if ({i} == INT64_MAX) break; " if b.hi == d.INT_MAX else ""
         self._ends.append(stop + "}")
         return V(i, d.DInt(a.lo, b.hi))
@@ -287,9 +292,14 @@ def quant(em: Em, e: core.Quant) -> V:
     done = em.fresh("done")
     with over(em, e.domain) as item, em.bound(e.var, em.named(item)):
         start = len(em.out)
-        cond = truth(em, e.body)
+        lines, cond = captured(em, e.body)
+        guards = list(early_guards(em, e))
+        for guard in guards:
+            em.line(f"if ({truth(em, guard)}) {{")
+        em.out += lines
         em.kept(em.out, start)
-        em.line(f"if ({'' if stop else '!'}({cond})) {{ {out.text} = {int(stop)}; goto {done}; }}")
+        decided = f"if ({'' if stop else '!'}({cond.text})) {{ {out.text} = {int(stop)}; goto {done}; }}"
+        em.line(decided + "}" * len(guards))
     em.line(f"{done}:;")
     return out
 
@@ -374,7 +384,7 @@ def map_comp(em: Em, e: core.MapComp) -> V:
     key = d.of_type(e.type.key)
     name, i = em.fresh(), em.fresh("i")
     with em.capture() as lines:
-        em.line(f"for (U {i} = 0; {i} < {key.card}ULL; {i}++) {{")
+        em.line(f"for (register U {i} = 0; {i} < {key.card}ULL; {i}++) {{")
         with em.bound(e.var, code_item(em, key, i)):
             value = emit(em, e.body)
             em.line(f"{name}.e[{i}] = {em.cell(value)};")

@@ -7,13 +7,14 @@ import dataclasses
 import math
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import nodes
-from pyspec.native.codegen.emitter import Em, V, emit
+from pyspec.native.codegen.emitter import Em, V, VarCell, emit
+from pyspec.native.codegen.memos import look_up, part_of, read_mask
 from pyspec.native.data.ctypes import stream_bits
 from pyspec.native.data.domains import Dom, held
 
 MOST_CASES = 512  # combinations of arguments for which results are remembered
 MOST_BITS = 1 << 16  # of all these results
+MOST_MEMO_BITS = 512  # of a result in a memo
 
 
 def call(em: Em, e: core.Call) -> V:
@@ -24,13 +25,13 @@ def call(em: Em, e: core.Call) -> V:
         em.made[key] = _function(em, em.functions[e.name], [a.dom for a in args])
     made = em.made[key]
     texts = ["cx", em.state, *(f"&{a.text}" if a.dom.rep == "struct" else a.text for a in args)]
-    em.fallible += 1
+    em.fallible += made.text in em.can_fail
     return em.temp(made.dom, f"{made.text}({', '.join(texts)})")
 
 
 def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     """A C function for a `def` with arguments of these domains. Its domain is that of the result."""
-    name = em.fresh("f")
+    name, before = em.fresh("f"), em.fallible
     params = ["Cx *cx UNUSED", "const S *s UNUSED"]
     with em.body("s") as lines:
         for (param, _), dom in zip(f.params, doms, strict=True):
@@ -41,9 +42,20 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
         args = [em.env[param] for param, _ in f.params]
         value = emit(em, f.body)
     head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{ /* {f.name} */"
-    if em.once and any("for (" in line for line in lines) and (cases := _cases(doms, value.dom)):
+    if em.fallible != before:
+        em.can_fail.add(name)
+    loops, calls = (sum(word in line for line in lines) for word in ("for (", "(cx, s"))
+    costly = not args and (loops > 1 or calls)
+    if em.once and (loops or costly) and (cases := _cases(doms, value.dom)):
         em.calls[name] = (em.types.of(value.dom), cases, read_mask(em, f.body))
-        lines = [*_look_up(em, name, args), *lines, f"known->value = {value.text}; known->stamp = stamp;"]
+        first, last = _memo(em, f, value.dom) if costly else ([], [])
+        lines = [
+            *_look_up(em, name, args),
+            *first,
+            *lines,
+            f"known->value = {value.text}; known->stamp = stamp;",
+            *last,
+        ]
     em.globals += [head, *("    " + line for line in lines), f"    return {value.text};", "}"]
     return V(name, value.dom)
 
@@ -60,11 +72,22 @@ def _look_up(em: Em, name: str, args: list[V]) -> list[str]:
     for a in args:
         index = f"({index}) * {a.dom.card} + (U)({em.types.store(a.dom, a.text)})"
     return [
-        f"int primed = s != &cx->cur && (!cx->stamp[1] || cx->changed[1] & {em.calls[name][2]}ULL);",
-        f"U stamp = primed ? cx->stamp[1] : cx->stamp[0] ? cx->calls.{name}_since : 0;",
-        f"struct {name}_result *known = &cx->calls.{name}[primed][{index}];",
+        f"register U primed = PRIMED({em.calls[name][2]}ULL), stamp = STAMP({name});",
+        f"register struct {name}_result *known = &cx->calls.{name}[primed][{index}];",
         "if (stamp && known->stamp == stamp) return known->value;",
     ]
+
+
+def _memo(em: Em, f: core.Function, result: Dom) -> tuple[list[str], list[str]]:
+    """Lines before and after a function without arguments, whose results are also kept by what it reads."""
+    part, kind = part_of(em, [f.body]), em.types.of(result)
+    if part is None or stream_bits(result) > MOST_MEMO_BITS:
+        return [], []
+    key = part.key("packed")
+    (declared, known), value = look_up(em, key, kind), f"*({kind} *)(entry + {len(key)})"
+    hit = f"if (stamp && {known}) {{ known->stamp = stamp; return known->value = {value}; }}"
+    first = ["const U *packed = !stamp ? cx->padded : primed ? cx->nw : cx->cw;", declared, hit]
+    return first, [f"if (entry) {{ memcpy(entry, key, sizeof key); {value} = known->value; }}"]
 
 
 def results_struct(em: Em) -> str:
@@ -78,16 +101,27 @@ def results_struct(em: Em) -> str:
 
 def bookkeeping(em: Em) -> list[str]:
     """model_changed and model_forget. Unused cells may make equal values differ, which only costs time."""
-    differ = [
-        f"    | (U)(memcmp(&a->{v.member}, &b->{v.member}, sizeof a->{v.member}) != 0) << {number % 64}"
-        for number, v in enumerate(em.vars.values())
-    ]
+    differ = [f"    | (U)({_differs(em, v)}) << {number % 64}" for number, v in enumerate(em.vars.values())]
     forget = [
         f"    if (cx->changed[0] & {mask}ULL) cx->calls.{name}_since = cx->stamp[0];"
         for name, (_, _, mask) in em.calls.items()
     ]
-    changed = ["static U model_changed(const S *a, const S *b) { return 0", *differ, "; }"]
+    changed = ["static U model_changed(const S *a, const U *x, const S *b, const U *y) { return 0", *differ, "; }"]
     return [*changed, "static void model_forget(Cx *cx) {", *forget, "}"] if em.calls else []
+
+
+def _differs(em: Em, var: VarCell) -> str:
+    if var.name not in em.bits:
+        return f"memcmp(&a->{var.member}, &b->{var.member}, sizeof a->{var.member}) != 0"
+    words = (f"(x[{word}] ^ y[{word}]) & {mask}ULL" for word, mask in em.bits[var.name].items())
+    return f"({' | '.join(words) or 0}) != 0"
+
+
+def as_call(em: Em, value: core.Expr) -> core.Call:
+    """An expression that names no local value as a function, which keeps its results."""
+    name = em.fresh("expression ")
+    em.functions[name] = core.Function(name, (), value.type, value)
+    return core.Call(value.type, name, (), span=value.span)
 
 
 def mapping_as_calls(em: Em, body: core.Expr, values: dict[core.Expr, core.Call] | None = None) -> core.Expr:
@@ -101,26 +135,6 @@ def mapping_as_calls(em: Em, body: core.Expr, values: dict[core.Expr, core.Call]
     if value not in values:
         if primed or not any(value == mapped for one in em.spec.refines for _, mapped in one.mapping):
             return body
-        name = em.fresh("abstract ")
-        em.functions[name] = core.Function(name, (), value.type, value)
-        values[value] = core.Call(value.type, name, (), span=value.span)
+        values[value] = as_call(em, value)
     called = dataclasses.replace(primed, item=values[value]) if primed else values[value]
     return dataclasses.replace(body, value=called, body=mapping_as_calls(em, body.body, values))
-
-
-def read_mask(em: Em, expr: core.Expr) -> int:
-    """The variables that an expression reads as bits of Cx.changed; never none, so that it is evaluated at first."""
-    names = reads(em, expr, set())
-    return sum({1 << number % 64 for number, name in enumerate(em.vars) if name in names}) or 1 << 63
-
-
-def reads(em: Em, expr: core.Expr, calls: set[str]) -> set[str]:
-    """The state variables an expression reads, directly or through functions."""
-    found: set[str] = set()
-    for node in nodes(expr):
-        if isinstance(node, core.StateVar):
-            found.add(node.name)
-        elif isinstance(node, core.Call) and node.name not in calls:
-            calls.add(node.name)
-            found |= reads(em, em.functions[node.name].body, calls)
-    return found

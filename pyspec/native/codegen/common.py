@@ -19,6 +19,12 @@ def args_of(em: Em, e: core.Op) -> list[V]:
     return [em.named(emit(em, a)) for a in e.args]
 
 
+def operands(em: Em, e: core.Op) -> list[V]:
+    """All arguments, left to right, of an operator that writes each only once: they need no names."""
+    found = [emit(em, a) for a in e.args]
+    return [v if v.dom.rep == "struct" else V(f"(({v.dom.rep})({v.text}))", v.dom) for v in found]
+
+
 def equal(em: Em, a: V, b: V, span: Span = NOWHERE) -> str:
     """C condition: two values of one type are equal."""
     dom = d.join(a.dom, b.dom)
@@ -26,5 +32,5 @@ def equal(em: Em, a: V, b: V, span: Span = NOWHERE) -> str:
         return f"({a.text} == {b.text})"
     x, y = convert(em, a, dom, span), convert(em, b, dom, span)
     if dom.rep == "struct":
-        return f"({em.types.function('cmp', dom)}(&{x.text}, &{y.text}) == 0)"
+        return f"({em.types.function('same', dom)}(&{x.text}, &{y.text}))"
     return f"({x.text} == {y.text})"

@@ -205,7 +205,7 @@ def _many(em: Em, value: V, to: Any, span: Span) -> V:
         return copy_cells(em, value, to)
     out = _sized(em, f"{value.text}.n", to)
     i = em.fresh("i")
-    em.line(f"for (int {i} = 0; {i} < {value.text}.n; {i}++) {{")
+    em.line(f"for (register int {i} = 0; {i} < {value.text}.n; {i}++) {{")
     item = convert(em, em.load(have.item, f"{value.text}.e[{i}]"), to.item, span)
     em.line(f"{out.text}.e[{i}] = {em.cell(item)};")
     em.line("}")
@@ -215,13 +215,21 @@ def _many(em: Em, value: V, to: Any, span: Span) -> V:
 def _map(em: Em, value: V, to: Any, span: Span) -> V:
     have: Any = value.dom
     value = em.named(value)
+    if _same_cells(em, have, to):
+        return V(value.text, to)
     out = em.declare(to)
     i = em.fresh("i")
-    em.line(f"for (int {i} = 0; {i} < {to.size}; {i}++) {{")
+    em.line(f"for (register int {i} = 0; {i} < {to.size}; {i}++) {{")
     item = convert(em, em.load(have.item, f"{value.text}.e[{i}]"), to.item, span)
     em.line(f"{out.text}.e[{i}] = {em.cell(item)};")
     em.line("}")
     return out
+
+
+def _same_cells(em: Em, have: Any, to: Any) -> bool:
+    """Whether a map of numbers is, as it stands, one of a wider range."""
+    numbers = isinstance(have.item, d.DInt) and have.item.lo == to.item.lo and have.item.hi <= to.item.hi
+    return numbers and em.types.struct(have) == em.types.struct(to)
 
 
 def _never(em: Em, value: V, to: Dom, span: Span) -> V:
@@ -284,15 +292,16 @@ class each:
         i = em.fresh("i")
         if isinstance(dom, d.DSet) and dom.kind == "mask":
             m = em.fresh("m")
-            em.line(f"for (U {m} = {value.text}; {m}; {m} &= {m} - 1) {{")
-            em.line(f"U {i} = (U)lowest({m});")
+            em.line(f"for (register U {m} = {value.text}; {m}; {m} &= {m} - 1) {{")
+            em.line(f"register U {i} = (U)lowest({m});")
             return code_item(em, dom.item, i)
         if isinstance(dom, d.DSet) and dom.kind == "wide":
-            k = dom.words
-            em.line(f"for (I {i} = wide_next({value.text}.w, {k}, 0); {i} >= 0; "
-                    f"{i} = {i} + 1 < {64 * k} ? wide_next({value.text}.w, {k}, (U){i} + 1) : -1) {{")  # fmt: skip
-            return code_item(em, dom.item, f"((U){i})")
-        em.line(f"for (int {i} = 0; {i} < {value.text}.n; {i}++) {{")
+            k, m = em.fresh("k"), em.fresh("m")
+            em.line(f"for (register U {k} = 0; {k} < {dom.words}; {k}++)")
+            em.line(f"for (register U {m} = {value.text}.w[{k}]; {m}; {m} &= {m} - 1) {{")
+            em.line(f"register U {i} = {k} * 64 + (U)lowest({m});")
+            return code_item(em, dom.item, i)
+        em.line(f"for (register int {i} = 0; {i} < {value.text}.n; {i}++) {{")
         return em.load(dom.item, f"{value.text}.e[{i}]")
 
     def __exit__(self, *_: object) -> None:

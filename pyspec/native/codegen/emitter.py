@@ -25,7 +25,7 @@ from pyspec.native.data.values import initializer, number, signed, tight
 
 KINDS = {kind: i for i, kind in enumerate(EVALUATION_ERRORS)}
 E_ROOM = len(KINDS)
-NUMBER = re.compile(r"-?\d+(ULL|LL)?")
+PLAIN = re.compile(r"(\(\([UI]\))*-?\w+\)*")  # a name or a number, with casts
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +87,12 @@ class Em:
         self.once = not os.environ.get("PYSPEC_NO_REUSE")  # see runtime/once.h
         self.calls: dict[str, tuple[str, int, int]] = {}  # that keep results: their C type, how many, what they read
         self.fallible = 0  # how many places that can fail have been emitted
+        self.can_fail: set[object] = set()  # expressions with such a place, by identity, and C functions, by name
+        self.read_by: dict[str, set[str]] = {}  # the variables that each function reads
+        self.bits: dict[
+            str, dict[int, int]
+        ] = {}  # of variables of fixed size: their bits in each word of a packed state
+        self.memos: list[str] = []  # C text: the words of an entry of each memo
 
     # ------------------------------------------------------------------------------------- text
 
@@ -135,14 +141,18 @@ class Em:
     def temp(self, dom: Dom, text: str) -> V:
         """A new local variable."""
         name = self.fresh()
-        self.line(f"{self.types.of(dom)} {name} = {text};")
+        self.line(f"{self._local(dom)} {name} = {text};")
         return V(name, dom)
 
     def declare(self, dom: Dom) -> V:
         """A local variable without a value."""
         name = self.fresh()
-        self.line(f"{self.types.of(dom)} {name};")
+        self.line(f"{self._local(dom)} {name};")
         return V(name, dom)
+
+    def _local(self, dom: Dom) -> str:
+        """`register` is what keeps a number out of memory in code that is not optimized."""
+        return self.types.of(dom) if dom.rep == "struct" else f"register {self.types.of(dom)}"
 
     def kept(self, lines: list[str], at: int = 0) -> list[str]:
         """The lines of a block of C that hands no collection over: what it takes from the heap it gives back."""
@@ -201,7 +211,7 @@ class Em:
 
     def named(self, value: V) -> V:
         """The operand as a name, a number or an lvalue, so that its text may be used more than once."""
-        plain = value.dom.rep == "struct" or value.text.isidentifier() or NUMBER.fullmatch(value.text) is not None
+        plain = value.dom.rep == "struct" or PLAIN.fullmatch(value.text) is not None
         return value if plain else self.temp(value.dom, value.text)
 
     def constant(self, dom: Dom, value: object) -> V:
@@ -226,10 +236,14 @@ class Em:
 
 def emit(em: Em, expr: core.Expr) -> V:
     """The statements of an expression go to the current body; the operand is returned."""
+    before = em.fallible
     try:
-        return em.rules[expr.__class__](em, expr)
+        value = em.rules[expr.__class__](em, expr)
     except d.CannotEmit as problem:
         raise problem.at(expr.span) from None
+    if em.fallible != before:
+        em.can_fail.add(id(expr))
+    return value
 
 
 def truth(em: Em, expr: core.Expr) -> str:

@@ -44,6 +44,15 @@ class Layout:
     bits: int  # of the longest state
 
 
+def bits_of(cells: Sequence[Cell]) -> dict[int, int]:
+    """The bits that some cells take in each word."""
+    masks: dict[int, int] = {}
+    for cell in cells:
+        if cell.dom.bits:
+            masks[cell.word] = masks.get(cell.word, 0) | ((1 << cell.dom.bits) - 1) << cell.shift
+    return masks
+
+
 def leaves(dom: Dom, path: str) -> list[tuple[str, Dom]] | None:
     """The cells of a domain of fixed size, in order; None for other domains."""
     if isinstance(dom, d.DSet) and dom.kind == "wide":

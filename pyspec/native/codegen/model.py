@@ -12,12 +12,12 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import VARIANT
 from pyspec.model.traces.vacuity import Antecedent
 from pyspec.native.codegen.bind import copy_of, over
-from pyspec.native.codegen.calls import bookkeeping, results_struct
+from pyspec.native.codegen.calls import as_call, bookkeeping, results_struct
 from pyspec.native.codegen.check import Checks
 from pyspec.native.codegen.convert import convert
 from pyspec.native.codegen.emitter import Em, V, emit, truth
 from pyspec.native.codegen.expressions import EXPRESSIONS, emit_as
-from pyspec.native.codegen.layout import Layout, make_layout, pack_cells, unpack_cells
+from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
 from pyspec.native.codegen.liveness import Lively, formulas, label, lively
 from pyspec.native.codegen.operators import OPERATORS
 from pyspec.native.codegen.statements import Place, Run, Statements, put, splits_in_loop
@@ -49,7 +49,6 @@ class Generated:
     properties: tuple[core.Property, ...]  # invariants, steps, goals, in the order of their numbers
     deadlock: core.Property | None
     symmetry: tuple[str, ...]
-    memos: tuple[int, ...]  # words of the keys of each memo (runtime/memo.h)
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
 
 
@@ -61,13 +60,13 @@ class Model:
         self.em = Em(self.spec, EXPRESSIONS, OPERATORS)
         self.em.always[VARIANT] = V("(int64_t)cx->g->o.variant", d.DInt(0, MOST_VARIANTS))
         self.layout = make_layout(self.em)
+        self.em.bits = {name: bits_of(cells) for name, cells in self.layout.cells.items()}
         for prop in self.spec.properties:
             self.em.cover_all(prop)
         self.by_kind = {k: [p for p in self.spec.properties if p.kind in kinds] for k, kinds in GROUPS.items()}
         self.functions: list[str] = []  # C functions of the model, in order
         self._successors: dict[frozenset[str], str] = {}
         self.view_words = 0
-        self.memos: list[int] = []
         sorts = instance.symmetric if symmetry else ()
         # a view does not make a graph: what is found of a state depends on which state was seen first
         self.lively = lively(self.spec) if instance.view is None else ()
@@ -84,7 +83,7 @@ class Model:
         em = self.em
         members = " ".join(f"{em.types.cell(v.dom)} {v.member};" for v in em.vars.values()) or "int nothing;"
         self.packing()
-        self.functions += self.symmetry.write()
+        self.functions += [*self.symmetry.write(), '#include "successor.h"']
         self.initial()
         for number, action in enumerate(self.spec.actions):
             with d.placed(action.span):
@@ -94,7 +93,7 @@ class Model:
         self.fingerprints()
         if self.classes:
             self.classify()
-        sizes = ", ".join(map(str, self.memos)) or "0"
+        sizes = ", ".join(em.memos) or "0"
         self.functions.append(f"static const int MEMO_WORDS[AT_LEAST_1(N_MEMOS)] = {{{sizes}}};")
         heap = '#include "heap.h"' if em.types.loose else ""
         body = [*em.types.lines, f"struct S {{ {members} }};", results_struct(em), '#include "cx.h"']
@@ -105,7 +104,7 @@ class Model:
         deadlock = next(iter(self.by_kind["deadlock_free"]), None)
         return Generated(f"#define MODEL_KEY 0x{key}ULL\n{text}", em, self.layout, tuple(em.spans), tuple(em.cover),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,
-                         tuple(self.memos), self.lively)  # fmt: skip
+                         self.lively)  # fmt: skip
 
     def defines(self) -> list[str]:
         """What base.h wants to know."""
@@ -119,11 +118,12 @@ class Model:
             "N_STEPS": len(kinds["step"]),
             "N_GOALS": len(kinds["reachable"]),
             "N_COVER": len(self.em.cover),
+            "REUSE": int(self.em.once),
             "HAS_LIMIT": int(bool(instance.limits)),
             "HAS_VIEW": int(instance.view is not None),
             "HAS_SYMMETRY": int(bool(self.symmetry.names)),
             "KEEPS_RESULTS": int(bool(self.em.calls)),
-            "N_MEMOS": len(self.memos),
+            "N_MEMOS": len(self.em.memos),
             "N_LIVE": len(self.lively),
             "N_FORMULAS": sum(one.count for one in self.lively),
             "LIVE_STEPS": int(any(one.prop.kind in core.OF_STEPS for one in self.lively)),
@@ -173,45 +173,19 @@ class Model:
         return [f"while ({name} > {least} && !w[{name} - 1]) {name}--;", f"return {name} < {least} ? {least} : {name};"]
 
     def successor(self, dirty: frozenset[str]) -> str:
-        """The name of the function that hands over a successor in which only these variables changed."""
+        """The name of the function that packs a successor in which only these variables changed."""
         if dirty not in self._successors:
-            name = f"successor_{len(self._successors)}"
+            name = f"pack_{len(self._successors)}"
             self._successors[dirty] = name
             lines = self.pack_lines(set(dirty), "n", True)
-            self.function(f"FN unsigned pack_{name}(Cx *cx UNUSED, const S *n UNUSED, U *w)", lines)
-            self.function(f"FN void {name}(Cx *cx, int action)", self.hand_over(f"pack_{name}(cx, &cx->nxt, w)"))
+            self.function(f"FN unsigned {name}(Cx *cx UNUSED, const S *n UNUSED, U *w)", lines)
         return self._successors[dirty]
-
-    def hand_over(self, pack: str, initial: bool = False) -> list[str]:
-        """Count, check the step, apply limits, pack, push."""
-        lines = ["if (UNLIKELY(cx->tap != NULL)) { tapped(cx); return; }"]
-        lines.append("cx->generated++;" if initial else "completed(cx, action);")
-        lines.append("U *w = slot(cx);")
-        steps = bool(self.by_kind["step"]) and not initial
-        once = self.em.once and not initial and (steps or bool(self.symmetry.names))
-        packed = steps or once or not self.symmetry.names
-        if packed:
-            lines.append(f"unsigned words = {pack};")
-        if once:
-            lines.append("if (repeated(cx->handed, cx->stamp[0], w, words)) return;")
-        if steps:
-            lines.append("take_steps(cx, w);")
-        if self.by_kind["step"] and initial:
-            lines.append("model_start(cx, &cx->nxt);")
-        if self.instance.limits:
-            lines.append("if (!within(cx)) { outside(cx); return; }")
-        if self.symmetry.names:
-            kept = "words" if packed else pack
-            lines.append(f"{'' if packed else 'unsigned '}words = cx->g->o.symmetry ? canonical(&cx->nxt, w) : {kept};")
-        view = self.instance.view is not None
-        return [*lines, f"push(cx, words, {'model_view(cx, &cx->nxt)' if view else 'fingerprint(w, words)'});"]
 
     # --------------------------------------------------------------------------------- initial, actions
 
     def initial(self) -> None:
         """model_initial: every combination of initial values."""
         em = self.em
-        self.function("static void start(Cx *cx)", self.hand_over("model_pack(&cx->nxt, w)", initial=True))
         order = list(self.spec.vars)
 
         def visit(position: int) -> None:
@@ -247,7 +221,7 @@ class Model:
         em = self.em
 
         def done(run: Run) -> None:
-            em.line(f"{self.successor(frozenset(run.dirty))}(cx, {number});")
+            em.line(f"SUCCESSOR({number}, {self.successor(frozenset(run.dirty))});")
 
         run = Run(number, done)
         w = Statements(em, run, again=splits_in_loop(action.body))
@@ -292,15 +266,14 @@ class Model:
         invariants, goals, steps = self.by_kind["invariant"], self.by_kind["reachable"], self.by_kind["step"]
         first_goal = len(invariants) + len(steps)
         numbered = [*enumerate(invariants), *((first_goal + i, g) for i, g in enumerate(goals))]
-        checks = Checks(self.em, self.layout)
+        checks = Checks(self.em)
         self.function("static void model_check(Cx *cx, const S *s UNUSED)", checks.states(numbered))
         numbered = [(len(invariants) + i, s) for i, s in enumerate(steps)]
         self.functions += checks.steps(numbered)
-        self.memos = checks.memos
         self._starts([(n, p) for n, p in numbered if p.second is not None])
         self._live()
         self._predicate("static int model_terminal", [p.body for p in self.by_kind["terminal"]], "1", "0")
-        self._predicate("static int model_limit", list(self.instance.limits), "0", "1")
+        self._predicate("static int model_limit", [as_call(self.em, one) for one in self.instance.limits], "0", "1")
 
     def _live(self) -> None:
         """model_live, and which actions are fair."""

@@ -1,6 +1,6 @@
 """The built-in operators to C: a table with an entry for each key of `pyspec.lang.core.operators.OPERATORS`.
 
-Booleans, integers and order are written here, the rest in emit_sets and emit_seqs.
+Booleans, integers and order are written here, the rest in `sets` and `sequences`.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.native.codegen import sequences as seqs
 from pyspec.native.codegen import sets
-from pyspec.native.codegen.common import Emit, args_of, equal
+from pyspec.native.codegen.common import Emit, args_of, equal, operands
 from pyspec.native.codegen.emitter import Em, V, captured, truth
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import ANY_INT, BOOL, INT_MAX, INT_MIN
@@ -48,7 +48,7 @@ def _implies(em: Em, e: core.Op) -> V:
 
 def _eq(negate: bool) -> Emit:
     def write(em: Em, e: core.Op) -> V:
-        a, b = args_of(em, e)
+        a, b = operands(em, e)
         return V(f"{'!' if negate else ''}{equal(em, a, b, e.span)}", BOOL)
 
     return write
@@ -107,6 +107,7 @@ def _divide(op: str) -> Emit:
             lo, hi = min(b.dom.lo + 1, 0), max(b.dom.hi - 1, 0)
             text = f"({a.text} % {b.text})" if positive else f"mod_floor({a.text}, {b.text})"
             return em.temp(d.DInt(lo, hi), text)
+        em.fallible += a.dom.lo == INT_MIN
         most = max(abs(a.dom.lo), abs(a.dom.hi))
         lo, hi = (0, a.dom.hi) if positive else (max(-most, INT_MIN), min(most, INT_MAX))
         text = f"({a.text} / {b.text})" if positive else f"div_floor(cx, {a.text}, {b.text}, {em.span(e.span)})"
@@ -117,7 +118,7 @@ def _divide(op: str) -> Emit:
 
 def _compare(sign: str) -> Emit:
     def write(em: Em, e: core.Op) -> V:
-        a, b = args_of(em, e)
+        a, b = operands(em, e)
         return V(f"({a.text} {sign} {b.text})", BOOL)
 
     return write

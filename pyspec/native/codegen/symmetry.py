@@ -1,7 +1,7 @@
 """Symmetry reduction: every state is replaced by one representative of its orbit.
 
-The elements of each sort are ordered by a signature, a hash of the state in which the element is marked and all others
-are anonymous; the signatures then tell the others apart in a second round. Elements that still tie and can be swapped
+The elements of each sort are ordered by what maps hold for them; those that tie by a signature, a hash of the state in
+which the element is marked and all others are anonymous, in a second round told apart. Elements that can be swapped
 without changing the state need no further thought; for what is left every order is tried and the least packed state
 taken. So the representative is exact: two states have the same one if and only if a permutation leads from one to the
 other.
@@ -37,6 +37,7 @@ class Symmetry:
         count = math.prod(math.factorial(len(s.elements or ())) for s in self.sorts)
         self.perms = count if count <= MOST_PERMS else 0
         self._made: dict[tuple[str, Dom], str] = {}
+        self._tabled: set[str] = set()  # functions whose results are looked up; tables are filled in their order
         self._holds: dict[Dom, bool] = {}
 
     def write(self) -> list[str]:
@@ -49,11 +50,15 @@ class Symmetry:
             em.line("*out = *in;")
             for var in mine:
                 em.line(f"out->{var.member} = {self.call('perm', var.dom, f'in->{var.member}')};")
-        with em.capture() as sign:
-            em.line("U h = 0;")
-            for var in mine:
-                em.line(f"h = stir(h, {self.call('sig', var.dom, f's->{var.member}')});")
-            em.line("return h;")
+        own, sign = ["register U h = 0;"], ["register U h = 0;"]
+        for var in mine:
+            dom, cell = var.dom, f"s->{var.member}"
+            if isinstance(dom, d.DMap) and (number := self.sort_number(dom.key)) is not None:
+                item = self.call("sig", dom.item, f"{cell}.e[e]")
+                own.append(f"if (k == {number}) h = h * 0x9e3779b97f4a7c15ULL + {item};")
+                if not self.holds(dom.item):
+                    continue
+            sign.append(f"h = stir(h, {self.call('sig', dom, cell)});")
         sizes = ", ".join(str(len(s.elements or ())) for s in self.sorts)
         return [
             f"#define N_SORTS {len(self.sorts)}",
@@ -62,7 +67,8 @@ class Symmetry:
             '#include "permutations.h"',
             *self.functions,
             *_function("static void permute(const S *in, S *out, const Perm *p)", permute),
-            *_function("static U signature(const S *s, int k, U e, const Classes *c)", sign),
+            *_function("static U own_signature(const S *s, int k, U e, const Classes *c)", [*own, "return h;"]),
+            *_function("static U signature(const S *s, int k, U e, const Classes *c)", [*sign, "return h;"]),
             *_function("__attribute__((constructor)) static void make_tables(void)", self.tables),
             '#include "symmetry.h"',
         ]
@@ -96,7 +102,13 @@ class Symmetry:
             return value
         if what == "sig" and dom.rep != "struct" and not self.holds(dom):
             return f"(U){value}"
+        if what == "perm" and (number := self.sort_number(dom)) is not None:
+            return f"((U)p->to[{number}][{value}])"
         name = self.function(what, dom)
+        if name in self._tabled and what == "perm":
+            return f"((U)table_{name}[p->number][{value}])"
+        if name in self._tabled:
+            return f"(c ? {name}({value}, k, e, c) : table_{name}[k][e][{value}])"
         arg = f"&{value}" if dom.rep == "struct" else value
         return f"{name}({arg}, p)" if what == "perm" else f"{name}({arg}, k, e, c)"
 
@@ -113,39 +125,32 @@ class Symmetry:
                 (PERMUTE if what == "perm" else SIGN)[dom.__class__](self, value)
             rest = "const Perm *p" if what == "perm" else "int k, U e, const Classes *c"
             result = ctype if what == "perm" else "U"
-            lines = (self.tabled(dom, name) if what == "sig" else self.permuted(dom, name)) + lines
+            (self.table_of_signatures if what == "sig" else self.table_of_images)(dom, name)
             self.functions += _function(f"static {result} {name}({arg}, {rest})", lines)
             self._made[what, dom] = name
         return self._made[what, dom]
 
-    def permuted(self, dom: Dom, name: str) -> list[str]:
-        """What the permutations do to small codes, when both are few, comes from a table. Returns the look-up."""
-        if dom.rep == "struct" or not self.perms or not dom.dense or (dom.card or 0) * self.perms > MOST_TABLED:
-            return []
+    def table_of_images(self, dom: Dom, name: str) -> None:
+        """What the permutations do to small codes, when both are few, comes from a table."""
+        if (
+            dom.rep == "struct"
+            or not self.perms
+            or not dom.dense
+            or not 0 < (dom.card or 0) * self.perms <= MOST_TABLED
+        ):
+            return
         self.functions.append(f"static uint16_t table_{name}[N_PERMS][{dom.card}];")
-        self.functions.append(f"static int table_{name}_made;")
-        fill = f"for (U a = 0; a < {dom.card}; a++) table_{name}[i][a] = (uint16_t){name}(a, &p);"
-        self.tables += [
-            f"for (int i = 0; i < N_PERMS; i++) {{ Perm p = perm_numbered(i); {fill} }}",
-            f"table_{name}_made = 1;",
-        ]
-        return [f"if (LIKELY(table_{name}_made)) return table_{name}[p->number][a];"]
+        self.tables.append(f"fill_images(table_{name}[0], {dom.card}, {name});")
+        self._tabled.add(name)
 
-    def tabled(self, dom: Dom, name: str) -> list[str]:
-        """First-round signatures (c is null) of dense codes come from a table. Returns the look-up."""
+    def table_of_signatures(self, dom: Dom, name: str) -> None:
+        """First-round signatures (c is null) of dense codes come from a table."""
         most = max(len(s.elements or ()) for s in self.sorts)
-        atom = isinstance(dom, d.DAtom)
-        if atom or dom.rep == "struct" or not dom.dense or (dom.card or 0) * most * len(self.sorts) > MOST_TABLED:
-            return []
-        table = f"table_{name}"
-        self.functions.append(f"static U {table}[N_SORTS][{most}][{dom.card}];")
-        self.functions.append(f"static int {table}_made;")
-        fill = f"for (U a = 0; a < {dom.card}; a++) {table}[k][e][a] = {name}(a, k, (U)e, NULL);"
-        self.tables += [
-            f"for (int k = 0; k < N_SORTS; k++) for (int e = 0; e < SORT_SIZE[k]; e++) {fill}",
-            f"{table}_made = 1;",
-        ]
-        return [f"if (!c && LIKELY({table}_made)) return {table}[k][e][a];"]
+        if dom.rep == "struct" or not dom.dense or not 0 < (dom.card or 0) * most * len(self.sorts) <= MOST_TABLED:
+            return
+        self.functions.append(f"static U table_{name}[N_SORTS][{most}][{dom.card}];")
+        self.tables.append(f"fill_signatures(table_{name}[0][0], {most}, {dom.card}, {name});")
+        self._tabled.add(name)
 
 
 def _function(head: str, lines: list[str]) -> list[str]:
@@ -170,10 +175,6 @@ def _perm_value(w: Symmetry, value: V) -> V:
     if not w.holds(value.dom):
         return value
     return _from_cell(w.em, value.dom, w.call("perm", value.dom, _cell(w.em, w.em.named(value))))
-
-
-def _perm_atom(w: Symmetry, a: V) -> None:
-    w.em.line(f"return p->to[{w.sort_number(a.dom)}][a];")
 
 
 def _perm_prod(w: Symmetry, a: V) -> None:
@@ -228,12 +229,11 @@ def _perm_map(w: Symmetry, a: V) -> None:
     dom: Any = a.dom
     w.em.line(f"{w.em.types.struct(dom)} r;")
     key = w.call("perm", dom.key, "i")
-    w.em.line(f"for (U i = 0; i < {dom.size}; i++) r.e[{key}] = {w.call('perm', dom.item, 'a->e[i]')};")
+    w.em.line(f"for (register U i = 0; i < {dom.size}; i++) r.e[{key}] = {w.call('perm', dom.item, 'a->e[i]')};")
     w.em.line("return r;")
 
 
 PERMUTE: dict[type, Callable[[Symmetry, V], None]] = {
-    d.DAtom: _perm_atom,
     d.DProd: _perm_prod,
     d.DSum: _perm_sum,
     d.DOpt: _perm_opt,
@@ -315,7 +315,7 @@ def _sign_map(w: Symmetry, a: V) -> None:
         w.em.line(f"return k == {w.sort_number(dom.key)} ? {inner} : 0;")
         return
     w.em.line("U h = 8;")
-    w.em.line(f"for (U i = 0; i < {dom.size}; i++) h += {both};")
+    w.em.line(f"for (register U i = 0; i < {dom.size}; i++) h += {both};")
     w.em.line("return h;")
 
 

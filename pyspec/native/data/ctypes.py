@@ -41,6 +41,7 @@ class Types:
         self.lines: list[str] = []
         self.loose = False  # is there a collection whose items lie on a heap?
         self._names: dict[Dom, str] = {}
+        self._texts: dict[str, str] = {}  # domains share a struct or a function that reads the same
         self._made: dict[tuple[str, Dom], str] = {}
 
     # ------------------------------------------------------------------------------------------ types
@@ -57,8 +58,10 @@ class Types:
         """The name of the struct of a domain."""
         if dom not in self._names:
             body = _STRUCTS[dom.__class__](self, dom)
-            self._names[dom] = name = f"T{len(self._names)}"
-            self.lines.append(f"typedef struct {{ {body} }} {name};")
+            if body not in self._texts:
+                self._texts[body] = f"T{len(self._texts)}"
+                self.lines.append(f"typedef struct {{ {body} }} {self._texts[body]};")
+            self._names[dom] = self._texts[body]
         return self._names[dom]
 
     # -------------------------------------------------------------------------------------- functions
@@ -67,10 +70,11 @@ class Types:
         """The name of the function `what` of a struct domain, written on first use."""
         key = (what, dom)
         if key not in self._made:
-            name = f"{self.struct(dom)}_{what}"
-            text = _FUNCTIONS[what](self, dom, self.struct(dom), name)
-            self._made[key] = name
-            self.lines += text
+            text = "\n".join(_FUNCTIONS[what](self, dom, self.struct(dom), "@"))
+            if text not in self._texts:
+                self._texts[text] = f"{self.struct(dom)}_{what}{len(self._texts)}"
+                self.lines.append(text.replace("@", self._texts[text]))
+            self._made[key] = self._texts[text]
         return self._made[key]
 
     def compare_cells(self, dom: Dom, a: str, b: str) -> str:
@@ -173,9 +177,12 @@ def _cmp_body(types: Types, dom: Any) -> list[str]:
         return [*lines, "    }", "    return 0;"]
     one = types.compare_cells(dom.item, "a->e[i]", "b->e[i]")
     if isinstance(dom, d.DMap):
-        return [f"    for (int i = 0; i < {dom.size}; i++) {{ int r = {one}; if (r) return r; }}", "    return 0;"]
+        return [
+            f"    for (register int i = 0; i < {dom.size}; i++) {{ int r = {one}; if (r) return r; }}",
+            "    return 0;",
+        ]
     if isinstance(dom, d.DSeq):
-        each = f"    for (int i = 0; i < a->n; i++) {{ int r = {one}; if (r) return r; }}"
+        each = f"    for (register int i = 0; i < a->n; i++) {{ int r = {one}; if (r) return r; }}"
         return ["    if (a->n != b->n) return a->n < b->n ? -1 : 1;", each, "    return 0;"]
     top = types.compare_cells(dom.item, "a->e[i]", "b->e[j]")
     return ["    int i = a->n, j = b->n;",
@@ -185,6 +192,17 @@ def _cmp_body(types: Types, dom: Any) -> list[str]:
 
 def _cmp(types: Types, dom: Any, t: str, name: str) -> list[str]:
     return [f"FN int {name}(const {t} *a, const {t} *b) {{", *_cmp_body(types, dom), "}"]
+
+
+def _same(types: Types, dom: Any, t: str, name: str) -> list[str]:
+    """Equality: a map of codes has no unused bytes, so it is compared in whole words."""
+    if not isinstance(dom, d.DMap) or dom.item.rep == "struct" or not 0 < dom.size <= 32:
+        return [f"#define {name}(a, b) !{types.function('cmp', dom)}(a, b)"]
+    size = dom.size * next(n for n in (1, 2, 4, 8) if (dom.item.bits or 0) <= 8 * n)
+    step = next(n for n in (8, 4, 2, 1) if n <= size)
+    places = (f"{unsigned(8 * step)}, {min(at, size - step)}" for at in range(0, size, step))
+    tests = " && ".join(f"LOAD(a, {place}) == LOAD(b, {place})" for place in places)
+    return [f"FN int {name}(const {t} *a, const {t} *b) {{ return {tests}; }}"]
 
 
 def _stream(types: Types, dom: Any, var: str, one: Callable[[Dom, str], str], length: str) -> list[str]:
@@ -203,9 +221,9 @@ def _stream(types: Types, dom: Any, var: str, one: Callable[[Dom, str], str], le
         return [head, f"    switch ({var}->tag) {{", *cases, "    }"]
     each = one(dom.item, f"{var}->e[i]")
     if isinstance(dom, d.DMap):
-        return [f"    for (int i = 0; i < {dom.size}; i++) {{ {each} }}"]
+        return [f"    for (register int i = 0; i < {dom.size}; i++) {{ {each} }}"]
     head = "    " + length.replace("N", f"{var}->n").replace("B", str(d.bits_for(dom.cap + 1)))
-    return [head, f"    for (int i = 0; i < {var}->n; i++) {{ {each} }}"]
+    return [head, f"    for (register int i = 0; i < {var}->n; i++) {{ {each} }}"]
 
 
 def _put(types: Types, dom: Any, t: str, name: str) -> list[str]:
@@ -227,9 +245,9 @@ def _code(types: Types, dom: Any, t: str, name: str) -> list[str]:
     width = dom.item.bits
     each = _item_code(types, dom, "v->e[i]")
     if isinstance(dom, d.DMap):
-        body = [f"    for (int i = 0; i < {dom.size}; i++) u = {f'u << {width} | ' if width else ''}{each};"]
+        body = [f"    for (register int i = 0; i < {dom.size}; i++) u = {f'u << {width} | ' if width else ''}{each};"]
         return [f"FN U {name}(const {t} *v) {{", "    U u = 0;", *body, "    return u;", "}"]
-    body = [f"    for (int i = 0; i < v->n; i++) u = u << {width} | {each};",
+    body = [f"    for (register int i = 0; i < v->n; i++) u = u << {width} | {each};",
             f"    return u << ({dom.cap} - v->n) * {width};"]  # fmt: skip
     return [f"FN U {name}(const {t} *v) {{", "    U u = (U)v->n;", *body, "}"]
 
@@ -242,7 +260,7 @@ def _uncode(types: Types, dom: Any, t: str, name: str) -> list[str]:
     if not isinstance(dom, d.DMap):
         lines.append(f"    v.n = (int)({f'u >> {size * width}' if size * width < 64 else '0'});")
     last = str(size) if isinstance(dom, d.DMap) else "v.n"
-    return [*lines, f"    for (int i = 0; i < {last}; i++) v.e[i] = {one};", "    return v;", "}"]
+    return [*lines, f"    for (register int i = 0; i < {last}; i++) v.e[i] = {one};", "    return v;", "}"]
 
 
 def _find(types: Types, dom: Any, t: str, name: str) -> list[str]:
@@ -329,5 +347,5 @@ def _subset(types: Types, dom: Any, t: str, name: str) -> list[str]:
 _FUNCTIONS: dict[str, Callable[[Types, Any, str, str], list[str]]] = {
     "cmp": _cmp, "put": _put, "get": _get, "code": _code, "uncode": _uncode, "find": _find, "has": _has, "add": _add,
     "append": _append, "count": _count, "union": _merge("union"), "inter": _merge("inter"), "diff": _merge("diff"),
-    "subset": _subset,
+    "subset": _subset, "same": _same,
 }  # fmt: skip

@@ -152,10 +152,7 @@ static void classes_tapped(Cx *cx);
 #endif
 
 static unsigned pack_representative(const Cx *cx, const S *s, U *w) {
-#if HAS_SYMMETRY
-    if (cx->g->o.symmetry) return canonical(s, w);
-#endif
-    return model_pack(s, w);
+    return representative(cx, s, w, model_pack(s, w));
 }
 
 static void tapped(Cx *cx) {

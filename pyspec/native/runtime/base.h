@@ -27,6 +27,7 @@ typedef unsigned __int128 UU;
 #define AT_LEAST_1(n) ((n) > 0 ? (n) : 1)
 #define ONE_WORD (STATE_BITS <= 63 && !HAS_VIEW)
 #define MASK(bits) ((bits) >= 64 ? ~(U)0 : ((U)1 << (bits)) - 1)
+#define LOAD(p, type, at) (((const struct __attribute__((packed)) { type v; } *)((const char *)(p) + (at)))->v)
 
 typedef struct S S;
 typedef struct Cx Cx;
@@ -67,9 +68,10 @@ FN I mod_floor(I a, I b) {
 
 /* --------------------------------------------------------------------------------------------------- small sets */
 
-FN I popcount(U x) { return __builtin_popcountll(x); }
-FN I lowest(U x) { return __builtin_ctzll(x); }
-FN I highest(U x) { return 63 - __builtin_clzll(x); }
+/* Macros, here and elsewhere, since code that is compiled quickly inlines nothing. */
+#define popcount(x) ((I)__builtin_popcountll(x))
+#define lowest(x) ((I)__builtin_ctzll(x))
+#define highest(x) ((I)(63 - __builtin_clzll(x)))
 
 /* Sets of more than 64 elements: k words, element i in bit i % 64 of word i / 64. */
 FN int wide_in(const U *a, U i) { return (int)(a[i >> 6] >> (i & 63) & 1); }
@@ -121,7 +123,7 @@ FN U get_bits(Get *g, unsigned bits) {
 /* ------------------------------------------------------------------------------------------------------- hashing */
 
 /* A bijection: two states of one word never collide (Stafford's variant 13 of the murmur3 finalizer). */
-FN U mix(U x) {
+FN U mix(register U x) {
     x ^= x >> 30; x *= 0xbf58476d1ce4e5b9ULL;
     x ^= x >> 27; x *= 0x94d049bb133111ebULL;
     return x ^ (x >> 31);
@@ -152,7 +154,7 @@ FN U fingerprint(const U *w, unsigned n) {
 }
 
 /* A small mixing step for the signatures of symmetry reduction: two that collide cost time, not correctness. */
-FN U stir(U h, U x) {
+FN U stir(register U h, register U x) {
     h = (h ^ (x + 0x9e3779b97f4a7c15ULL)) * 0xbf58476d1ce4e5b9ULL;
     return h ^ h >> 29;
 }

@@ -5,6 +5,11 @@
 #ifndef PYSPEC_CHECKPOINT_H
 #define PYSPEC_CHECKPOINT_H
 #include "search.h"
+
+#ifndef SAVED /* most searches are not, and need not wait for all this to be compiled */
+static void checkpoint(Search *g) { spill_fault(g, ENOSYS); }
+#define resume(g) ENOSYS
+#else
 #include <sys/stat.h>
 
 #define CHECKPOINT_MAGIC 0x7079737065633033ULL
@@ -191,4 +196,5 @@ static int resume(Search *g) {
     return s.error == EIO ? DAMAGED : s.error;
 }
 
+#endif
 #endif

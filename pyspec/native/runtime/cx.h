@@ -1,7 +1,4 @@
-/* What a thread of the search carries (Cx) and what all share (Search); how a successor enters the search.
- *
- * A successor is packed into the thread's batch and the table slot it will need is prefetched; when the batch is full it is
- * drained. By then the slots are in the cache, which hides the one cost that dominates a search written naively. */
+/* What a thread of the search carries (Cx) and what all share (Search). */
 #ifndef PYSPEC_CX_H
 #define PYSPEC_CX_H
 #include "table.h"
@@ -90,6 +87,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     const U *cw; /* the packed state being expanded, its words, its log position */
     unsigned cn;
     U pos;
+    const U *nw; /* nxt packed, while properties look at it */
     int phase, item, failed; /* item: property or action being evaluated */
     U padded[W_MAX + 1];
     U successors;
@@ -117,6 +115,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     Handed handed[1 << HANDED_LOG2];
     U changed[2]; /* variables in which cur differs from last, and nxt from cur */
     S last;       /* the state that this thread checked before cur */
+    U last_words[W_MAX];
     struct Calls calls;
     U reduced;
 #ifdef N_TRANSITIONS
@@ -142,7 +141,7 @@ static void drain(Cx *cx);
 static void outside(Cx *cx);
 static void tapped(Cx *cx);
 static int within(Cx *cx);
-static void take_steps(Cx *cx, const U *w);
+static void take_steps(Cx *cx);
 static int check_steps(Cx *cx, void (*steps)(Cx *, const S *, const S *));
 static COLD void found(Cx *cx, int property, unsigned n, const U *w);
 static COLD void found_here(Cx *cx, int property, const S *s); /* a property is decided by the state s */
@@ -160,30 +159,13 @@ static void model_live_steps(Cx *cx, const S *s, const S *n, uint8_t *broken) UN
 static void model_live(Cx *cx, const S *s, uint8_t *first, uint8_t *second) UNUSED;
 static void model_start(Cx *cx, const S *s);
 static U model_view(Cx *cx, const S *s);
-
-/* The packed successor is in slot(cx): hand it over. */
-FN U *slot(Cx *cx) { return cx->b[cx->bn].w; }
-
-FN void push(Cx *cx, unsigned n, U fp) {
-    Entry *e = &cx->b[cx->bn];
-    e->fp = fp;
-    e->n = n;
-    e->parent = cx->pos;
-    table_prefetch(&cx->g->table, fp);
-    if (++cx->bn == BATCH) drain(cx);
-}
-
-/* A run of an action reached its end. */
-FN void completed(Cx *cx, int action) {
-    cx->fired[action]++;
-    cx->generated++;
-    cx->successors++;
-}
+static U model_changed(const S *a, const U *x, const S *b, const U *y) UNUSED;
 
 #ifdef N_TRANSITIONS
 FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transition = transition); }
 #endif
 
 FN int wanted(const Cx *cx, int property) { return cx->g->wanted[property]; }
+FN int undecided(const Cx *cx, int property) { return cx->g->wanted[property] && !cx->g->found[property].set; }
 
 #endif

@@ -105,8 +105,8 @@ static void live_step(Cx *cx, N to) {
 /* A successor of the state being expanded. */
 static void live_edge(Cx *cx) {
     Live *l = cx->live;
-    U w[W_MAX + 1];
-    unsigned n = model_pack(&cx->nxt, w);
+    const U *w = cx->b[cx->bn].w;
+    unsigned n = cx->b[cx->bn].n;
     if (l->fault || (n == cx->cn && !memcmp(w, cx->cw, n * sizeof(U)))) return;
     I s = table_find(&l->g->table, fingerprint(w, n));
     if (s < 0 && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
@@ -189,11 +189,15 @@ static Live *live_open(Search *g) {
 
 /* Expand some more states; returns how many are left, or a fault. */
 static I live_build(Live *l, N most) {
-    U words[W_MAX + 1], parent;
+    U *in = l->cx ? l->cx->in : NULL, from = 0, to = 0, end = l->g->log.end; /* the part of the log that was read */
     for (; most-- && l->built < l->n && !l->fault; l->built++) {
-        int n = search_record(l->g, l->at[l->built], words, &parent);
-        if (n < 0) l->fault = L_LOG;
-        else live_expand(l, l->built, words, (unsigned)n);
+        U at = l->at[l->built];
+        if (at + W_MAX >= to && to < end) {
+            from = at;
+            to = end - at < OUT_WORDS ? end : at + OUT_WORDS;
+            if (search_log(l->g, from, to - from, in)) return l->fault = L_LOG;
+        }
+        live_expand(l, l->built, in + (at - from) + 1, (unsigned)(in[at - from] & 0xffff));
     }
     if (l->fault) return l->fault;
     if (l->built == l->n && !l->part &&

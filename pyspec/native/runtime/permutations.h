@@ -1,5 +1,5 @@
 /* Permutations of N_SORTS sorts at once, and their numbers: where all of them are few, what they do to small codes is kept
- * in tables (see emit_symmetry.py). */
+ * in tables (see codegen/symmetry.py). */
 #ifndef PYSPEC_PERMUTATIONS_H
 #define PYSPEC_PERMUTATIONS_H
 
@@ -39,6 +39,19 @@ static UNUSED Perm perm_numbered(int number) {
         }
     }
     return p;
+}
+
+static COLD UNUSED void fill_images(uint16_t *to, U codes, U (*image)(U, const Perm *)) {
+    for (int i = 0; i < N_PERMS; i++) {
+        Perm p = perm_numbered(i);
+        for (U a = 0; a < codes; a++) *to++ = (uint16_t)image(a, &p);
+    }
+}
+
+static COLD UNUSED void fill_signatures(U *to, U most, U codes, U (*sign)(U, int, U, const Classes *)) {
+    for (int k = 0; k < N_SORTS; k++)
+        for (U e = 0; e < (U)SORT_SIZE[k]; e++)
+            for (U a = 0; a < codes; a++) to[((U)k * most + e) * codes + a] = sign(a, k, e, NULL);
 }
 
 #endif

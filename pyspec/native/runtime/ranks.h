@@ -91,8 +91,8 @@ API void rank_give(Search *g, const U *w, U words) {
     for (U i = 0, n; i < words; i += n + 1) {
         n = w[i] & 0xffff;
         cx->pos = w[i] >> 16;
-        memcpy(slot(cx), w + i + 1, n * sizeof(U));
-        push(cx, (unsigned)n, fingerprint(w + i + 1, (unsigned)n));
+        memcpy(cx->b[cx->bn].w, w + i + 1, n * sizeof(U));
+        push(cx, &cx->b[cx->bn], (unsigned)n, fingerprint(w + i + 1, (unsigned)n));
     }
     drain(cx);
 }

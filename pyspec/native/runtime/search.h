@@ -74,19 +74,11 @@ static COLD void failed_there(Cx *cx) {
     else found_there(cx, P_ERROR, &cx->nxt);
 }
 
-/* Properties are about to read nxt, which stays as it is until stamp[1] is 0 again (once.h). */
-FN void look_at_successor(Cx *cx) {
-#if KEEPS_RESULTS
-    cx->stamp[1] = cx->stamp[0] ? ++cx->stamps : 0;
-    cx->changed[1] = cx->stamp[0] ? model_changed(&cx->cur, &cx->nxt) : ~(U)0;
-#endif
-}
-
 /* A successor beyond the limits is checked, but neither stored nor expanded. */
 static void outside(Cx *cx) {
     jmp_buf here, *outer = cx->back;
     int item = cx->item;
-    __atomic_fetch_add(&cx->g->outside, 1, __ATOMIC_RELAXED);
+    if (!cx->g->outside) cx->g->outside = 1;
     look_at_successor(cx);
     cx->back = &here;
     cx->item = 0;
@@ -95,7 +87,6 @@ static void outside(Cx *cx) {
         cx->item++;
     }
     model_check(cx, &cx->nxt);
-    cx->stamp[1] = 0;
     cx->item = item;
     cx->back = outer;
 }
@@ -124,7 +115,6 @@ static int check_steps(Cx *cx, void (*steps)(Cx *, const S *, const S *)) {
         cx->item++;
     }
     steps(cx, &cx->cur, &cx->nxt);
-    cx->stamp[1] = 0;
     cx->item = item;
     cx->back = outer;
     return !cx->broken;
@@ -219,7 +209,8 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
 #endif
     model_unpack(cx->cw, &cx->cur);
 #if KEEPS_RESULTS
-    cx->changed[0] = cx->stamp[0] == 1 ? ~(U)0 : model_changed(&cx->last, &cx->cur);
+    cx->changed[0] = cx->stamp[0] == 1 ? ~(U)0 : model_changed(&cx->last, cx->last_words, &cx->cur, cx->cw);
+    memcpy(cx->last_words, cx->cw, sizeof cx->last_words);
     memcpy(&cx->last, &cx->cur, sizeof(S));
     model_forget(cx);
 #endif

@@ -1,5 +1,5 @@
-/* The representative of a state under permutations of N_SORTS sorts: see emit_symmetry.py, which writes permute() and
- * signature(). */
+/* The representative of a state under permutations of N_SORTS sorts: see codegen/symmetry.py, which writes permute(),
+ * own_signature() and signature(). */
 #ifndef PYSPEC_SYMMETRY_H
 #define PYSPEC_SYMMETRY_H
 
@@ -9,24 +9,42 @@ typedef struct {
     int sort[N_SORTS * 64];
     int length[N_SORTS * 64];
     int ties;
+    U tied[N_SORTS];
 } Order;
 
-/* Sort the elements of each sort by signature, in the first round without classes; what compares equal stays tied.
- * Returns whether anything is. */
-static int order_by_signature(const S *s, const Classes *c, Classes *to, Order *o) {
-    Classes next;
-    int tied = 0;
+/* Sort the elements of each sort by class. Returns whether some have the same one: o->tied has their bits. */
+static int order_by_class(const Classes *c, Order *o) {
+    U any = 0;
     for (int k = 0; k < N_SORTS; k++) {
-        for (int e = 0; e < SORT_SIZE[k]; e++) {
-            U h = next.of[k][e] = stir(c ? c->of[k][e] : 0, signature(s, k, (U)e, c));
-            int i = e;
-            for (; i > 0 && next.of[k][o->order[k][i - 1]] > h; i--) o->order[k][i] = o->order[k][i - 1];
-            o->order[k][i] = e;
+        register const U *of = c->of[k];
+        register int *order = o->order[k];
+        register U tied = 0;
+        for (register int e = 0; e < SORT_SIZE[k]; e++) {
+            register int i = e;
+            for (; i > 0 && of[order[i - 1]] > of[e]; i--) order[i] = order[i - 1];
+            order[i] = e;
+            if (i && of[order[i - 1]] == of[e]) tied |= (U)1 << e | (U)1 << order[i - 1];
         }
-        for (int i = 1; i < SORT_SIZE[k]; i++) tied |= next.of[k][o->order[k][i]] == next.of[k][o->order[k][i - 1]];
+        any |= o->tied[k] = tied;
     }
-    *to = next;
-    return tied;
+    return any != 0;
+}
+
+/* Tell the tied elements apart by their signatures, in which the others are known by class or (NULL) not at all. */
+static int refine(const S *s, const Classes *others, Classes *c, Order *o) {
+    Classes more;
+    for (int k = 0; k < N_SORTS; k++)
+        for (U m = o->tied[k]; m; m &= m - 1) more.of[k][lowest(m)] = signature(s, k, (U)lowest(m), others);
+    for (int k = 0; k < N_SORTS; k++)
+        for (U m = o->tied[k]; m; m &= m - 1) c->of[k][lowest(m)] += more.of[k][lowest(m)] >> 16;
+    return order_by_class(c, o);
+}
+
+static int is_identity(const Order *o) {
+    for (int k = 0; k < N_SORTS; k++)
+        for (int i = 0; i < SORT_SIZE[k]; i++)
+            if (o->order[k][i] != i) return 0;
+    return 1;
 }
 
 static void perm_of(const Order *o, Perm *p) {
@@ -57,10 +75,8 @@ static int interchangeable(const S *s, int k, int a, int b, const U *packed, uns
     return model_pack(&out, w) == n && !memcmp(w, packed, n * sizeof(U));
 }
 
-/* The runs of tied elements. Within a run, elements that can be exchanged stand together and get one number. */
-static void find_ties(const S *s, const Classes *c, Order *o, int kinds[][64]) {
-    U packed[W_MAX];
-    unsigned n = model_pack(s, packed);
+/* The runs of tied elements. Elements that can be exchanged get one number; returns how many runs have several. */
+static int find_ties(const S *s, const Classes *c, Order *o, int kinds[][64], const U *packed, unsigned n) {
     o->ties = 0;
     for (int k = 0; k < N_SORTS; k++)
         for (int i = 0, j; i < SORT_SIZE[k]; i = j) {
@@ -78,6 +94,7 @@ static void find_ties(const S *s, const Classes *c, Order *o, int kinds[][64]) {
             o->first[o->ties] = i;
             o->length[o->ties++] = j - i;
         }
+    return o->ties;
 }
 
 /* The next arrangement of the kinds of a run in lexicographic order; 0 (and the first one again) after the last. */
@@ -128,14 +145,17 @@ static unsigned least_packed(const S *s, Order *o, int kinds[][64], U *w) {
     return n;
 }
 
-static unsigned canonical(const S *s, U *w) {
+/* w holds s, packed into n words, and afterwards its representative. Each means is used only if the cheaper ones leave a tie. */
+static unsigned canonical(const S *s, U *w, unsigned n) {
     Classes c;
     Order o;
-    o.ties = 0;
-    if (!order_by_signature(s, NULL, &c, &o) || !order_by_signature(s, &c, &c, &o)) return pack_permuted(s, &o, w);
     int kinds[N_SORTS][64];
-    find_ties(s, &c, &o, kinds);
-    return least_packed(s, &o, kinds, w);
+    for (int k = 0; k < N_SORTS; k++)
+        for (int e = 0; e < SORT_SIZE[k]; e++) c.of[k][e] = own_signature(s, k, (U)e, NULL);
+    if (order_by_class(&c, &o) && refine(s, NULL, &c, &o) && find_ties(s, &c, &o, kinds, w, n) &&
+        refine(s, &c, &c, &o) && find_ties(s, &c, &o, kinds, w, n))
+        return least_packed(s, &o, kinds, w);
+    return is_identity(&o) ? n : pack_permuted(s, &o, w);
 }
 
 #endif

@@ -56,12 +56,12 @@ static void table_advise(Table *t) {
 #endif
 }
 
-FN U *table_home(const Table *t, U fp) { return t->slot + (fp >> (64 - t->log2)); }
-FN void table_prefetch(const Table *t, U fp) { __builtin_prefetch(table_home(t, fp), 1, 1); }
+#define table_home(t, fp) ((t)->slot + ((fp) >> (64 - (t)->log2)))
+#define table_prefetch(t, fp) __builtin_prefetch(table_home(t, fp), 1, 1)
 
 /* 1 if fp was not there. `shared` is 0 when one thread runs: then no locked instruction. */
-FN int table_insert(const Table *t, U fp, int shared) {
-    for (U *p = table_home(t, fp);; p++) {
+FN int table_insert(const Table *t, register U fp, int shared) {
+    for (register U *p = table_home(t, fp);; p++) {
         U v = __atomic_load_n(p, __ATOMIC_RELAXED);
         if (v == fp) return 0;
         if (v) continue;

@@ -105,7 +105,9 @@ API void walk_batch(Search *g, const Walks *w, U seed, U from, U to) {
             if (!more) break;
             at = memset(at + W_MAX, 0, W_MAX * sizeof(U));
             model_pack(&cx->nxt, at);
-            take_steps(cx, at);
+            cx->nw = at;
+            take_steps(cx);
+            cx->stamp[1] = 0;
         }
         g->generated += steps + 1;
         if (steps > g->depth) g->depth = steps;

@@ -19,6 +19,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 from pyspec.base.cache import cache_dir
@@ -27,12 +28,12 @@ RUNTIME = Path(__file__).parents[1] / "runtime"
 #: Zig checks for undefined behaviour unless it is told not to.
 FLAGS = (
     *("-std=gnu11", "-fPIC", "-shared", "-fvisibility=hidden", "-w", "-pthread"),
-    *("-fno-strict-aliasing", "-fno-sanitize=all"),
+    *("-fno-strict-aliasing", "-fno-sanitize=all", "-fno-asynchronous-unwind-tables"),
 )
-#: With gcc this gives code as fast as -O2 does in two thirds of the time; clang inlines too little below -O2.
-FAST = ("-O1", "-finline-small-functions")
+#: With gcc this gives code about as fast as -O2 does in half the time; clang inlines too little below -O2.
+FAST = ("-O1", "-finline-small-functions", "-fno-tree-loop-optimize")
 CAREFUL = ("-O2",)
-#: For a short search: a third of the time to compile, code that is some five times slower.
+#: For a short search: a third of the time to compile, code that takes two or three times as long.
 DRAFT = ("-O0",)
 
 
@@ -128,7 +129,18 @@ def _key(source: str, command: tuple[str, ...]) -> str:
 def flags(command: tuple[str, ...], draft: bool) -> tuple[str, ...]:
     """What a compiler is told."""
     clang = "ziglang" in command or "clang" in command[0]
-    return (*FLAGS, *(DRAFT if draft else CAREFUL if clang else FAST))
+    return (*FLAGS, *_processor(), *(DRAFT if draft else CAREFUL if clang else FAST))
+
+
+@cache
+def _processor() -> tuple[str, ...]:
+    """The size of a set is one instruction, which compilers for x86 use only when they are told that it is there."""
+    try:
+        with open("/proc/cpuinfo", encoding="ascii", errors="replace") as lines:
+            features = next((line for line in lines if line.startswith("flags")), "")
+    except OSError:
+        return ()
+    return ("-mpopcnt",) if os.uname().machine == "x86_64" and "popcnt" in features.split() else ()
 
 
 def _sum_file(path: Path) -> Path:

@@ -12,12 +12,11 @@ from dataclasses import dataclass
 from pyspec.model.instances.instance import Instance
 from pyspec.native.search.build import CannotBuild, Library, build, known
 
-#: Processor seconds that the searches of a draft may take in all: about as many as optimizing takes.
-PATIENCE = 0.8
+#: Processor seconds that the searches of a draft may take in all, and for each character of the text: by then
+#: optimizing would have paid.
+PATIENCE, PER_CHARACTER = 0.2, 15e-6
 #: A model that expects so many states is optimized at once.
-MANY = 50_000
-#: Times what a search takes, the graph for liveness takes after it.
-GRAPH = 3
+MANY = 500_000
 
 
 @dataclass
@@ -37,9 +36,10 @@ class Code:
         """It has ended."""
         self.spent += time.process_time() - self.since
 
-    def lasts(self, times: int = 1) -> bool:
-        """Whether a draft has been used for so long, the running search taken so many times, that optimizing pays."""
-        return self.text is not None and self.spent + times * (time.process_time() - self.since) > PATIENCE
+    def lasts(self) -> bool:
+        """Whether a draft has been used for so long that optimizing pays."""
+        used = self.spent + time.process_time() - self.since
+        return self.text is not None and used > PATIENCE + PER_CHARACTER * len(self.text)
 
     def optimize(self) -> None:
         """Compile again; a compiler that now fails leaves the draft."""

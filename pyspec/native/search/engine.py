@@ -22,7 +22,7 @@ from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import liveness
 from pyspec.native.search.build import CannotBuild, Library, available
-from pyspec.native.search.code import GRAPH, Code, code_of
+from pyspec.native.search.code import Code, code_of
 from pyspec.native.search.kinds import qualified, refuse_impossible
 from pyspec.native.search.library import S_FAULT, S_INTERRUPT, S_ROOM, S_TIME, Options, Progress, Search, Unsaved
 from pyspec.native.search.reduced import reduced
@@ -63,7 +63,12 @@ def compile_model(
             made = generate(instance, symmetry)
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
-    switch = "#define BITSTATE\n" if kind.bitstate else "" if kind.ranks is None else "#define RANKS\n"
+    parts = {
+        "BITSTATE": kind.bitstate,
+        "RANKS": kind.ranks is not None,
+        "SAVED": kind.checkpoint and kind.ranks is None,
+    }
+    switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
     code = code_of(switch + made.source, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
 
@@ -181,9 +186,6 @@ def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, varian
             search.start()
             stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
-            if not stopped and liveness.wanted(instance, asked.only) and code.lasts(GRAPH):
-                code.optimize()
-                search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
             result = qualified(result, asked, search.progress())
             code.end()
@@ -210,7 +212,7 @@ def c_options(asked: SearchOptions, made: Generated, folder: str, variant: int =
         keep_going=int(asked.keep_going),
         stop_when_decided=int(asked.only is not None and not asked.whole),
         max_states=asked.max_states or 0,
-        max_slots_log2=_slots(asked, len(made.memos)),
+        max_slots_log2=_slots(asked, len(made.em.memos)),
         folder=folder.encode(),
         checkpoint=asked.checkpoint.encode() if asked.checkpoint else None,
         wanted=bytes([*wanted, deadlock, True]),

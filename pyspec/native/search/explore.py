@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.layout import Known, decode_state, decode_var
+from pyspec.native.search.code import MANY
 from pyspec.native.search.engine import Compiled, c_options, compile_model
 from pyspec.native.search.library import NO_PARENT, Search
 
@@ -73,6 +74,21 @@ class Graph:
             return self.values(words)[name]
         return decode_var(made.em, made.layout, name, words, self._known)
 
+    def changes(self, names: Sequence[str]) -> Iterator[list[tuple[tuple[int, ...], Edge]]]:
+        """For each state, breadth first, its steps that change these variables as no step of that action did before."""
+        made = self._compiled.made
+        bits = [one for name in names for one in made.em.bits.get(name, {}).items()]
+        fixed = all(name in made.em.bits for name in names)
+        seen = set()
+        for node in self.states():
+            before, fresh = tuple([node.words[at] & mask for at, mask in bits]), []
+            for step in self._search.successors(list(node.words)):
+                key = before, step.action, tuple([step.words[at] & mask for at, mask in bits])
+                if key not in seen or not fixed:
+                    seen.add(key)
+                    fresh.append((node.words, Edge(made.actions[step.action], step.words, step.representative)))
+            yield fresh
+
     def edges(self, words: tuple[int, ...]) -> list[Edge]:
         """The steps from a packed state, those beyond a limit included."""
         actions = self._compiled.made.actions
@@ -84,7 +100,8 @@ def explore(
     instance: Instance, *, threads: int = 1, symmetry: bool = False, max_states: int | None = None
 ) -> Iterator[Graph]:
     """Find all states; properties are not checked. Raises CannotEmit and CannotBuild."""
-    compiled = compile_model(instance, symmetry)
+    bare = replace(instance, spec=replace(instance.spec, properties=()))
+    compiled = compile_model(bare, symmetry, draft=max_states is not None and max_states < MANY)
     asked = SearchOptions(
         threads=threads, symmetry=symmetry, max_states=max_states, only=(), keep_going=True, whole=True
     )

@@ -6,7 +6,7 @@ import ctypes as c
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Self
+from typing import NamedTuple, Self
 
 from pyspec.native.codegen.model import Generated
 
@@ -70,8 +70,7 @@ class Finding:
     level: int
 
 
-@dataclass(frozen=True)
-class Successor:
+class Successor(NamedTuple):
     """One successor: the number of its action, the packed state, and what stands for it under symmetry."""
 
     action: int
@@ -181,7 +180,7 @@ class Search:
 
     def successors(self, words: list[int] | None) -> list[Successor]:
         """The successors of a packed state; without one, the initial states. As far as evaluation errors let."""
-        stride, room = 3 + 2 * self.most, 256
+        stride, room = 3 + 2 * self.most, 64
         given = (U64 * self.most)(*(words or ()))
         self.lib.search_successors.restype = I64
         while True:

@@ -33,7 +33,9 @@ class Traces:
         """The interpreter, made only when there is a trace to confirm."""
         from pyspec.model.interpreter.machine import Machine
 
-        return Machine(self.instance)
+        properties = self.made.properties
+        decided = {prop.name for number, prop in enumerate(properties) if self.search.finding(number)}
+        return Machine(self.instance, None if self.search.finding(len(properties) + 1) else decided)
 
     def state(self, words: list[int]) -> State:
         """A packed state as the interpreter's."""

@@ -1,0 +1,39 @@
+"""Conditions of nested quantifiers that can be tested before the inner loops begin."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from pyspec.lang import core
+from pyspec.model.instances.walk import locals_in, nodes
+from pyspec.native.codegen.emitter import Em
+
+MOST_NODES = 14  # of a condition that is written twice
+
+
+def early_guards(em: Em, outer: core.Quant) -> Iterator[core.Expr]:
+    """In `all x, y where p(x) and q(y): ...` there is no need to try any y unless p(x); likewise for `exists`.
+
+    The body of `outer` has just been emitted. Nothing that can fail is left out or moved.
+    """
+    inner, body = set(), outer.body
+    while isinstance(body, core.Quant) and body.kind == outer.kind and id(body.domain) not in em.can_fail:
+        inner.add(body.var)
+        body = body.body
+    if not (em.once and inner and isinstance(body, core.Op) and body.op == _GUARDED[outer.kind]):
+        return
+    for guard in _conjuncts(body.args[0] if outer.kind == "all" else body):
+        if id(guard) in em.can_fail:
+            return
+        used = locals_in(guard)
+        if outer.var in used and not inner & used and sum(1 for _ in nodes(guard)) <= MOST_NODES:
+            yield guard
+
+
+_GUARDED = {"all": "implies", "exists": "and"}
+
+
+def _conjuncts(expr: core.Expr) -> list[core.Expr]:
+    if isinstance(expr, core.Op) and expr.op == "and":
+        return [one for part in expr.args for one in _conjuncts(part)]
+    return [expr]

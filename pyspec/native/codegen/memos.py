@@ -1,0 +1,76 @@
+"""What expressions read of a packed state, as the key of a memo (runtime/memo.h)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from pyspec.lang import core
+from pyspec.model.instances.walk import nodes
+from pyspec.native.codegen.emitter import Em
+
+MOST_WORDS = 6  # of a key
+
+
+@dataclass(frozen=True)
+class Part:
+    """The bits of a packed state that some expressions read: a mask for each word concerned."""
+
+    masks: tuple[tuple[int, int], ...]
+
+    def terms(self, words: str) -> list[str]:
+        """C text: the bits, word by word."""
+        return [f"({words}[{word}] & {mask}ULL)" for word, mask in self.masks]
+
+    def key(self, words: str) -> list[str]:
+        """C text: the words of the key of a packed state. A spare bit is set: a key differs from an empty entry."""
+        first, *rest = self.terms(words)
+        spare = ~self.masks[0][1] & (self.masks[0][1] + 1)
+        return ["1", first, *rest] if spare >> 64 else [f"({first} | {spare}ULL)", *rest]
+
+    def pair(self, before: str, after: str) -> list[str]:
+        """C text: the words of the key of a step; one word, which halves the memo, where both states fit."""
+        first, second = self.terms(before), self.terms(after)
+        width = self.masks[0][1].bit_length()
+        if len(self.masks) == 1 and 2 * width < 64:
+            return [f"({first[0]} | {second[0]} << {width} | 1ULL << 63)"]
+        return [*self.key(before), *second]
+
+
+def part_of(em: Em, bodies: Iterable[core.Expr]) -> Part | None:
+    """What expressions read, if it is a small part of the fixed words."""
+    names = {name for body in bodies for name in reads(em, body)}
+    if not em.once or not names <= set(em.bits):
+        return None
+    masks: dict[int, int] = {}
+    for name in names:
+        for word, mask in em.bits[name].items():
+            masks[word] = masks.get(word, 0) | mask
+    return Part(tuple(sorted(masks.items()))) if 0 < len(masks) <= MOST_WORDS else None
+
+
+def look_up(em: Em, key: list[str], value: str | None = None) -> tuple[str, str]:
+    """A new memo, with room for a C type after each key: what declares `key` and `entry`, and the condition that the
+    key is known. If it is not, `entry` is where it belongs, or null."""
+    em.memos.append(f"{len(key)} + (sizeof({value}) + 7) / 8" if value else str(len(key)))
+    found = f"memo_has(&cx->memo[{len(em.memos) - 1}], key, {len(key)}, &entry)"
+    return f"U key[] = {{{', '.join(key)}}}, *entry = NULL;", found
+
+
+def read_mask(em: Em, expr: core.Expr) -> int:
+    """The variables that an expression reads as bits of Cx.changed; never none, so that it is evaluated at first."""
+    names = reads(em, expr)
+    return sum({1 << number % 64 for number, name in enumerate(em.vars) if name in names}) or 1 << 63
+
+
+def reads(em: Em, expr: core.Expr) -> set[str]:
+    """The state variables an expression reads, directly or through functions."""
+    found: set[str] = set()
+    for node in nodes(expr):
+        if isinstance(node, core.StateVar):
+            found.add(node.name)
+        elif isinstance(node, core.Call):
+            if node.name not in em.read_by:
+                em.read_by[node.name] = reads(em, em.functions[node.name].body)
+            found |= em.read_by[node.name]
+    return found
