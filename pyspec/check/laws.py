@@ -34,7 +34,7 @@ def decide(instance: Instance, only: tuple[str, ...] | None, machine: Machine | 
     laws = wanted(instance, only)
     if not laws:
         return []
-    model = machine or Machine(instance)
+    model = machine or Machine(instance, [law.name for law in laws])
     return [_decide(law, model) for law in laws]
 
 

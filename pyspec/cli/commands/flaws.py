@@ -126,7 +126,7 @@ class Campaign:
         from pyspec.cli.running.together import Together
 
         together = Together()
-        for request in dict.fromkeys(one for flaw in flaws for one in self._requests(flaw)):
+        for request in dict.fromkeys(one for flaw in flaws for one in reversed(self._requests(flaw))):
             instance, first, _ = together.prepared[request] = prepared(request, self.spec)
             together.add(instance, first)
         return together

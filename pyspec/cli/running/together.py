@@ -36,25 +36,37 @@ class Together:
 
     def add(self, instance: Instance, options: SearchOptions) -> None:
         """A search that is to come."""
-        plain, symmetry = replace(instance, flaws=()), _symmetry(instance, options)
+        symmetry = _symmetry(instance, options)
         for group in self.groups:
-            if alike(group.variants[0], plain):
-                group.symmetry |= symmetry
-                if plain not in group.variants:
-                    group.variants.append(plain)
-                return
-        self.groups.append(_Group([plain], symmetry))
+            if alike(group.variants[0], plain := _as_variant(instance, options, group)):
+                break
+        else:
+            group, plain = _Group([], symmetry), replace(instance, flaws=())
+            self.groups.append(group)
+        group.symmetry |= symmetry
+        if plain not in group.variants:
+            group.variants.append(plain)
 
     def of(self, instance: Instance, options: SearchOptions) -> Shared | None:
         """What is compiled for a search, and the number of its variant; None: it has a library of its own."""
         if options.checkpoint or options.resume:
             return None  # a saved search goes on with the library that it began with
-        plain = replace(instance, flaws=())
         for group in self.groups:
+            plain = _as_variant(instance, options, group)
             if plain in group.variants and (group.symmetry or not _symmetry(instance, options)):
                 compiled = _compiled(group)
                 return (compiled, group.variants.index(plain)) if compiled else None
         return None
+
+
+def _as_variant(instance: Instance, options: SearchOptions, group: _Group) -> Instance:
+    """An instance with the group's text for the properties that its search does not look at."""
+    pairs = zip(instance.spec.properties, group.variants[0].spec.properties, strict=True)
+    properties = tuple(
+        own if options.only is None or own.name in options.only or own.kind == "terminal" else shared
+        for own, shared in pairs
+    )
+    return replace(instance, flaws=(), spec=replace(instance.spec, properties=properties))
 
 
 def _symmetry(instance: Instance, options: SearchOptions) -> bool:

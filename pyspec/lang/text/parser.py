@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 import tempfile
-from functools import lru_cache
+from contextlib import suppress
+from functools import lru_cache, partial
 from pathlib import Path
 
 from lark import Lark
@@ -23,16 +25,15 @@ _TERMINALS = {"name": "NAME", "int": "INT", "string": "STRING"}
 
 
 def _cache_file() -> str | bool:
-    """Where the parser's tables are kept; they are rebuilt when the grammar changes."""
+    """Where the parser's tables are kept: with the byte code if that folder is ours, else in the cache. They are
+    rebuilt when the grammar changes."""
     from pyspec import __version__
     from pyspec.base.cache import cache_dir
 
-    try:
-        folder = cache_dir()
-        with tempfile.TemporaryFile(dir=folder):
-            return str(folder / f"grammar-{__version__}.lark")
-    except OSError:
-        return False
+    for folder in (partial(Path(__file__).with_name, "__pycache__"), cache_dir):
+        with suppress(OSError, RuntimeError), tempfile.TemporaryFile(dir=folder()):
+            return str(folder() / f"grammar-{__version__}-{sys.implementation.cache_tag}.lark")
+    return False
 
 
 @lru_cache(maxsize=1)

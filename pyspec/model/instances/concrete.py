@@ -7,10 +7,11 @@ error.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 import math
 from collections.abc import Callable, Iterator, Mapping
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
@@ -47,6 +48,7 @@ class Concretizer:
         self._functions = {function.name: function for function in spec.functions}
         self._folded: dict[str, core.Function] = {}
         self._vars: dict[str, ty.Type] = {}
+        self._same_types: dict[tuple[int, bool], tuple[ty.Type, ty.Type]] = {}  # by identity: hashing a type is slow
 
     # ------------------------------------------------------------------------------------------- constants
 
@@ -163,10 +165,12 @@ class Concretizer:
     def type(self, of: ty.Type, stored: bool = True) -> ty.Type:
         """A type with numbers for bounds. As the type of a place (`stored`), `int` is a range and containers have
         capacities."""
-        key = (of, stored)
-        if key not in self._types:
-            self._types[key] = TYPES[type(of)](self, of, stored)
-        return self._types[key]
+        known = self._same_types.get((id(of), stored))
+        if known is None:
+            if (made := self._types.get((of, stored))) is None:
+                made = self._types[of, stored] = TYPES[type(of)](self, of, stored)
+            known = self._same_types[id(of), stored] = (of, made)
+        return known[1]
 
     def bound(self, value: core.Expr | int) -> int:
         """A bound or capacity as a number."""
@@ -242,14 +246,12 @@ class Concretizer:
 
     def node(self, node: Node) -> Node:
         """Any node, its parts rewritten."""
-        assert dataclasses.is_dataclass(node)
-        changes = {}
-        for part in dataclasses.fields(node):
-            old = getattr(node, part.name)
-            new = self._part(old, stored=part.name == "of" or isinstance(node, core.Property))
-            if new is not old:
-                changes[part.name] = new
-        return dataclasses.replace(node, **changes) if changes else node  # type: ignore[type-var]
+        kind: Any = type(node)
+        kept, rewritten = _fields(kind)
+        values = {name: getattr(node, name) for name in kept}
+        for name, stored in rewritten:
+            values[name] = self._part(getattr(node, name), stored)
+        return kind(**values)  # type: ignore[no-any-return]
 
     def _part(self, part: object, stored: bool) -> object:
         if isinstance(part, core.Expr):
@@ -259,8 +261,8 @@ class Concretizer:
         if isinstance(part, tuple):
             if part and isinstance(part[0], core.Stmt):
                 return self.block(part)
-            return tuple(self._part(item, stored) for item in part)
-        if isinstance(part, core.Gen | core.IndexStep | core.Param | core.Stmt):
+            return tuple([self._part(item, stored) for item in part])
+        if isinstance(part, _HELPERS):
             return self.node(part)
         return part
 
@@ -274,6 +276,18 @@ class Concretizer:
             elif not (isinstance(new, core.When | core.Assert) and is_lit(new.cond, True)):
                 found.append(new)
         return tuple(found)
+
+
+_HELPERS = (core.Gen, core.IndexStep, core.Param, core.Stmt)
+
+
+@functools.cache
+def _fields(kind: Any) -> tuple[list[str], list[tuple[str, bool]]]:
+    """The fields of a class of nodes that stay as they are; the others, with whether a type there is of a place."""
+    fields = dataclasses.fields(kind)
+    kept = [one.name for one in fields if one.type in ("str", "Span")]
+    others = (one.name for one in fields if one.name not in kept)
+    return kept, [(name, name == "of" or issubclass(kind, core.Property)) for name in others]
 
 
 class _Lazy(Mapping[str, core.Function]):

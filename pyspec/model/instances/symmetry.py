@@ -7,7 +7,7 @@ which they are visited. Where that is not obvious the sort is left alone, and a 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -172,7 +172,7 @@ def _cell(expr: object) -> tuple[str, core.Expr] | None:
     return None
 
 
-def _direct(found: Iterator[object]) -> Iterator[core.Expr]:
+def _direct(found: Iterable[object]) -> Iterator[core.Expr]:
     for part in found:
         if isinstance(part, core.Expr):
             yield part

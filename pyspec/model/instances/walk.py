@@ -13,35 +13,39 @@ from pyspec.lang.core import types as ty
 PARTS = (core.Expr, core.Stmt, core.Gen, core.IndexStep, core.FieldStep, core.Param)
 
 
-def parts(node: object) -> Iterator[object]:
+def parts(node: object) -> list[object]:
     """The expressions, statements and helper nodes directly below a node; types are not entered."""
     kind: Any = type(node)
+    found: list[object] = []
     for name in _fields(kind):
         value = getattr(node, name)
-        if isinstance(value, PARTS):
-            yield value
-        elif isinstance(value, tuple):
-            yield from _flat(value)
+        if isinstance(value, tuple):
+            _flatten(value, found)
+        elif isinstance(value, PARTS):
+            found.append(value)
+    return found
 
 
-def _flat(values: tuple[object, ...]) -> Iterator[object]:
+def _flatten(values: tuple[object, ...], found: list[object]) -> None:
     for value in values:
         if isinstance(value, PARTS):
-            yield value
+            found.append(value)
         elif isinstance(value, tuple):
-            yield from _flat(value)
+            _flatten(value, found)
 
 
 @functools.cache
 def _fields(kind: type[Any]) -> tuple[str, ...]:
-    return tuple(field.name for field in dataclasses.fields(kind) if field.name not in ("span", "type"))
+    return tuple(f.name for f in dataclasses.fields(kind) if f.name not in ("span", "type") and f.type != "str")
 
 
 def nodes(node: object) -> Iterator[object]:
     """A node and everything below it, from the top."""
-    yield node
-    for part in parts(node):
-        yield from nodes(part)
+    todo = [node]
+    while todo:
+        node = todo.pop()
+        yield node
+        todo += parts(node)[::-1]
 
 
 def expressions(node: object) -> Iterator[core.Expr]:

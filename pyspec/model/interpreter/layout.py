@@ -24,7 +24,7 @@ class Soft:
     deeper: int = 1
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Code:
     """A fragment of an expression. One with `brackets` may break its lines anywhere; others only inside such a one."""
 
@@ -35,15 +35,13 @@ class Code:
     width: int = field(init=False, default=0)
 
     def __post_init__(self) -> None:
-        total = sum(len(part.flat) if isinstance(part, Soft) else _width(part) for part in self.parts)
-        object.__setattr__(self, "width", total)
+        total = 0
+        for part in self.parts:
+            total += len(part) if isinstance(part, str) else part.width if isinstance(part, Code) else len(part.flat)
+        self.width = total
 
     def __str__(self) -> str:
         return "".join(part.flat if isinstance(part, Soft) else str(part) for part in self.parts)
-
-
-def _width(part: str | Code) -> int:
-    return len(part) if isinstance(part, str) else part.width
 
 
 def text(*parts: str | Soft | Code, span: Span | None = None, level: int = 20) -> Code:
@@ -86,7 +84,7 @@ def call(name: str, *arguments: Code | str, span: Span | None = None) -> Code:
 Position = tuple[int, int]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Region:
     """A stretch of generated text (lines from 1, columns from 0) and the place it stands for."""
 

@@ -6,8 +6,8 @@ from __future__ import annotations
 import itertools
 import linecache
 import warnings
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass, replace
 from types import CodeType, TracebackType
 from typing import Any, TypeVar
 
@@ -39,10 +39,11 @@ class Runner:
 
 
 class Machine:
-    """The reference meaning of an instance: its generated Python module, executed."""
+    """The reference meaning of an instance: its generated Python module, executed. Whoever needs `only` some of the
+    properties has it sooner."""
 
-    def __init__(self, instance: Instance) -> None:
-        self.instance = instance
+    def __init__(self, instance: Instance, only: Collection[str] | None = None) -> None:
+        self.instance, self._only = instance, only
         self.generated: Generated = self._generate()
         self._file = f"<model of {instance.spec.name} {instance.model.name}>"
         self._space = self._load()
@@ -61,8 +62,10 @@ class Machine:
         return self.generated.source
 
     def _generate(self) -> Generated:
+        spec = self.instance.spec
+        kept = tuple(p for p in spec.properties if self._only is None or p.name in self._only or p.kind == "terminal")
         try:
-            return generate(self.instance)
+            return generate(replace(self.instance, spec=replace(spec, properties=kept)))
         except RecursionError:
             raise error("E0712", f"{self.instance.spec.name} nests expressions or statements too deeply") from None
 
