@@ -181,7 +181,7 @@ static int resume(Search *g) {
     read_chunks(&s, &g->next, h->next);
     while (!s.error && g->table.log2 < h->table_log2 && g->table.log2 < g->table.max_log2) g->table.log2++;
     table_set_limit(&g->table);
-    if (h->entries > g->table.limit + (g->table.limit >> 2)) s.error = ENOMEM;
+    if (h->entries > g->table.limit + (g->table.limit >> 3)) s.error = ENOMEM;
     for (U i = 0; i < h->entries && !s.error; i++) {
         U fp;
         stream_read(&s, &fp, sizeof fp);

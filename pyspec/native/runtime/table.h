@@ -7,14 +7,14 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
-#define SLACK 8192 /* slots past the end instead of wrapping around: a cluster is never that long at load 0.7 */
+#define SLACK 8192 /* slots past the end instead of wrapping around: a cluster is never that long at load 0.8 */
 #define MOVED_ALONE (4 * SLACK)        /* slots whose entries a doubling sets aside */
 #define MOVED_TOGETHER ((U)1 << 18)    /* slots for which threads are worth starting */
 #define MOVERS 16
 
 typedef struct {
     U *slot;
-    unsigned log2;     /* slots = 1 << log2, and SLACK more */
+    unsigned log2;     /* slots = 7/8 of 1 << log2, and SLACK more */
     unsigned max_log2; /* address space reserved, or the memory budget */
     U limit;           /* entries at which it must grow */
     size_t reserved;   /* bytes */
@@ -22,14 +22,14 @@ typedef struct {
     char rest[56];
 } Table;
 
-FN U table_slots(const Table *t) { return ((U)1 << t->log2) + SLACK; }
+FN U table_slots(const Table *t) { return ((U)7 << (t->log2 - 3)) + SLACK; }
 
-static void table_set_limit(Table *t) { t->limit = (U)((double)((U)1 << t->log2) * 0.7); }
+static void table_set_limit(Table *t) { t->limit = (table_slots(t) - SLACK) / 5 * 4; }
 
 /* Reserve address space for max_log2 (less if refused), use log2 for now. Returns 0 when there is no memory. */
 static int table_open(Table *t, unsigned log2, unsigned max_log2) {
     for (t->max_log2 = max_log2; t->max_log2 >= 12; t->max_log2--) {
-        t->reserved = (((size_t)1 << t->max_log2) + SLACK) * sizeof(U);
+        t->reserved = (((size_t)7 << (t->max_log2 - 3)) + SLACK) * sizeof(U);
         void *p = mmap(NULL, t->reserved, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
         if (p == MAP_FAILED) continue;
         t->slot = p;
@@ -49,14 +49,14 @@ static void table_close(Table *t) {
 /* Fewer page table misses; asked for only once the table is large, so that small runs stay small. */
 static void table_advise(Table *t) {
 #ifdef MADV_HUGEPAGE
-    size_t bytes = ((size_t)1 << t->log2) * sizeof(U);
+    size_t bytes = (table_slots(t) - SLACK) * sizeof(U);
     if (bytes >= (size_t)4 << 20) madvise(t->slot, bytes, MADV_HUGEPAGE);
 #else
     (void)t;
 #endif
 }
 
-#define table_home(t, fp) ((t)->slot + ((fp) >> (64 - (t)->log2)))
+#define table_home(t, fp) ((t)->slot + (((fp) - ((fp) >> 3)) >> (64 - (t)->log2)))
 #define table_prefetch(t, fp) __builtin_prefetch(table_home(t, fp), 1, 1)
 
 /* 1 if fp was not there. `shared` is 0 when one thread runs: then no locked instruction. */

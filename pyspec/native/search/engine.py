@@ -222,13 +222,13 @@ def c_options(asked: SearchOptions, made: Generated, folder: str, variant: int =
 
 
 def _slots(asked: SearchOptions, memos: int) -> int:
-    """The greatest table, as a power of two: what fits the memory budget, or the machine."""
+    """The greatest table, 7/8 of this power of two: what fits the memory budget, or the machine."""
     if asked.memory is None:
         room = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
         room = min(room // 4, 1 << 30) if asked.bitstate else room
-        return max(14, (room // 8).bit_length() - 1)
+        return max(14, (room // 7).bit_length() - 1)
     room = max(asked.memory - _resident() - (memos * (asked.threads or 1) + 2 << 20), 1 << 20)
-    return max(14, (room * 63 // 64 // 8).bit_length() - 1 - asked.partial_order)  # which has two tables
+    return max(14, (room * 63 // 64 // 7).bit_length() - 1 - asked.partial_order)  # which has two tables
 
 
 def _resident() -> int:

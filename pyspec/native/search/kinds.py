@@ -12,6 +12,8 @@ from pyspec.model.traces.result import CheckResult, overall
 from pyspec.native.search import liveness
 from pyspec.native.search.library import Progress
 
+SLACK = 8192  #: slots of a table that nothing hashes to: runtime/table.h
+
 
 def refuse_impossible(instance: Instance, asked: SearchOptions) -> None:
     """Raises SpecError."""
@@ -41,7 +43,7 @@ def qualified(result: CheckResult, asked: SearchOptions, state: Progress) -> Che
         for one in result.properties
     )
     verdict = overall([*(one.verdict for one in found), "unknown"], bool(result.error), bool(result.stopped_by))
-    load = max(state.distinct, 1) / (1 << state.slots.bit_length() - 1)
+    load = max(state.distinct, 1) / (state.slots - SLACK)
     covered = 1 - sum(_taken_for_known(load * (tenth + 0.5) / 10) for tenth in range(10)) / 10
     note = f"bit-state search with {64 / load:,.1f} bits for each state: about {math.floor(1e4 * covered) / 100} % of"
     note += " the states that it met were taken for new; what lies only behind the others is not counted"
