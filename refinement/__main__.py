@@ -10,7 +10,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn, TypeVar
@@ -18,6 +18,7 @@ from typing import Any, NoReturn, TypeVar
 import click
 
 from pyspec.base.cache import cache_dir
+from pyspec.cli.running import shards
 from refinement.harness import saving
 from refinement.harness.following import worlds
 from refinement.harness.mapping import ProtocolMapping
@@ -104,16 +105,37 @@ def finish(result: Told, save: Path | None) -> NoReturn:
 @lasting(240.0)
 @SEED
 @click.option("--jobs", type=click.IntRange(1), help="How many processes (default: one for each processor).")
+@click.option(
+    "--shard", metavar="K/N", callback=shards.parse, help="One of N jobs with runs of their own; see `pyspec merge`."
+)
 @JSON
 @SAVE
-def campaign(protocol: str, seconds: float, seed: int, jobs: int | None, as_json: bool, save: Path | None) -> None:
+def campaign(
+    protocol: str,
+    seconds: float,
+    seed: int,
+    jobs: int | None,
+    shard: shards.Shard | None,
+    as_json: bool,
+    save: Path | None,
+) -> None:
     """Random and steered walks, Hypothesis, and simulated clusters with faults; a failure is made small."""
     mapping, count = find(protocol), jobs or len(os.sched_getaffinity(0))
-    click.echo(f"{protocol}: seed {seed}, {seconds:g} s", err=True)
+    own = seed * shard.of + shard.number - 1 if shard else seed
+    click.echo(f"{protocol}: seed {own}, {seconds:g} s", err=True)
+
+    def said(data: dict[str, Any], found: Found | None) -> Told:
+        result = told(mapping, data, found, as_json, save)
+        if not (shard and as_json):
+            return result
+        whole = json.loads(result.text) | {"text": told(mapping, data, found, False, None).text}
+        return replace(
+            result, text=shard.report("campaign", (), (protocol, seed), results=[whole], exit_code=result.code)
+        )
 
     def share(number: int) -> Campaign | Told:
-        done = campaigns.campaign(mapping, seconds, seed, share=(number, count))
-        return done if done.found is None else told(mapping, report.campaign_data(done), done.found, as_json, save)
+        done = campaigns.campaign(mapping, seconds, own, share=(number, count))
+        return done if done.found is None else said(report.campaign_data(done), done.found)
 
     assert mapping.abstract.initial  # loaded once for all
     result = workers.together(share, count)
@@ -122,7 +144,7 @@ def campaign(protocol: str, seconds: float, seed: int, jobs: int | None, as_json
     data = report.campaign_data(result) | {"never_tried": never_tried(mapping, result.tried)}
     if data["never_tried"] and result.tried:
         data["summary"] += f"\n    steered walks never came to: {', '.join(data['never_tried'])}"
-    finish(told(mapping, data, None, as_json, save), save)
+    finish(said(data, None), save)
 
 
 @main.command(name="exhaustive")

@@ -4,8 +4,11 @@ import json
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 from pyspec.cli.main import guarded
+from refinement.__main__ import main as refine
+from tests.impl.mutants.crdt_counter import MUTANTS
 
 SPEC = "protocol p{0}\nvar n: 0..3 = 0\naction up:\n    when n < {0}\n    n += 1\ninvariant small: n < 3\nmodel ci\n"
 CHECK = ["check", ".", "--engine", "python", "--threads", "1", "--json"]
@@ -64,3 +67,17 @@ def test_shards_of_other_commands_say_what_the_whole_says(command, code, said, s
     assert found("merge", "2.json", "1.json") == found(*command.split())
     assert guarded(["merge", "1.json", "2.json"]) == code and said in capsys.readouterr().out
     assert guarded(["merge", "1.json", shard(2, 2)]) == 2 and "different commands" in capsys.readouterr().err
+
+
+def test_shards_of_a_campaign_differ_and_a_failure_of_one_fails_all(tmp_path, capsys):
+    def campaign(number, seconds):
+        words = f"campaign crdt_counter --jobs 1 --seconds {seconds} --shard {number}/2 --json"
+        (tmp_path / f"{number}.json").write_text(CliRunner().invoke(refine, words.split()).stdout)
+        return str(tmp_path / f"{number}.json")
+
+    files = [campaign(1, 0.1), campaign(2, 0.1)]
+    assert guarded(["merge", *files, "--json"]) == 0
+    assert [one["seed"] for one in json.loads(capsys.readouterr().out)["results"]] == [0, 1]
+    with MUTANTS[0].planted():
+        campaign(2, 20)
+    assert guarded(["merge", *files]) == 1 and "seed 1: " in capsys.readouterr().out

@@ -24,7 +24,7 @@ from pyspec.cli.running import options, shards
 @click.option("--sarif", "sarif_file", metavar="FILE", help="Write what is wrong as SARIF, with places in the text.")
 @options.output_options()
 def command(files: tuple[str, ...], junit_file: str | None, sarif_file: str | None, as_json: bool) -> int:
-    """Join the reports of `--shard K/N --json`, of check, flaws, prove or mutate.
+    """Join the reports of `--shard K/N --json`, of check, flaws, prove, mutate or a campaign.
 
     The exit code is that of the worst shard. A shard that is missing, or is of another command, is an error.
     """
@@ -59,6 +59,8 @@ def _of_another_command(parts: Sequence[Report], as_json: bool) -> int:
     code = exits.worst(part["exit_code"] for part in parts)
     if as_json:
         print(json.dumps({"results": results, "exit_code": code}))
+    elif name == "campaign":
+        click.echo("\n".join(f"seed {one['seed']}: {one['text']}" for one in results))
     else:
         (prove.show if name == "prove" else flaws.show)(results)
     return code
