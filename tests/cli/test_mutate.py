@@ -78,6 +78,15 @@ def test_what_goes_on_too_long_is_unfinished_unless_explained(tmp_path: Path, mo
     assert "unfinished (out of states: whether a property notices is not known)" in " ".join(shown.output.split())
 
 
+def test_walks_kill_what_is_too_deep_for_the_search(tmp_path: Path) -> None:
+    text = (
+        "protocol deep\nvar x: 0..99 = 0\nvar noise: set[0..40] = {}\naction up(n: 0..40):\n"
+        "    when x < 1\n    x = min(x + 1, 99)\n    noise += {n}\ninvariant low: x < 50\nmodel ci\n"
+    )
+    (dropped,) = (m for m in mutate(tmp_path, text=text)["mutants"] if m["what"] == "guard dropped")
+    assert (dropped["fate"], dropped["by"]) == ("killed", "low")
+
+
 def test_nothing_to_mutate_has_no_score(tmp_path: Path) -> None:
     text = "protocol still\nvar x: 0..1 = 0\ninvariant small: x < 2\nmodel ci:\n    expect 1 states\n"
     assert mutate(tmp_path, text=text)["score"] is None

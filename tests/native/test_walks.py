@@ -5,10 +5,11 @@ import os
 import pytest
 
 from pyspec.check import search
-from pyspec.lang import load_spec
+from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import replay
+from pyspec.native.search import walks
 from pyspec.native.search.walks import simulate
 from tests.native.random_specs import make
 from tests.native.test_random import summary
@@ -44,3 +45,9 @@ def test_what_is_not_found_is_unknown(root):
     result = simulate(instance, runs=100_000, steps=20)
     assert (result.verdict, result.distinct, result.stopped_by) == ("unknown", 288, None)
     assert simulate(instance, runs=10**12, max_seconds=0.05).stopped_by == "time"
+
+
+def test_a_sample_has_reachable_states_and_none_where_a_walk_fails():
+    text = "protocol p\nvar x: 0..9 = 0\naction up:\n    when x < {}\n    x += 2\n"
+    assert walks.sample(instantiate(load_text(text.format(5))), 100, 20) == [{"x": x} for x in (0, 2, 4, 6)]
+    assert walks.sample(instantiate(load_text(text.format(9))), 100, 20) is None

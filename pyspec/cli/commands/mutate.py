@@ -39,6 +39,8 @@ EXPLAINED = re.compile(r"#\s*survives:\s*(\S.*)")
 GROWTH, FEW = 20, 100_000
 #: It may take this much longer, and never less than LEAST seconds.
 PATIENCE, LEAST = 20.0, 30.0
+#: An unfinished search is followed by so many random walks of so many steps.
+WALKS, STEPS = 2000, 200
 #: Optimized code pays where a search takes more seconds of a processor than this.
 SHORT = 0.5
 #: Mutants compiled together.
@@ -98,7 +100,7 @@ def command(
     weakened. The score is the share of mutants that some property notices. A comment `# survives: why` on the line of
     a mutant explains it; it does not count then, nor does one with the same counts: as many states, and as many steps
     of each action, as without the change, so that this model cannot tell. A mutant whose search has not ended after
-    twenty times the states is unfinished; it counts as not noticed.
+    twenty times the states, and in which random walks find nothing, is unfinished; it counts as not noticed.
     """
     request = Request(spec, model=model, consts=consts, flaws=flaws, threads=1)
     fates = [_explain(fate) for fate in _run(request, more, shard or shards.Shard(1, 1))]
@@ -214,6 +216,8 @@ def _fate(
     except SpecError as wrong:
         code = wrong.diagnostics[0].code  # of an engine, a full disk say, it tells nothing about the mutant
         return _named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code)
+    if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
+        result = _deeper(instance) or result
     if result.verdict == "violated":
         return _named(request, mutant, "killed", _killer(result))
     if result.verdict != "holds":
@@ -228,6 +232,18 @@ def _search(request: Request, instance: Instance, shared: tuple[Compiled, int] |
         return execute_native(request, instance, None, shared) if shared else execute(request, instance, None)
     except CannotEmit:
         return execute(request, instance, None)
+
+
+def _deeper(instance: Instance) -> CheckResult | None:
+    """A violation that random walks find, further from the start than an unfinished search has come."""
+    from pyspec.native.search import walks
+    from pyspec.native.search.engine import CannotEmit
+
+    try:
+        result = walks.simulate(instance, runs=WALKS, steps=STEPS, max_seconds=LEAST, threads=1)
+    except CannotEmit:
+        return None
+    return result if result.verdict == "violated" else None
 
 
 def _named(request: Request, mutant: Mutant, fate: str, by: str = "") -> Fate:

@@ -9,25 +9,28 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from dataclasses import replace
+from typing import Any
 
 from pyspec.check import simulate as interpreted
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import replay
 from pyspec.model.traces.result import CheckResult
-from pyspec.native.codegen.layout import decode_state
+from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search.build import build
+from pyspec.native.search.build import Library, build
 from pyspec.native.search.engine import c_options, property_kinds
-from pyspec.native.search.library import S_INTERRUPT, S_ROOM, S_TIME, STOPS, U64, Search
+from pyspec.native.search.library import S_INTERRUPT, S_ROOM, S_TIME, STOPS, U64, Options, Search
 
 BATCH = 50_000  #: steps, at most, of the walks that learn from each other which actions are rare
 MOST_COUNTED = 1 << 23  #: distinct states; more are met, but not counted
 MOST_STEPS = 1_000_000  #: of one walk, which is kept in memory
-SHORT = 500_000  #: steps for which optimizing does not pay
+REPEATS = 20  #: a sample ends after so many steps for each state that is asked for
+SHORT = 1_000_000  #: steps for which optimizing does not pay
 
 _Report = c.CFUNCTYPE(None, c.c_int, U64, U64)
 #: The number of a run, that of the property which it decides, and its packed states.
@@ -58,11 +61,8 @@ def simulate(
         return interpreted.simulate(instance, seed=seed)  # says why not
     if steps > MOST_STEPS:
         raise CannotEmit(f"a run of more than {MOST_STEPS:,} steps")
-    made = generate(instance, symmetry=False)
-    table = ", ".join(f"action_{number}" for number in range(len(made.actions))) or "0"
-    source = f'{made.source}static void (*const ACTION[])(Cx *) = {{{table}}};\n#include "walk.h"\n'
-    library, threads = build(source, runs * steps <= SHORT), threads or len(os.sched_getaffinity(0))
-    options = c_options(SearchOptions(symmetry=False, keep_going=True, memory=1), made, "")
+    made, library, options = _compiled(instance, draft=runs * steps <= SHORT)
+    threads = threads or len(os.sched_getaffinity(0))
     with ExitStack() as stack:
         searches = [stack.enter_context(Search(library.handle, made, options)) for _ in range(threads)]
         team = _Team(searches, runs, steps, seed)
@@ -78,6 +78,33 @@ def simulate(
     result = interpreted.result_of(instance, walks, done, seed, STOPS.get(ends[0].stop), time.monotonic() - began)
     distinct = min(team.seen[-1], MOST_COUNTED)
     return replace(result, engine="native", distinct=distinct, threads=threads, compile_seconds=library.seconds)
+
+
+def sample(instance: Instance, most: int, steps: int, seed: int = 0) -> list[dict[str, Value]] | None:
+    """Up to so many states of random walks, the last of which may lie beyond a limit; None if a walk meets an
+    evaluation error. The instance has an initial state. Raises CannotEmit and CannotBuild."""
+    made, library, options = _compiled(replace(instance, spec=replace(instance.spec, properties=())), draft=True)
+    met: dict[tuple[int, ...], None] = {}
+    with Search(library.handle, made, options) as search:
+        team, before = _Team([search], most, steps, seed), 0
+        asked = team.walks()
+        for run in range(most):
+            search.lib.walk_batch(search.handle, c.byref(asked), U64(seed), U64(run), U64(run + 1))
+            state = search.progress()
+            if team.found or state.stop:
+                return None
+            met |= dict.fromkeys(map(tuple, team.states(asked.path, state.generated - before)))
+            if len(met) >= most or (before := state.generated) > REPEATS * most:
+                break
+    known: Known = {}
+    return [decode_state(made.em, made.layout, list(words), known) for words in met]
+
+
+def _compiled(instance: Instance, draft: bool) -> tuple[Generated, Library, Options]:
+    made = generate(instance, symmetry=False)
+    table = ", ".join(f"action_{number}" for number in range(len(made.actions))) or "0"
+    source = f'{made.source}static void (*const ACTION[])(Cx *) = {{{table}}};\n#include "walk.h"\n'
+    return made, build(source, draft), c_options(SearchOptions(symmetry=False, keep_going=True, memory=1), made, "")
 
 
 def _begins(machine: Machine) -> bool:
@@ -112,16 +139,18 @@ class _Team:
         for one in working:
             one.result()
 
+    def states(self, path: Any, count: int) -> list[list[int]]:
+        """The first packed states of a path."""
+        return [path[at * self.width : (at + 1) * self.width] for at in range(count)]
+
+    def walks(self) -> _Walks:
+        """What one thread needs to walk."""
+        path, initials = (U64 * ((self.steps + 1) * self.width))(), len(self.initial) // self.width
+        report = _Report(lambda number, run, count: self.found.append((run, number, self.states(path, count))))
+        return _Walks(self.initial, initials, self.steps, path, self.seen, self.log2, report)
+
     def _work(self, place: int, search: Search) -> None:
-        width, size, error = self.width, max(1, BATCH // self.steps), len(search.made.properties) + 1
-        path = (U64 * ((self.steps + 1) * width))()
-
-        def report(number: int, run: int, states: int) -> None:
-            self.found.append((run, number, [path[at * width : (at + 1) * width] for at in range(states)]))
-
-        asked = _Walks(
-            self.initial, len(self.initial) // width, self.steps, path, self.seen, self.log2, _Report(report)
-        )
+        asked, size, error = self.walks(), max(1, BATCH // self.steps), len(search.made.properties) + 1
         for first in range(place * size, self.runs, len(self.searches) * size):
             if search.progress().stop or any(number == error and run < first for run, number, _ in self.found):
                 return

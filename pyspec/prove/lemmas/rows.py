@@ -21,10 +21,15 @@ from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.machine import Machine
+from pyspec.native.data.domains import CannotEmit
+from pyspec.native.search import walks
+from pyspec.native.search.build import CannotBuild
 from pyspec.prove.lemmas.vocabulary import BOOL, Template, substituted
 
 #: How long random walks beyond the explored states are.
 WALK = 60
+#: Seconds for a sample from which on its walks are compiled.
+COMPILING = 0.5
 
 
 @dataclass(frozen=True)
@@ -135,12 +140,22 @@ def reach(of: Instance, seconds: float, most: int, seed: int = 0) -> Reach:
     seen = dict.fromkeys(level)
     while level and len(seen) < most // 10 and time.monotonic() < until - 0.8 * seconds:
         level = _following(machine, level, seen, until - 0.8 * seconds)
-    if level:
+    if level and seconds >= COMPILING and (walked := _walked_natively(machine, most, seed)):
+        seen |= dict.fromkeys(walked)
+    elif level:
         chance = random.Random(seed)
         while time.monotonic() < until and len(seen) < most:
             walk = _walk(machine, chance, chance.choice(level))
             seen |= dict.fromkeys(itertools.takewhile(lambda _: time.monotonic() < until, walk))
     return Reach(machine, tuple(seen), not level)
+
+
+def _walked_natively(machine: Machine, most: int, seed: int) -> list[State]:
+    try:
+        found = walks.sample(machine.instance, most, WALK, seed)
+    except (CannotBuild, CannotEmit, OSError):
+        return []
+    return list(filter(machine.within_limits, map(machine.state, found or ())))
 
 
 def _following(machine: Machine, level: list[State], seen: dict[State, None], until: float) -> list[State]:
