@@ -1,7 +1,7 @@
 """`make bench`: the engines against yardsticks, all in one run on one machine, in one table.
 
-Yardsticks are a search for two-phase commit written by hand in C (two_phase_commit.c, one 64-bit word a state) and SPIN
-with the same protocol (two_phase_commit.pml), if it is installed. CPU seconds and peak memory are those of the whole
+Yardsticks are a search for two-phase commit written by hand in C (two_phase_commit.c, one 64-bit word a state) and the
+model checkers of `peers`, where they are installed. CPU seconds and peak memory are those of the whole
 child process: Python start-up included, compiling excluded (each model is compiled by a run before the ones that
 count). Every row is the fastest of TRIALS runs, taken in turn, since machines are noisy. Ratios are against the
 hand-written search. Nothing here is an assertion about time; counts are compared.
@@ -12,91 +12,17 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
-import subprocess
 import sys
 from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
+from tests.bench.peers import ROOT, Run, by_hand, measured, rumur, spin, stateright, tlc
+
 pytestmark = pytest.mark.bench
-HERE = Path(__file__).parent
-ROOT = HERE.parent.parent
 MANAGERS = int(os.environ.get("BENCH_MANAGERS", "8"))
 TRIALS = int(os.environ.get("BENCH_TRIALS", "3"))
-
-
-@dataclass(frozen=True)
-class Run:
-    """What one child process did and took."""
-
-    what: str
-    distinct: int
-    generated: int
-    cpu: float
-    wall: float
-    peak: int
-
-
-#: Linux counts the memory of the parent into a child's peak, so a small process stands between.
-LAUNCHER = """
-import os, sys, time
-began = time.perf_counter()
-_, status, used = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ), 0)
-print("", status, used.ru_utime + used.ru_stime, time.perf_counter() - began, used.ru_maxrss)
-"""
-
-
-def measured(command: list[str], **more: str) -> tuple[str, float, float, int]:
-    """(output, CPU seconds, wall seconds, peak bytes) of a command."""
-    environment = {**os.environ, "PYTHONPATH": str(ROOT), **more}
-    said = subprocess.check_output([sys.executable, "-S", "-c", LAUNCHER, *command], text=True, env=environment)
-    out, status, cpu, wall, peak = said.rsplit(" ", 4)
-    assert status == "0", f"{command} ended with status {status}\n{out}"
-    return out, float(cpu), float(wall), int(peak) * 1024
-
-
-def by_hand(folder: Path, managers: int) -> Run:
-    compiler = shutil.which("cc") or pytest.skip("no C compiler for the yardstick")
-    program = folder / "by_hand"
-    subprocess.run([compiler, "-O2", "-o", str(program), str(HERE / "two_phase_commit.c")], check=True)
-    out, cpu, wall, peak = measured([str(program), str(managers)])
-    found = json.loads(out)
-    return Run("C, written by hand", found["distinct"], found["generated"], cpu, wall, peak)
-
-
-def spin(folder: Path, managers: int) -> Run | None:
-    if not shutil.which("spin") or not shutil.which("cc"):
-        print("SPIN is not installed: skipped")
-        return None
-    shutil.copy(HERE / "two_phase_commit.pml", folder / "m.pml")
-    subprocess.run(["spin", f"-DN={managers}", "-a", "m.pml"], cwd=folder, check=True, capture_output=True)
-    options = ["-O2", "-DSAFETY", "-DNOREDUCE", "-w"]
-    subprocess.run(["cc", *options, "-o", "pan", "pan.c"], cwd=folder, check=True)
-    out, cpu, wall, peak = measured([str(folder / "pan"), "-E", "-m10000000", "-w24"])
-    stored, transitions = number_before("states, stored", out), number_before("transitions", out)
-    return Run("SPIN, no reduction", stored, transitions, cpu, wall, peak)
-
-
-def rumur(folder: Path, managers: int) -> Run | None:
-    if not shutil.which("rumur") or not shutil.which("cc"):
-        print("Rumur is not installed: skipped")
-        return None
-    (folder / "m.m").write_text(f"const N: {managers};\n{(HERE / 'two_phase_commit.m').read_text()}")
-    options = ["--threads", "1", "--deadlock-detection", "off", "--colour", "off"]
-    subprocess.run(["rumur", *options, "--output", "m.c", "m.m"], cwd=folder, check=True)
-    subprocess.run(["cc", "-O3", "-march=native", "-o", "m", "m.c", "-lpthread"], cwd=folder, check=True)
-    out, cpu, wall, peak = measured([str(folder / "m")])
-    end = out.strip().splitlines()[-1]
-    return Run("Rumur", number_before("states", end), number_before("rules fired", end) + 1, cpu, wall, peak)
-
-
-def number_before(word: str, text: str) -> int:
-    match = re.search(rf"(\d+) {word}", text)
-    assert match, text
-    return int(match[1])
 
 
 def pyspec(what: str, *arguments: str) -> Run:
@@ -169,7 +95,7 @@ def test_speed(tmp_path: Path, publish) -> None:
     hand, one, two, all_one, all_two, raft_one, raft_two = rows
     of_one_protocol = [
         hand,
-        *filter(None, (peer(tmp_path, MANAGERS) for peer in (spin, rumur))),
+        *filter(None, (peer(tmp_path, MANAGERS) for peer in (spin, stateright, rumur, tlc))),
         one,
         two,
         all_one,
@@ -183,7 +109,6 @@ def test_speed(tmp_path: Path, publish) -> None:
     print(table([*of_one_protocol, python, raft_one, raft_two]))
     print(f"two threads against one: {gain} times as fast (one invariant, all properties, raft)")
     print(memory(spec))
-    print(edit_to_verdict(tmp_path))
     publish("Exhaustive search")
 
 
@@ -199,21 +124,3 @@ def memory(spec: str) -> str:
         f"managers; peak {large.peak / 2**20:.0f} MB in {large.wall:.1f} s, with --memory {third} the same counts at "
         f"{spilled.peak / 2**20:.0f} MB in {spilled.wall:.1f} s"
     )
-
-
-def edit_to_verdict(folder: Path) -> str:
-    """Seconds from the command to the verdict of a small specification: edited, and unchanged."""
-    shutil.copytree(ROOT / "specs", folder / "specs")
-    path = folder / "specs" / "two_phase_commit.pspec"
-    text = path.read_text()
-    times = []
-    for version in (
-        text,
-        text.replace("commits_early", "commits_quickly"),
-        text.replace("commits_early", "commits_quickly"),
-    ):
-        path.write_text(version)
-        times.append(
-            measured([sys.executable, "-m", "pyspec", "check", str(path)], PYSPEC_CACHE=str(folder / "cache"))[2]
-        )
-    return f"edit to verdict: first run {times[0]:.2f} s, after an edit {times[1]:.2f} s, unchanged {times[2]:.2f} s"

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bench.test_speed import ROOT, measured
+from tests.bench.peers import ROOT, measured
 from tests.conform.foreign import etcd_log
 
 pytestmark = pytest.mark.bench

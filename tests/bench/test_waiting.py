@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.bench.test_speed import measured
+from tests.bench.peers import measured
 
 pytestmark = pytest.mark.bench
 
@@ -21,6 +21,18 @@ def test_library(tmp_path, publish):
         flaws = sum(len(group["flaws"]) for group in found["flaws"])
         print(f"{cache:12} {len(found['results'])} models, {flaws} flaws: {wall:6.1f} s, {cpu:6.1f} CPU s")
     publish("The library")
+
+
+def test_edit_to_verdict(tmp_path, publish):
+    def cpu(*words):
+        command = [sys.executable, "-m", "pyspec", *words]
+        return min(measured(command, PYSPEC_CACHE=str(tmp_path / f"cache{trial}"))[1] for trial in range(3))
+
+    print(f"{'--help':17} {cpu('--help'):.2f} CPU s")
+    for name in ("two_phase_commit", "raft"):
+        cold, unchanged = (cpu("check", name) for _ in range(2))
+        print(f"{name:17} {cold:.2f} CPU s with an empty cache, {unchanged:.2f} unchanged")
+    publish("From an edit to its verdict")
 
 
 def test_reuse(publish):
