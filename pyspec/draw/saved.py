@@ -99,7 +99,7 @@ def _saved(name: str, row: Json, report: Json) -> Saved:
 
 def trace_of(made: Json, instance: Instance, path: str = "the trace") -> Trace:
     """A saved trace as a trace of an instance. Raises SpecError if it does not fit the specification."""
-    machine = Machine(instance)
+    machine = Machine(instance, only=())
     try:
         steps = [_step(one, machine, number) for number, one in enumerate(made["steps"])]
         loop = made.get("loop_start")

@@ -119,7 +119,7 @@ class _Charting:
         differ."""
         if state is None:
             return
-        firsts = [one.values() for one in Machine(self.instance).initial()]
+        firsts = [one.values() for one in Machine(self.instance, only=()).initial()]
         values = state.values()
         alone = values not in firsts or len(self.trace.steps) == 1
         shown = [name for name in values if alone or any(one[name] != values[name] for one in firsts)]

@@ -65,7 +65,7 @@ def classify(
     Raises NoClasses, CannotEmit and CannotBuild.
     """
     began = time.monotonic()
-    whole = dataclasses.replace(instance, view=None)
+    whole = dataclasses.replace(instance, view=None, spec=dataclasses.replace(instance.spec, properties=()))
     try:
         made = generate(whole, False, expressions)
     except RecursionError:

@@ -27,15 +27,15 @@ class Traces:
 
     def __init__(self, instance: Instance, made: Generated, search: Search) -> None:
         self.instance, self.made, self.search = instance, made, search
+        decided = {prop.name for number, prop in enumerate(made.properties) if search.finding(number)}
+        self._needed = None if search.finding(len(made.properties) + 1) else decided  # an error may be in any property
 
     @cached_property
     def machine(self) -> Machine:
         """The interpreter, made only when there is a trace to confirm."""
         from pyspec.model.interpreter.machine import Machine
 
-        properties = self.made.properties
-        decided = {prop.name for number, prop in enumerate(properties) if self.search.finding(number)}
-        return Machine(self.instance, None if self.search.finding(len(properties) + 1) else decided)
+        return Machine(self.instance, self._needed)
 
     def state(self, words: list[int]) -> State:
         """A packed state as the interpreter's."""
