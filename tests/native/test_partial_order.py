@@ -1,7 +1,9 @@
 """Partial-order reduction changes no verdict. PYSPEC_RANDOM sets how many random specifications are tried."""
 
 import os
+import re
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -59,6 +61,27 @@ def test_random_specifications_have_the_verdicts_of_the_interpreter(seed):
     assert full.stopped_by or verdicts(engine.check(instance, REDUCED, fallback=False)) == verdicts(full)
 
 
+def fair(text, chance, random):
+    return re.sub(r"(?m)^    (?=action |on )", lambda _: "    fair " if random.random() < chance else "    ", text)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_processes_have_the_same_liveness(seed, tmp_path):
+    random = Random(seed)
+    one, other = random.sample(["seen == 0", "seen != 0", "seen != 1", "seen != 2", "marks == {}", "cells[0] == 0"], 2)
+    shape = random.choice(["eventually", "always eventually", "eventually always", f"{other} leads to"])
+    text = fair(random_processes.text(seed), random.choice((0.7, 1)), random)
+    instance = made(tmp_path, f"{text}liveness wanted: {shape} {one}\n")
+    assert verdicts(engine.check(instance, REDUCED)) == verdicts(engine.check(instance, REDUCED, partial_order=False))
+
+
+def test_that_the_ring_elects_somebody_is_decided_on_the_reduced_graph(tmp_path):
+    text = fair(RING.read_text(), 1, Random(0)) + "liveness ends: eventually exists n in Seat: n.leads\n"
+    result = engine.check(made(tmp_path, text), REDUCED)
+    assert (result.verdict, result.distinct) == ("holds", 79)
+    assert engine.check(made(tmp_path, text.replace("fair on Two", "on Two")), REDUCED).verdict == "violated"
+
+
 def test_a_ring_of_seven_is_nearly_one_path_with_any_number_of_threads():
     instance = instantiate(load_spec(RING))
     for threads in (1, 3):
@@ -69,6 +92,7 @@ def test_a_ring_of_seven_is_nearly_one_path_with_any_number_of_threads():
 
 
 TWO = "protocol p\nvar x: 0..1 = 0\nvar y: 0..1 = 0\naction a:\n{}action b:\n    when y == 0\n    y = 1\n"
+SPINS = "    x = 1 - x\n"
 ONCE = "    when x == 0\n    x = 1\n"
 
 
@@ -79,6 +103,9 @@ ONCE = "    when x == 0\n    x = 1\n"
         (ONCE + "step nothing_after_b: y == 0\n", "a step property rules out"),
         (ONCE + "action c:\n    when 1 // (1 + x - y) > 0\n    when x > 5\n", "has left out"),
         (ONCE + "liveness unfair: eventually y == 1\n", "liveness"),
+        (f"{SPINS}fair a, b\nliveness starved: eventually y == 1\n", "liveness"),
+        (f"{SPINS}fair a\nliveness put_off: y == 1 leads to y == 0\n", "liveness"),
+        (f"{ONCE}fair a\nfair b\nliveness missed: y == 1 leads to x == 0\n", "liveness"),
     ],
 )
 def test_what_a_careless_reduction_misses(rest, note, tmp_path):

@@ -228,8 +228,6 @@ class Model:
 
         def params(position: int) -> None:
             if position == len(action.params):
-                if action.fair and self.lively:
-                    label(em, [self.held(p) for p in action.params])
                 with self.around(number):
                     w.action(action.body, lambda: done(run))
                 return
@@ -245,6 +243,9 @@ class Model:
 
     def around(self, action: int) -> AbstractContextManager[None]:
         """What stands around the body of an action once its parameters are bound."""
+        own = self.spec.actions[action]
+        if own.fair and self.lively:
+            label(self.em, [self.held(p) for p in own.params])
         return nullcontext()
 
     def held(self, param: core.Param) -> V:

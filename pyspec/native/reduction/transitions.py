@@ -68,6 +68,7 @@ def transitions(instance: Instance) -> Transitions:
 
     needs = tuple(tuple(_union(map(against, some)) for some in own) for own in uses)
     watched = [*instance.limits, *(p.body for p in instance.spec.properties if p.kind not in ("terminal", "hint"))]
+    watched += [p.second for p in instance.spec.properties if p.kind == "leads_to" and p.second]
     return Transitions(tuple(actions), needs, frozenset(at.var for one in watched for _, at in accesses.reads(one, {})))
 
 
@@ -134,7 +135,7 @@ class _Parts:
             there = core.Quant(BOOL, "exists", taken.var, taken.domain, taken.cond or core.Lit(BOOL, True))
             guards.append(core.When(there))
         number = core.Param(NUMBER, of, core.Domain(ty.Set(of), of))
-        action = replace(self.action, params=(number,), body=(*lets, *self.free, *self.action.body), fair=None)
+        action = replace(self.action, params=(number,), body=(*lets, *self.free, *self.action.body))
         return Divided(action, first, _passed(guards, 0))
 
     def uses(self, row: dict[str, Value]) -> list[set[Access]]:

@@ -8,12 +8,20 @@
  * A run that violates the property ends up in a strongly connected component of the states it may stay in. The component
  * is fair when every weakly fair step enabled in all of its states, and every strongly fair step enabled in one of them,
  * is taken inside it. States where a starved strongly fair step is enabled are cut out and the rest is searched again
- * (Emerson and Lei 1987). Components by Tarjan (1972), without recursion. */
+ * (Emerson and Lei 1987). Components by Tarjan (1972), without recursion.
+ *
+ * A partial-order reduction keeps neither the order of steps nor when they are enabled. After one, every cycle counts as fair,
+ * and all that is left of fairness is that a run goes on while a fair step is enabled. */
 #ifndef PYSPEC_LIVE_H
 #define PYSPEC_LIVE_H
 #include "checkpoint.h"
 
 #if N_LIVE
+#ifdef N_TRANSITIONS
+#define REDUCED 1
+#else
+#define REDUCED 0
+#endif
 #define UNFAIR 0xffff
 #define BLOCKED 0xffffffffu
 #define LABEL_SLOTS ((U)1 << 18)
@@ -109,6 +117,7 @@ static void live_edge(Cx *cx) {
     unsigned n = cx->b[cx->bn].n;
     if (l->fault || (n == cx->cn && !memcmp(w, cx->cw, n * sizeof(U)))) return;
     I s = table_find(&l->g->table, fingerprint(w, n));
+    if (REDUCED) { live_add(l, s >= 0 ? l->slot[s] : BLOCKED, FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR); return; }
     if (s < 0 && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
     if (LIVE_STEPS && s >= 0) live_step(cx, l->slot[s]);
     if (!FAIR[cx->item]) {
@@ -235,6 +244,7 @@ static int live_examine(const Live *l, const N *state, N m, int must, U *starved
     }
     if (l->breaks != UNFAIR) met = (taken[l->breaks >> 6] >> (l->breaks & 63)) & 1;
     if (!met) return DISCARD;
+    if (REDUCED && m > 1) return FAIR_PART;
     memset(starved, 0, words * sizeof(U));
     for (N b = 0; b < l->labels; b++) {
         U bit = (U)1 << (b & 63);

@@ -2,7 +2,10 @@
  *
  * All transitions are first run for a look at their successors. A set is taken alone if none of its steps changes what a
  * property reads, and one leads beyond the levels so far: then no cycle can put the other steps off for ever (Bosnacki and
- * Holzmann, SPIN 2005). Those levels have a table of their own, so that counts do not depend on threads. */
+ * Holzmann, SPIN 2005). Those levels have a table of their own, so that counts do not depend on threads.
+ *
+ * For liveness all its steps must lead beyond, so that every cycle has a state that is not reduced, and one must be fair, so
+ * that no run may end there. */
 #ifndef PYSPEC_STUBBORN_H
 #define PYSPEC_STUBBORN_H
 
@@ -10,7 +13,7 @@
 
 typedef struct {
     Tap tap; /* first, so that Cx.tap leads here */
-    U enabled[T_WORDS], visible[T_WORDS], onward[T_WORDS];
+    U enabled[T_WORDS], visible[T_WORDS], onward[T_WORDS]; /* visible: also what else may not be taken alone */
 } Probe;
 
 static unsigned pack_representative(const Cx *cx, const S *s, U *w);
@@ -20,8 +23,10 @@ static void probed(Cx *cx) {
     U w[W_MAX], t = cx->transition;
     wide_add(p->enabled, t);
     if (model_visible(&cx->cur, &cx->nxt)) wide_add(p->visible, t);
-    if (wide_in(p->visible, t) || wide_in(p->onward, t)) return;
-    if (table_find(&cx->g->closed, fingerprint(w, pack_representative(cx, &cx->nxt, w))) < 0) wide_add(p->onward, t);
+    if (wide_in(p->visible, t) || (!N_LIVE && wide_in(p->onward, t))) return;
+    int beyond = table_find(&cx->g->closed, fingerprint(w, pack_representative(cx, &cx->nxt, w))) < 0;
+    if (N_LIVE && !beyond) wide_add(p->visible, t);
+    else if (beyond && (!N_LIVE || FAIR[cx->item])) wide_add(p->onward, t);
 }
 
 /* The stubborn set around a transition; how many of it are enabled, or `most` if it will not do or is no better. */

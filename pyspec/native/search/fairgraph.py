@@ -73,12 +73,16 @@ class FairGraph:
             if enough():
                 raise OutOfTime("time ran out while the graph was built")
 
-    def violation(self, shape: str, formula: int) -> Lasso | None:
-        """A fair run that violates a property, as a lasso. Raises NoGraph."""
+    def violated(self, shape: str, formula: int) -> bool:
+        """Whether a fair run violates a property. Raises NoGraph."""
         found = self.lib.liveness_decide(self._graph, SHAPES[shape], U64(formula))
         if found < 0:
             raise NoGraph(FAULTS[found])
-        return self._lasso(shape) if found else None
+        return bool(found)
+
+    def violation(self, shape: str, formula: int) -> Lasso | None:
+        """Such a run, as a lasso. Raises NoGraph."""
+        return self._lasso(shape) if self.violated(shape, formula) else None
 
     def at(self, state: int) -> int:
         """The log position of a state."""

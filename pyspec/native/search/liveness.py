@@ -10,6 +10,7 @@ import itertools
 import os
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 from pyspec.check.graph import LIVENESS, Explored
@@ -72,6 +73,17 @@ def decide(
     return [_result(p, explored.violation, evidence) for p in props]
 
 
+def after_reduction(props: list[core.Property], search: Search, budget: Budget) -> list[PropertyResult]:
+    """What a complete search with partial-order reduction can say: that all of them hold, or nothing."""
+    evidence = exhaustive(limited=False, viewed=False)
+    with suppress(NoGraph), _graph(props, search, budget) as graph:
+        graph.build(budget.enough)
+        formulas = ((one.prop.kind, one.first + n) for one in search.made.lively for n in range(one.count))
+        if not any(itertools.starmap(graph.violated, formulas)):
+            return [PropertyResult(p.name, p.kind, "holds", evidence, None, p.span) for p in props]
+    return [PropertyResult(p.name, p.kind, "unknown", "reduced", None, p.span) for p in props]
+
+
 def undecided(props: list[core.Property]) -> list[PropertyResult]:
     """What a search that did not go all the way says."""
     return [PropertyResult(p.name, p.kind, "incomplete", "bounded", None, p.span) for p in props]
@@ -84,17 +96,22 @@ def _result(prop: core.Property, violation: Callable[[core.Property], Trace | No
     return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
 
 
-def _natively(
-    instance: Instance, props: list[core.Property], search: Search, evidence: str, budget: Budget
-) -> list[PropertyResult]:
-    numbered = {one.prop.name: one for one in search.made.lively}
+def _graph(props: list[core.Property], search: Search, budget: Budget) -> FairGraph:
+    numbered = {one.prop.name for one in search.made.lively}
     if not all(p.name in numbered for p in props):
         raise NoGraph("too many formulas" if not numbered else "it was not compiled")
     state = search.progress()
     needed = memory(state.distinct, state.generated, state.slots)
     if needed > budget.bytes():
         raise NoGraph(f"its graph takes about {needed / 1e6:,.0f} MB")
-    with FairGraph(search) as graph:
+    return FairGraph(search)
+
+
+def _natively(
+    instance: Instance, props: list[core.Property], search: Search, evidence: str, budget: Budget
+) -> list[PropertyResult]:
+    numbered = {one.prop.name: one for one in search.made.lively}
+    with _graph(props, search, budget) as graph:
         graph.build(budget.enough)
         lassos = Lassos(instance, search, graph)
         return [_result(p, lambda p: lassos.violation(numbered[p.name]), evidence) for p in props]

@@ -44,7 +44,10 @@ def outcome(
     undefined = None
     try:
         budget = _budget(options, seconds)
-        results += tuple(liveness.decide(instance, lively, search, not ended, bool(state.outside), budget))
+        if lively and options.partial_order and not ended:
+            results += tuple(liveness.after_reduction(lively, search, budget))
+        else:
+            results += tuple(liveness.decide(instance, lively, search, not ended, bool(state.outside), budget))
     except Undefined as found:
         undefined = diagnostic_of(found.problem), found.trace
         results += tuple(liveness.undecided(lively))

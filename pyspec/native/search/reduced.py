@@ -28,18 +28,25 @@ def reduced(
         properties = (*asked, *(core.Property("lemma", name, body) for name, body in more.items()))
         watched = replace(instance, spec=replace(instance.spec, properties=properties))
         result = search(watched, replace(options, only=only and (*only, *more)))
-        if not (more and result.error) and not any(p.name in more and p.trace for p in result.properties):
+        if more and result.error:
+            why = "there is an evaluation error"
+        elif any(p.name in more and p.trace for p in result.properties):
+            why = "a step property rules out steps that it does not see"
+        elif any(p.kind in LIVENESS and p.verdict == "unknown" for p in result.properties):
+            why = "liveness is violated, or rests on which steps are fair in a cycle"
+        else:
             warnings = tuple(one for one in result.warnings if STUTTERS not in one.message)
             own = tuple(p for p in result.properties if p.name not in more)
             return replace(result, properties=own, warnings=warnings)
-        why = "there is an evaluation error" if result.error else "a step property rules out steps that it does not see"
+        if options.max_seconds is not None:
+            options = replace(options, max_seconds=max(options.max_seconds - result.seconds, 0.001))
     result = search(instance, replace(options, partial_order=False))
     return replace(result, notes=(*result.notes, f"no partial-order reduction: {why}"))
 
 
 def _obstacle(instance: Instance, asked: list[core.Property]) -> str | None:
-    if any(p.kind in LIVENESS for p in asked):
-        return "liveness is decided on the graph of all states (--property names others)"
+    if any(p.kind in LIVENESS and (instance.limits or p.kind in core.OF_STEPS) for p in asked):
+        return "liveness of steps, or within a limit, needs the graph of all states (--property names others)"
     if instance.view is not None:
         return "the model has a view"
     return None if instance.spec.actions else "there is no action"
