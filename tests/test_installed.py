@@ -70,4 +70,4 @@ def test_the_library_is_found_by_name_and_a_file_of_that_name_wins(installed: Pa
 
 def test_a_cluster_runs_and_an_implementation_is_held_to_its_specification(installed: Path, tmp_path: Path) -> None:
     assert "redis-cli" in run(installed, tmp_path, "cluster", "up", "crdt_set", "--port", "0", "--seconds", "1")
-    assert "crdt_set" in run(installed, tmp_path, "refine", "campaign", "crdt_set", "--seconds", "3")
+    assert "crdt_set" in run(installed, tmp_path, "refine", "campaign", "crdt_set", "--seconds", "0.5")

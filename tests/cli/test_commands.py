@@ -299,7 +299,7 @@ BAD_FILES = {
 
 @pytest.mark.parametrize("name", BAD_FILES)
 @pytest.mark.parametrize("command", ["check", "flaws", "show", "fmt --check", "simulate", "check --json"])
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(5)
 def test_bad_files(call: Any, tmp_path: Path, name: str, command: str) -> None:
     (tmp_path / f"{name}.pspec").write_bytes(BAD_FILES[name])
     done = call(f"{command} {name}.pspec")

@@ -22,7 +22,7 @@ def told(flaws: list[dict[str, Any]]) -> list[object]:
 
 
 @pytest.mark.parametrize("name", ["two_phase_commit", "raft_prevote", "crdt_map"])
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 def test_flaws_are_caught_as_if_each_was_compiled_alone(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     spec, request = load(f"specs/{name}.pspec"), Request(f"specs/{name}.pspec", threads=1, use_cache=False)
     together = Campaign(spec, request, True).run(spec.flaws)

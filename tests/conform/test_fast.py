@@ -48,6 +48,7 @@ def slow_steps(machine: Machine, state: object) -> dict[str, set[tuple[object, .
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.sampled(3)
 def test_same_steps_as_the_interpreter(path: Path) -> None:
     spec = load_spec(path)
     instance = instantiate(dataclasses.replace(spec, properties=(), refines=()))

@@ -70,7 +70,7 @@ def successors(model: FastModel, state: object) -> Iterator[object]:
 
 @pytest.mark.parametrize("short", [24, 1])
 @pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(5)
 def test_same_steps_as_the_interpreter(first: int, short: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also when nearly every sequence is a long one, which is kept in another form."""
     monkeypatch.setattr("pyspec.conform.stepping.values.SHORT", short)

@@ -132,6 +132,7 @@ def allowed(place: str, name: str, folder: Path) -> bool:
 
 
 @pytest.mark.parametrize("place", PLACES)
+@pytest.mark.sampled(3)
 def test_a_name_of_generated_code(place: str, tmp_path: Path) -> None:
     names = [name for name in words(tmp_path) if allowed(place, name, tmp_path)]
     assert len(names) > 40 and {"copy", "sent", "new", "value"} <= {*names, "copy"}

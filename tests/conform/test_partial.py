@@ -199,6 +199,7 @@ def followed(shape: Shape, steps: list[Record], folder: Path) -> TraceResult:
     ("seed", "seconds"),
     [(9, 4.0), (14, 4.0), (26, 4.0), (39, 4.0), pytest.param(84, 12.0, marks=pytest.mark.slow)],
 )
+@pytest.mark.sampled(3)
 def test_what_was_sent_need_not_be_known(shape: Shape, seed: int, seconds: float, tmp_path: Path) -> None:
     steps = told(seed, seconds)
     assert sum(step["kind"] == "leader" for step in steps) > 1

@@ -114,7 +114,7 @@ def test_a_log_is_followed(mapping: TraceMapping, seed: int, tmp_path: Path) -> 
         (is_a("Commit"), "state.commit", 1),
     ],
 )
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(5)
 def test_a_changed_number_is_rejected_at_its_line(
     mapping: TraceMapping,
     log: list[Record],

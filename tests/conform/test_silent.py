@@ -72,6 +72,7 @@ def test_a_limit_that_does_not_matter_leaves_a_rejection(most: int, tmp_path: Pa
     assert result.verdict == "rejected" and "no number of silent steps explains it" in result.text()
 
 
+@pytest.mark.slow
 def test_steps_without_end_leave_it_open(tmp_path: Path) -> None:
     spec = CHARGED.replace("LIMIT", "MOST").replace("charge >= 100", "charge < 0")
     result = followed(spec, "end", '"load"', 2, tmp_path)

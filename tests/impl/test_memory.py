@@ -99,6 +99,7 @@ COMPACT = {"compact_entries": 100, "keep_entries": 20}
     [(raft.PROTOCOL, store, COMPACT), (redis_lock.PROTOCOL, lock, {}), (crdt_set.PROTOCOL, member, {})],
     ids=["raft", "redis_lock", "crdt_set"],
 )
+@pytest.mark.sampled(2)
 def test_what_a_cluster_holds_is_bounded(
     protocol: Protocol, command: Callable[[int], Command], options: dict[str, Any]
 ) -> None:

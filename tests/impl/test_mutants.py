@@ -48,7 +48,7 @@ def hunted(protocol: str) -> None:
 
 
 @pytest.mark.parametrize(("protocol", "mutant"), CASES, ids=[f"{protocol}-{mutant.name}" for protocol, mutant in CASES])
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 def test_the_mistake_is_caught(protocol: str, mutant: Mutant) -> None:
     with mutant.planted(), pytest.raises(Exception):  # noqa: B017  # a broken promise, or a core that stops itself
         hunted(protocol)

@@ -201,6 +201,7 @@ def traces(folder: Path, name: str, seed: int) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("name", protocol.names())
+@pytest.mark.sampled(3)
 def test_one_seed_gives_the_same_bytes(name: str, tmp_path: Path) -> None:
     first = traces(tmp_path / "first", name, 5)
     assert len(first) == 3

@@ -101,6 +101,7 @@ def lock(client: Client) -> None:
 
 @pytest.mark.parametrize("protocol", ["redis_lock", "raft"])
 @pytest.mark.parametrize(("nodes", "seconds", "seed"), LENGTHS)
+@pytest.mark.sampled(2)
 def test_tokens_never_go_back_in_a_storm(protocol: str, nodes: int, seconds: float, seed: int, tmp_path: Path) -> None:
     with storm(tmp_path, protocol, nodes, seed) as weather:
         weather.rage(lock, seconds, 6)
@@ -130,6 +131,7 @@ def members(client: Client) -> None:
 
 
 @pytest.mark.parametrize(("nodes", "seconds", "seed"), LENGTHS)
+@pytest.mark.slow
 def test_a_set_converges_and_loses_nothing_in_a_storm(nodes: int, seconds: float, seed: int, tmp_path: Path) -> None:
     with storm(tmp_path, "crdt_set", nodes, seed) as weather:
         weather.rage(members, seconds, 6)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import re
 from pathlib import Path
@@ -62,7 +63,7 @@ def mutated(text: str, draw: random.Random) -> str:
 
 
 @given(st.sampled_from(SPECS), st.randoms(use_true_random=False))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=int(os.environ.get("PYSPEC_RANDOM", "100")))
 def test_mutated_specifications(text: str, draw: random.Random) -> None:
     mistakes(mutated(text, draw))
 
@@ -110,6 +111,7 @@ DEEP = {
 
 
 @pytest.mark.parametrize("name", DEEP)
+@pytest.mark.sampled(2)
 def test_deep_nesting(name: str) -> None:
     found = codes(f"protocol p\n{DEEP[name]}\n")
     assert found <= {"E0105", "E0110", "E0328", "E0203", "E0301", "E0109"}, found

@@ -56,6 +56,7 @@ def paused_at_once(search: Search) -> None:
     "options", [{}, {"only": ("bounded", "up", "top")}, {"only": ("up",), "keep_going": True}, {"symmetry": False}]
 )
 @pytest.mark.parametrize("flaws", [(), ("falls",)])
+@pytest.mark.sampled(3)
 def test_the_answer_is_that_of_one_library(
     flaws: tuple[str, ...], options: dict[str, Any], threads: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

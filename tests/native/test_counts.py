@@ -43,7 +43,7 @@ def test_voting_and_paxos_count_as_tlc(spec: str, distinct: int, generated: int)
 
 
 @pytest.mark.parametrize("path", sorted(SPECS.glob("*.pspec")), ids=lambda path: path.stem)
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(14)
 def test_symmetry_changes_no_verdict(path: Path, unoptimized: None) -> None:
     instance = instantiate(load_spec(path), "ci")
     compiled = engine.compile_variants([instance])

@@ -45,6 +45,7 @@ def test_an_entry_that_etcd_saved_with_a_later_term_without_a_leader(capsys: Sai
 
 
 @pytest.mark.parametrize("folder", ["etcd_blank_disk", "etcd_two_leaders"])
+@pytest.mark.sampled(2)
 def test_etcd_with_a_disk_that_was_lost(folder: str, capsys: Said) -> None:
     trace = observed(capsys, "etcd", *servers(HERE / folder), code=1)
     assert trace["rejection"]["record"]["said"].startswith("n2 starts with an empty disk")

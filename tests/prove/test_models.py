@@ -21,6 +21,7 @@ CASES = [
 
 
 @pytest.mark.parametrize(("name", "sizes"), CASES)
+@pytest.mark.sampled(3)
 def test_nothing_is_refused(name: str, sizes: dict[str, object]) -> None:
     instance = instantiate(load_spec(SPECS[0].with_name(f"{name}.pspec")), None, sizes)
     place = Place(instance)

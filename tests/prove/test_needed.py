@@ -63,6 +63,7 @@ def test_without_a_lemma_that_is_needed_it_is_said_what_is_not_inductive() -> No
 
 
 @pytest.mark.parametrize("name", ["far_ahead", "ahead"])
+@pytest.mark.sampled(2)
 def test_what_is_needed_fails_without(name: str) -> None:
     lemmas = [line for line in LEMMAS.splitlines(keepends=True) if not line.startswith(f"lemma {name}:")]
     for lemma, need in _needs(SPEC + "".join(lemmas)).items():

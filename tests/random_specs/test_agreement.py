@@ -77,7 +77,7 @@ def summary(result: CheckResult) -> dict[str, object]:
 
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
 @chunks
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 def test_native_and_interpreter_agree(first: int) -> None:
     for seed, instance in instances(first):
         slow = check(instance, symmetry=False, max_states=MOST_STATES)

@@ -1,5 +1,6 @@
 """A mapping held against its code for a fixed amount of work, so that tests do not depend on the clock."""
 
+import os
 from random import Random
 
 from refinement.harness.following.refiner import Rejection
@@ -8,6 +9,11 @@ from refinement.harness.following.worlds import Judged
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways.campaign import walk_of
 from refinement.harness.ways.chaos import random_scenario
+
+
+def seeds(count: int) -> range:
+    """So many in `make nightly`, else a third of them."""
+    return range(count if "PYSPEC_RANDOM" in os.environ else -(-count // 3))
 
 
 def walks(mapping: ProtocolMapping, seeds: range) -> Rejection | None:

@@ -13,8 +13,8 @@ MISTAKES = [pytest.param(m, one, id=f"{m.protocol.name}-{one.name}") for m in MU
 
 @pytest.mark.parametrize("mapping", MUTANTS, ids=lambda mapping: mapping.protocol.name)
 def test_walks_and_simulated_clusters_take_steps_of_the_specification(mapping):
-    assert hold.walks(mapping, range(8)) is None
-    assert hold.simulations(mapping, range(2)) is None
+    assert hold.walks(mapping, hold.seeds(8)) is None
+    assert hold.simulations(mapping, hold.seeds(2)) is None
 
 
 @pytest.mark.parametrize(("mapping", "mistake"), MISTAKES)

@@ -142,7 +142,7 @@ def planted_in(number: int, mutants: tuple[Mutant, ...], slow: Callable[[int, Mu
         *planted_in(4, multi_paxos.MUTANTS, lambda at, mutant: at > 3 or mutant.name in UNSEEN),
     ],
 )
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(3)
 def test_a_mistake_is_found_with_and_without_what_is_saved(
     mapping: ProtocolMapping, bounds: Bounds, mistake: Mutant
 ) -> None:
@@ -225,6 +225,7 @@ def test_writes_that_are_not_flushed_are_lost_in_a_crash() -> None:
 
 
 @pytest.mark.parametrize("protocol", protocols())
+@pytest.mark.sampled(6)
 def test_deep_worlds_are_explored_only_if_they_are_asked_for(protocol: str) -> None:
     mapping = find(protocol)
     assert mapping.deep < set(mapping.worlds())

@@ -32,8 +32,8 @@ MISTAKES = [(MAPPINGS[name], mutant) for name, mutants in MUTANTS.items() for mu
 
 @pytest.mark.parametrize("mapping", MAPPINGS.values(), ids=MAPPINGS)
 def test_walks_and_simulated_clusters_take_steps_of_the_specification(mapping: JoinedMapping) -> None:
-    assert hold.walks(mapping, range(8)) is None
-    assert hold.simulations(mapping, range(3)) is None
+    assert hold.walks(mapping, hold.seeds(8)) is None
+    assert hold.simulations(mapping, hold.seeds(3)) is None
 
 
 @pytest.mark.parametrize(("mapping", "mistake"), MISTAKES, ids=[f"{m.protocol.name}-{one.name}" for m, one in MISTAKES])

@@ -126,7 +126,7 @@ def mapping_of(folder: Path, run: Any) -> ProtocolMapping:
 
 def test_messages_are_followed_in_their_order(tmp_path: Path) -> None:
     mapping = mapping_of(tmp_path, step)
-    assert hold.walks(mapping, range(20)) is None
+    assert hold.walks(mapping, hold.seeds(20)) is None
     found = Search(mapping, mapping.worlds()["all"], "all", True, True).run(time.monotonic() + 60, 100_000)
     assert found.complete and found.failure is None and found.states > 20
 

@@ -16,12 +16,13 @@ from tests.refinement import hold
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 
+@pytest.mark.slow
 def test_walks_of_the_core_are_steps_of_the_specification() -> None:
-    assert hold.walks(MAPPING, range(10)) is None
+    assert hold.walks(MAPPING, hold.seeds(10)) is None
 
 
 def test_simulated_clusters_take_steps_of_the_specification() -> None:
-    assert hold.simulations(MAPPING, range(2)) is None
+    assert hold.simulations(MAPPING, hold.seeds(2)) is None
 
 
 @pytest.mark.parametrize(

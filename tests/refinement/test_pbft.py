@@ -43,7 +43,7 @@ def test_a_simulated_cluster_with_a_faulty_node_serves() -> None:
 
 @pytest.mark.slow
 def test_simulated_clusters_take_steps_of_the_specification() -> None:
-    assert hold.simulations(MAPPING, range(4)) is None
+    assert hold.simulations(MAPPING, hold.seeds(4)) is None
     for seed in range(4):
         assert hold.simulations(perhaps_with_liars(MAPPING, Random(seed)), range(seed, seed + 1)) is None
 

@@ -17,11 +17,11 @@ BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 
 def test_walks_of_the_core_are_steps_of_the_specification() -> None:
-    assert hold.walks(MAPPING, range(12)) is None
+    assert hold.walks(MAPPING, hold.seeds(12)) is None
 
 
 def test_simulated_clusters_take_steps_of_the_specification() -> None:
-    assert hold.simulations(MAPPING, range(2)) is None
+    assert hold.simulations(MAPPING, hold.seeds(2)) is None
 
 
 class Short(RaftMapping):

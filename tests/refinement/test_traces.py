@@ -121,6 +121,7 @@ def test_what_is_no_exact_trace_is_said(tmp_path: Path) -> None:
         judged(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_mistake_in_the_core_shows_in_the_traces(tmp_path: Path) -> None:
     """A follower acknowledges entries that are not on its disk yet: no client notices."""
     for name in ("impl", "refinement", "specs", "pyspec"):

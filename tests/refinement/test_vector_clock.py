@@ -17,8 +17,8 @@ from tests.refinement import hold
 
 
 def test_walks_and_simulated_clusters_take_steps_of_the_specification() -> None:
-    assert hold.walks(MAPPING, range(8)) is None
-    assert hold.simulations(MAPPING, range(3)) is None
+    assert hold.walks(MAPPING, hold.seeds(8)) is None
+    assert hold.simulations(MAPPING, hold.seeds(3)) is None
 
 
 @pytest.mark.parametrize("mistake", MUTANTS, ids=[mistake.name for mistake in MUTANTS])

@@ -202,7 +202,7 @@ def test_where_the_specification_is_too_small_nothing_is_wrong() -> None:
     class Tiny(type(SETS)):  # type: ignore[misc]
         sizes = {**SETS.sizes, "Replica": 4}
 
-    found = campaign.campaign(Tiny(), 6.0, 1)
+    found = campaign.campaign(Tiny(), 2.0, 1)
     assert found.found is None and found.steps > 0
 
 

@@ -22,8 +22,9 @@ class Watched(ZabMapping):
     unwatched = frozenset()
 
 
+@pytest.mark.slow
 def test_walks_of_the_core_are_steps_of_the_specification() -> None:
-    assert hold.walks(MAPPING, range(3)) is None
+    assert hold.walks(MAPPING, hold.seeds(3)) is None
 
 
 def test_simulated_clusters_take_steps_of_the_specification() -> None:

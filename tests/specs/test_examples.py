@@ -59,7 +59,7 @@ def test_it_does_what_it_expects(path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", [p for p in SPECS if p.stem not in SLOW_IN_PYTHON], ids=lambda path: path.stem)
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 def test_the_python_search_agrees(path: Path) -> None:
     native = report(path.stem, engine="native", symmetry=False)
     python = search.check(instantiate(load_spec(path), "ci"), symmetry=False)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
-from pyspec.native.codegen.layout import Known, decode_state, decode_var
+from pyspec.native.codegen.layout import Known, bits_of, decode_state, decode_var
 from pyspec.native.search.code import MANY
 from pyspec.native.search.engine import Compiled, c_options, compile_model
 from pyspec.native.search.library import NO_PARENT, Search
@@ -77,7 +77,7 @@ class Graph:
     def changes(self, names: Sequence[str]) -> Iterator[list[tuple[tuple[int, ...], Edge]]]:
         """For each state, breadth first, its steps that change these variables as no step of that action did before."""
         made = self._compiled.made
-        bits = [one for name in names for one in made.em.bits.get(name, {}).items()]
+        bits = bits_of([cell for name in names for cell in made.layout.cells.get(name, ())]).items()
         fixed = all(name in made.em.bits for name in names)
         seen = set()
         for node in self.states():
