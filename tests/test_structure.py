@@ -31,7 +31,7 @@ LAYERS: dict[str, set[str]] = {
     "model": {"base", "lang"},
     "check": {"base", "lang", "model"},
     "native": {"base", "lang", "model", "check"},
-    "prove": {"base", "lang", "model", "check"},
+    "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
     "conform": {"base", "lang", "model", "check"},
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for pictures of it
     "editor": {"base", "lang"},

@@ -90,5 +90,5 @@ def test_a_port_in_use_is_a_message_and_starts_nothing(tmp_path: Path) -> None:
             [*command, "--folder", str(tmp_path / "c")], capture_output=True, text=True, timeout=60, check=False
         )
     assert done.returncode == 2
-    assert f"127.0.0.1:{port} is in use" in done.stderr
+    assert f"127.0.0.1:{port}" in done.stderr and "is in use" in done.stderr  # the next port may be, too
     assert cluster.pid_of(tmp_path / "c", "n1") is None

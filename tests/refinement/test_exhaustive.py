@@ -142,7 +142,7 @@ def planted_in(number: int, mutants: tuple[Mutant, ...], slow: Callable[[int, Mu
         *planted_in(4, multi_paxos.MUTANTS, lambda at, mutant: at > 3 or mutant.name in UNSEEN),
     ],
 )
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 def test_a_mistake_is_found_with_and_without_what_is_saved(
     mapping: ProtocolMapping, bounds: Bounds, mistake: Mutant
 ) -> None:
