@@ -201,9 +201,12 @@ class Search:
 
     def _judge_initial(self, state: State) -> None:
         """A refinement also asks something of initial states."""
-        for prop in self.steps:
-            if prop.kind == "refines" and not self.machine.second(prop.name, state):
-                self.found.setdefault(prop.name, Finding(state))
+        try:
+            for prop in self.steps:
+                if prop.kind == "refines" and not self.machine.second(prop.name, state):
+                    self.found.setdefault(prop.name, Finding(state))
+        except EvaluationError as problem:
+            self._failed(Finding(state, None, (), None, problem))
 
     def _test(self, state: State, after: State | None) -> None:
         """Crosses off the implications whose left sides are true here."""

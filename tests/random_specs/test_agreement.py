@@ -139,3 +139,12 @@ def test_a_few_random_specifications_use_every_construct() -> None:
     text = "\n".join(random_spec(seed) for seed in USUAL)
     words = [word.replace("_", " ") for word in WORDS.split()]
     assert [word for word in words if word not in text] == []
+
+
+@pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
+def test_a_mapping_that_fails_in_an_initial_state(tmp_path: Path) -> None:
+    (tmp_path / "base.pspec").write_text("protocol base\nvar r: 0..2 = 1\n")
+    (tmp_path / "p.pspec").write_text("protocol p\nvar x: 0..1 in {0, 1}\nrefines base with r = 1 // x\n")
+    instance = instantiate(load_spec(tmp_path / "p.pspec"))
+    slow = check(instance)
+    assert slow.error_trace is not None and summary(engine.check(instance)) == summary(slow)

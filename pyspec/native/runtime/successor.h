@@ -42,6 +42,11 @@ FN void admit(register Cx *cx, register Entry *e, unsigned n) {
     push(cx, e, n, HAS_VIEW ? model_view(cx, &cx->nxt) : fingerprint(e->w, n));
 }
 
+/* What refinements ask of an initial state, up to an evaluation error. */
+static void starts(Cx *cx, const S *none UNUSED, const S *s) {
+    if (!cx->item) model_start(cx, s);
+}
+
 /* nxt is an initial state. */
 static void start(Cx *cx) {
     if (cx->tap) { tapped(cx); return; }
@@ -49,7 +54,7 @@ static void start(Cx *cx) {
     unsigned n = model_pack(&cx->nxt, e->w);
     cx->nw = e->w;
     cx->generated++;
-    model_start(cx, &cx->nxt);
+    if (N_STEPS) check_steps(cx, starts);
     admit(cx, e, n);
 }
 
