@@ -22,6 +22,7 @@ from pyspec.prove.conditions.faults import never_crash, without_crashes
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    CONFIGURED,
     LIKELY,
     PATIENT,
     QUICK,
@@ -125,7 +126,9 @@ class _Proof:
         self.until = time.monotonic() + self.options.max_seconds
         self.complete = True  # whether all obligations were made
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
-        self.ways: tuple[Attempt, ...] = (*QUICK, *LIKELY) if instance is None else WRITTEN_OUT
+        if self.problem.encoder.u.configurations:
+            self.quick = (QUICK[0], *CONFIGURED, *QUICK[1:])
+        self.ways: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
         self.place: Place | None = None
         self.nearby: Nearby | None = None
         self.places: Places = {}
@@ -206,7 +209,7 @@ class _Proof:
             self.setting,
             verdict,
             tuple(properties),
-            (*(axiom.text for name, axiom in axioms if f"axiom {name}" in labels), *assumed),
+            (*dict.fromkeys(axiom.text for name, axiom in axioms if f"axiom {name}" in labels), *assumed),
             solver_version(),
             seconds,
             built,

@@ -79,11 +79,14 @@ def test_a_published_protocol_is_proved(name):
     [
         ("one_change", "else OLD + {CHANGED}", "else {CHANGED}"),
         ("one_change", "votes[s] & config[s]", "votes[s]"),
+        ("logless", "when overlap(members[s], new)", ""),
+        ("slots", "implies c <= a", "implies c >= a"),
         ("gateway", "when a in known", "when a != b"),
         ("simple_election", "p & q != {}", "p | q != {}"),
         ("echo_broadcast", "not q <= FAULTY", "q != {}"),
     ],
 )
+@pytest.mark.sampled(2)
 def test_with_a_mistake_it_is_not(name, right, wrong):
     assert not proved(PUBLISHED[name].replace(right, wrong), 1)
 

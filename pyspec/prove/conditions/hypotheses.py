@@ -13,6 +13,7 @@ from typing import Any
 import z3
 
 from pyspec.prove.conditions.smtlib import TOKEN
+from pyspec.prove.encoding.universe import COSTLY
 
 #: How the label of what a function means begins (see `pyspec.prove.encoding.opaque`).
 DEFINITION = "definition "
@@ -56,6 +57,7 @@ class Selection:
     share: float = 1.0  # a random part of those, by `seed`
     seed: int = 0
     promises: bool = True  # also hypotheses that say that something exists
+    costly: bool = True  # also the axioms that are marked so
     flat: bool = False  # nested quantifiers become one
 
     @property
@@ -83,6 +85,8 @@ class Selection:
         return lucky and close and (self.promises or not promises(given.formulas[at], True))
 
     def _means(self, given: Hypotheses, label: str) -> bool:
+        if is_costly(label):
+            return self.costly
         if not label.startswith(DEFINITION) or self.meanings == "all":
             return True
         return self.meanings == "goal" and label.removeprefix(DEFINITION).rstrip("'") in given.named[-1]
@@ -92,6 +96,11 @@ def property_of(label: str) -> str:
     """The name of the property of which a label is a conjunct."""
     name, dot, number = label.rpartition(".")
     return name if dot and number.isdigit() else label
+
+
+def is_costly(label: str) -> bool:
+    """Whether a hypothesis is an axiom that most proofs do better without."""
+    return label.startswith(f"axiom {COSTLY} ")
 
 
 def is_optional(label: str) -> bool:

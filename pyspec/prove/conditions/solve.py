@@ -36,6 +36,7 @@ class Attempt:
     params: tuple[tuple[str, object], ...] = ()
     second: bool = False
     ground: bool = False  # instances by hand (`pyspec.prove.encoding.ground`)
+    members: bool = False  # ... also of members of sets
 
 
 #: The first attempts. Nine of ten obligations end with the first one; the times of the others have a heavy tail, so
@@ -47,6 +48,8 @@ QUICK = (
     Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
     Attempt("flat", 0.015, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
 )
+#: Where majorities are taken of configurations: these come right after the first attempt.
+CONFIGURED = (Attempt("members at once", 0.05, Selection(costly=False), ground=True, members=True),)
 #: At the sizes of a model, where quantifiers are written out: some need no invariant, and are lost among them; all
 #: hypotheses decide most of the others, either way, many of them in a moment.
 WRITTEN_OUT = (
@@ -148,7 +151,9 @@ def _try(
         solver.set(name, value)
     numbers = attempt.uses.choose(given)
     formulas = [flattened(one) if attempt.uses.flat else one for one in map(given.formulas.__getitem__, numbers)]
-    for number, formula in zip(numbers, grounded(formulas, context) if attempt.ground else formulas, strict=True):
+    for number, formula in zip(
+        numbers, grounded(formulas, context, attempt.members) if attempt.ground else formulas, strict=True
+    ):
         solver.assert_and_track(formula, f"a{number}")
     found = solver.check()
     if found == z3.unsat:

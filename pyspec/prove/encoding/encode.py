@@ -11,9 +11,11 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
 from pyspec.model.instances.walk import bodies, expressions
-from pyspec.prove.encoding import constants, order
+from pyspec.prove.encoding import constants, halves, order
+from pyspec.prove.encoding.greatest import last_exists, tested_both_ways
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, same
 from pyspec.prove.encoding.opaque import Opaque
+from pyspec.prove.encoding.repeated import Repeated
 from pyspec.prove.encoding.structure import (
     choice,
     each_key,
@@ -56,12 +58,15 @@ class Encoder:
         self.spec, self.finite, self.flaws = spec, finite, flaws
         self.u = Universe(finite)
         self.u.number = self.number
-        counting = (one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op))
+        counting = [one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op)]
+        self.u.configurations = set() if finite else halves.configurations(counting)
         self.u.counted = {kind_name(one.args[0].type) for one in counting if one.op in ("succ", "pred", "index_of")}
         self.functions = {function.name: function for function in spec.functions}
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # by id: whether nothing in it can fail; it stays alive
+        self.both_ways = set() if finite else tested_both_ways(spec)
         self.opaque = Opaque(self)
+        self.repeated = Repeated(self)
 
     def number(self, bound: core.Expr | int) -> Term:
         """A bound or capacity of a type."""
@@ -79,7 +84,7 @@ class Encoder:
 
     def truth(self, expr: core.Expr, env: Env) -> Truth:
         """The value of a condition."""
-        return self.value(expr, env)
+        return self.repeated.truth(expr, env) if self.finite and not self.u.bound else self.value(expr, env)
 
     def elements(self, domain: core.Expr, env: Env, what: str) -> list[Val]:
         """All values that may be in a collection, in order (finite setting)."""
@@ -134,6 +139,8 @@ def _let(e: Encoder, expr: core.LetExpr, env: Env) -> Val:
 
 
 def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
+    if id(expr) in e.both_ways and (principle := last_exists(expr)) is not None:
+        e.u.fact(e.truth(principle, env))
     domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
     return _each(e, domain, expr.kind, lambda x: e.truth(expr.body, env.bind(expr.var, x, of)))
 

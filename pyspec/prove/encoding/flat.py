@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from pyspec.lang.core import types as ty
@@ -71,7 +71,12 @@ def _set(u: Universe, of: ty.Set) -> tuple[Shape, ...] | None:
 
         return SetVal(of.item, contains, each, u.picker(of.item, contains))
 
-    return (Shape("", (ty.Bool(),) * len(values), build),)
+    known = cache(build)  # one object for one value: what is said of it is then encoded once
+
+    def built(row: tuple[Truth, ...]) -> SetVal:
+        return (known if all(isinstance(one, bool) for one in row) else build)(row)
+
+    return (Shape("", (ty.Bool(),) * len(values), built),)
 
 
 def _seq(u: Universe, of: ty.Seq) -> tuple[Shape, ...] | None:

@@ -7,11 +7,12 @@ total and transitive on the elements of S with P, and there are some, then one o
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import cast
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import expressions, locals_in
+from pyspec.model.instances.walk import expressions, locals_in, nodes
 
 
 def with_greatest(goal: core.Expr) -> core.Expr:
@@ -51,6 +52,45 @@ def _principle(goal: core.Quant) -> core.Expr | None:
     transitive = each("all", _op("implies", _op("and", below(a, b), below(b, c)), below(a, c)), a, b, c)
     greatest = each("exists", each("all", below(a, b), a), b)
     return _op("implies", _op("and", each("exists", true, a), total, transitive), greatest)
+
+
+def tested_both_ways(spec: core.Spec) -> set[int]:
+    """The outermost quantifiers, by identity, of which it tells something that they are false: in conditions of actions that
+    are no guards."""
+    functions, found, inner = {function.name: function.body for function in spec.functions}, set(), set[int]()
+    branching = (one for a in spec.actions for one in nodes(a) if isinstance(one, core.If | core.IfExpr | core.SetComp))
+    todo = [one.cond for one in branching if one.cond is not None]
+    while todo:
+        for one in expressions(todo.pop()):
+            if isinstance(one, core.Call) and one.name in functions:
+                todo.append(functions.pop(one.name))
+            elif isinstance(one, core.Quant):
+                found.add(id(one))
+                inner |= {id(one.body)} if one.kind == "all" else set()
+    return found - inner
+
+
+def last_exists(bound: core.Quant) -> core.Expr | None:
+    """For `all x, c: P(x, c) implies c <= a`: if there are x and c with P, then there are some whose c is such an a."""
+    binders, body = list[core.Quant](), cast(core.Expr, bound)
+    while isinstance(body, core.Quant) and body.kind == "all":
+        binders, body = [*binders, body], body.body
+    match body:
+        case core.Op(op="implies", args=(test, core.Op(op="le" | "ge", args=(core.Local() as c, core.Local() as a)))):
+            own = {one.var: one.domain for one in binders}
+            c, a = (c, a) if c.name in own else (a, c)
+        case _:
+            return None
+    used = {name for one in (test, *own.values()) for name in locals_in(one)} | set(own)
+    if c.name not in own or a.name in used or not all(map(_is_finite, own.values())):
+        return None
+
+    def some(claim: core.Expr) -> core.Expr:
+        for one in reversed(binders):
+            claim = replace(one, kind="exists", body=claim)
+        return claim
+
+    return _op("implies", some(test), some(_op("and", test, core.LetExpr(BOOL, a.name, c, replace(bound)))))
 
 
 _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")

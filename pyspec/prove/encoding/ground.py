@@ -22,11 +22,12 @@ MOST_INSTANCES = 400
 Clause = tuple[list[Any], Any]
 
 
-def grounded(formulas: Sequence[Any], context: z3.Context) -> list[Any]:
-    """The formulas in the same order, each as the conjunction of its instances."""
+def grounded(formulas: Sequence[Any], context: z3.Context, members: bool = False) -> list[Any]:
+    """The formulas in the same order, each as the conjunction of its instances. With `members`, these are instantiated
+    too, at constants, where they lead to a set or to another member: from a node to its configuration, say."""
     normal = [_skolemized(formula, context) for formula in formulas]
     nodes = list(_nodes(normal))
-    instances = _Instances(list(filter(_is_named, nodes)), _sets_and_members(nodes))
+    instances = _Instances(list(filter(_is_named, nodes)), _sets_and_members(nodes), members)
     nothing = z3.BoolVal(True, ctx=context)  # of a formula about a sort of which no term is at hand
     return [conj([nothing, *instances.of(formula)]) for formula in normal]
 
@@ -70,8 +71,8 @@ _INSTANTIATED = (z3.Z3_INT_SORT, z3.Z3_UNINTERPRETED_SORT)
 class _Instances:
     """Instances at these terms, but for variables of some sorts."""
 
-    def __init__(self, terms: Sequence[Any], kept: set[str]) -> None:
-        self.terms, self.kept = dict[str, list[Any]](), kept
+    def __init__(self, terms: Sequence[Any], kept: set[str], members: bool) -> None:
+        self.terms, self.kept, self.members = dict[str, list[Any]](), kept, members
         for term in terms:
             self.terms.setdefault(term.sort().name(), []).append(term)
         self.numbers = itertools.count()
@@ -79,12 +80,12 @@ class _Instances:
     def of(self, formula: Any) -> list[Any]:
         """The instances of one formula; itself if there are too many."""
         clauses = self._several(formula)
-        choices = [[self._values(one) for one in variables] for variables, _ in clauses]
+        choices = [self._choices(variables, body) for variables, body in clauses]
         if max(len(clauses), sum(math.prod(map(len, one)) for one in choices)) > MOST_INSTANCES:
             return [formula]
         made = []
         for (variables, body), values in zip(clauses, choices):
-            left = [one for one in variables if self._stays(one.sort())]
+            left = [one for one, own in zip(variables, values) if own and own[0] is one]
             closed, ctx = z3.ForAll(left, body) if left else body, body.ctx
             for row in map(list, itertools.product(*values)):
                 made.append(
@@ -111,6 +112,19 @@ class _Instances:
                 yield [one for variables, _ in parts for one in variables], disj([body for _, body in parts])
         else:
             yield [], formula
+
+    def _choices(self, variables: list[Any], body: Any) -> list[list[Any]]:
+        """For each variable the terms to put in its place; itself if it stays."""
+        made = (
+            one for one in _nodes([body] if self.members else []) if z3.is_app(one) and one.sort().name() in self.kept
+        )
+        leading = {x.get_id() for one in made if one.decl().kind() == z3.Z3_OP_UNINTERPRETED for x in one.children()}
+        return [
+            [term for term in self.terms.get(one.sort().name(), []) if not term.num_args()]
+            if one.get_id() in leading and one.sort().name() in self.kept and "[" not in one.sort().name()
+            else self._values(one)
+            for one in variables
+        ]
 
     def _values(self, variable: Any) -> list[Any]:
         sort = variable.sort()

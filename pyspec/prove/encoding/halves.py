@@ -5,14 +5,15 @@ It is a relation of two sets, of which three laws are assumed. tests/prove/test_
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.logic import Truth, conj, implies, neg, same
-from pyspec.prove.encoding.universe import Universe
+from pyspec.prove.encoding.universe import COSTLY, Universe
 from pyspec.prove.encoding.values import SetVal
 
 if TYPE_CHECKING:
@@ -21,7 +22,25 @@ if TYPE_CHECKING:
 
 def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """`2 * len(q) > len(c)` or `len(q) > len(c) // 2`, also turned round or denied; None for anything else."""
-    if e.finite or expr.op in ("eq", "ne"):
+    if e.finite or (compared := _compared(expr)) is None:
+        return None
+    sort, part, whole = compared
+    items = e.value(part, env)
+    if isinstance(whole, core.Domain):
+        found = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
+    else:
+        found = _relation(e.u, sort)(items, e.value(whole, env))
+    return found if expr.op in ("gt", "lt") else neg(found)
+
+
+def configurations(operations: Iterable[core.Op]) -> set[ty.Type]:
+    """The sorts of whose subsets majorities are taken."""
+    return {sort for sort, _, whole in filter(None, map(_compared, operations)) if not isinstance(whole, core.Domain)}
+
+
+def _compared(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
+    """The sort, the part and the whole."""
+    if expr.op not in ("gt", "le", "lt", "ge"):
         return None
     large, small = expr.args if expr.op in ("gt", "le") else expr.args[::-1]
     if doubled := _with_two(large, "mul"):
@@ -31,12 +50,7 @@ def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     sort = getattr(part and part.type, "item", None)
     if part is None or whole is None or not isinstance(sort, ty.Sort) or getattr(whole.type, "item", None) != sort:
         return None
-    items = e.value(part, env)
-    if isinstance(whole, core.Domain):
-        found = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
-    else:
-        found = _relation(e.u, sort)(items, e.value(whole, env))
-    return found if expr.op in ("gt", "lt") else neg(found)
+    return sort, part, whole
 
 
 def _with_two(expr: core.Expr, op: str) -> core.Expr | None:
@@ -48,6 +62,27 @@ def _with_two(expr: core.Expr, op: str) -> core.Expr | None:
 
 def _counted(expr: core.Expr | None) -> core.Expr | None:
     return expr.args[0] if isinstance(expr, core.Op) and expr.op == "set.size" else None
+
+
+def subset(u: Universe, a: SetVal, b: SetVal) -> Truth:
+    """Inclusion. Of configurations it has a name: whoever only passes it on need not look for an element outside."""
+    sort = a.item
+    if not isinstance(sort, ty.Sort) or sort not in u.configurations or a.ident is None or b.ident is None:
+        return a.each("all", b.contains)
+
+    def named(p: SetVal, q: SetVal) -> Truth:
+        return u.apply(f"part:{sort.name}", (p.ident, q.ident), ty.Bool())
+
+    text = f"what it means that a set of {sort.name} is part of another"
+    _assume(u, sort, "inclusion", 2, text, lambda p, q: implies(named(p, q), p.each("all", q.contains)))
+    _assume(u, sort, f"{COSTLY} inclusion", 2, text, lambda p, q: implies(p.each("all", q.contains), named(p, q)))
+    return named(a, b)
+
+
+def _assume(u: Universe, sort: ty.Sort, name: str, count: int, text: str, law: Callable[..., Truth]) -> None:
+    """A law of so many sets."""
+    sets = ty.Tuple((ty.Set(sort),) * count)
+    u.axiom(f"{name} of {sort.name}", text, lambda: u.quantify("all", sets, lambda row: law(*row.items)))
 
 
 def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
@@ -71,13 +106,13 @@ def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
         near = differs.each("all", lambda x: differs.each("all", lambda y: same(x, y)))
         return implies(conj((most(p, c), most(q, d), within(p, c), within(q, d), near)), p.each("exists", q.contains))
 
-    def assume(law: Callable[..., Truth], count: int, text: str) -> None:
-        def formula() -> Truth:
-            return u.quantify("all", ty.Tuple((sets,) * count), lambda row: law(*row.items))
+    def plainly_meet(p: SetVal, q: SetVal, c: SetVal) -> Truth:
+        return implies(conj((most(p, c), most(q, c), subset(u, p, c), subset(u, q, c))), p.each("exists", q.contains))
 
-        u.axiom(f"{law.__name__} of {sort.name}", text, formula)
-
-    assume(whole, 2, f"all of a set of {sort.name} are a majority of it, unless there are none")
-    assume(grows, 4, f"more than a majority of a set of {sort.name} are a majority, also of a part of it")
-    assume(meet, 4, f"majorities of two sets of {sort.name} that differ in at most one have an element in common")
+    one, common = f"a set of {sort.name}", "have an element in common"
+    assume = partial(_assume, u, sort)
+    assume("meeting", 3, f"two majorities of {one} {common}", plainly_meet)
+    assume(f"{COSTLY} whole", 2, f"all of {one} are a majority of it, unless there are none", whole)
+    assume(f"{COSTLY} growth", 4, f"more than a majority of {one} are a majority, also of a part of it", grows)
+    assume(f"{COSTLY} meeting", 4, f"majorities of two sets of {sort.name} that differ in at most one {common}", meet)
     return most

@@ -12,7 +12,7 @@ from pyspec.model.instances.bounds import bounds, item_type
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.encode import Encoder, Env, choose
-from pyspec.prove.encoding.halves import more_than_half
+from pyspec.prove.encoding.halves import more_than_half, subset
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
 from pyspec.prove.encoding.structure import choice, common, each_key, equal, joined_item, literal_set, put, within
 from pyspec.prove.encoding.unsupported import unsupported
@@ -67,6 +67,8 @@ def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     if not isinstance(bound, int) or bound > MOST or (e.finite and not isinstance(left.args[0].type, ty.Set)):
         return None
     items = e.value(left.args[0], env)
+    if e.finite and isinstance(items.item, ty.Sort) and bound > 1:  # to count is less work
+        return None
     if op in ("eq", "ne"):
         exactly = conj((_at_least(e, items, bound), neg(_at_least(e, items, bound + 1))))
         return exactly if op == "eq" else neg(exactly)
@@ -180,12 +182,12 @@ def _subset(e: Encoder, expr: core.Op, a: SetVal, b: SetVal) -> Truth:
     places = common(a, b)
     if places is not None:
         return conj(implies(a.contains(x), b.contains(x)) for x in places)
-    return a.each("all", b.contains)
+    return subset(e.u, a, b)
 
 
 def _subsets(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:
     assert isinstance(expr.type, ty.Set)
-    return e.u.predicate(expr.type.item, lambda x: x.each("all", a.contains))
+    return e.u.predicate(expr.type.item, lambda x: subset(e.u, x, a))
 
 
 def _flatten(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:

@@ -140,6 +140,10 @@ def _choose_sum(u: Universe, cond: Truth, a: Sum, b: Sum) -> Sum:
 
 
 def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
+    if a.item in u.configurations and a.ident is not None and b.ident is not None:
+        named: SetVal = u.rigid(ty.Set(a.item), ite(cond, a.ident, b.ident))
+        return named
+
     def contains(x: Val) -> Truth:
         return ite(cond, a.contains(x), b.contains(x))
 

@@ -39,6 +39,8 @@ from pyspec.prove.encoding.values import (
 
 #: In the finite setting quantifiers over at most this many values are written out.
 WRITTEN_OUT = 16
+#: How the name of an axiom begins that few proofs need, and that keeps the solver from the others.
+COSTLY = "costly"
 
 
 @dataclass(frozen=True)
@@ -55,6 +57,7 @@ class Universe:
     def __init__(self, finite: bool) -> None:
         self.finite = finite
         self.counted: set[str] = set()  # ordered sorts whose positions are asked for
+        self.configurations: set[ty.Type] = set()  # sorts whose sets are stored as idents: majorities are taken of them
         self.ctx = z3.Context()
         self.axioms: dict[str, Axiom] = {}
         self.facts: list[Truth] = []
@@ -318,6 +321,8 @@ class Universe:
             return self._load_union(of, name, keys)
         if isinstance(of, ty.Map):
             return MapVal(of.key, lambda key: self.by_shape(of.key, key, more(of.value, name)))
+        if isinstance(of, ty.Set) and of.item in self.configurations and name != f"in:{kind_name(of)}":
+            return self.rigid(of, self.apply(name, keys, of))
         if isinstance(of, ty.Set):
             return self.predicate(of.item, self._typed(of.item, more(ty.Bool(), name), False))
         if isinstance(of, ty.Seq):

@@ -1,0 +1,45 @@
+"""At the sizes of a model quantifiers are written out, and the same condition comes up for the same values again and
+again: it is encoded once."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from pyspec.lang import core
+from pyspec.model.instances.walk import locals_in
+from pyspec.prove.encoding.logic import Truth
+from pyspec.prove.encoding.reading import reads
+
+if TYPE_CHECKING:
+    from pyspec.prove.encoding.encode import Encoder, Env
+
+#: With more conditions than this all are forgotten.
+MOST = 200_000
+
+
+@dataclass
+class Repeated:
+    """Expressions and values are known by their identity, so each is kept beside its key."""
+
+    encoder: Encoder
+    _names: dict[int, tuple[core.Expr, tuple[str, ...], tuple[str, ...]]] = field(default_factory=dict)
+    _known: dict[tuple[int, ...], tuple[Truth, object]] = field(default_factory=dict)
+
+    def truth(self, expr: core.Expr, env: Env) -> Truth:
+        """The value of a condition. One that brings facts along is encoded each time."""
+        e = self.encoder
+        if id(expr) not in self._names:
+            self._names[id(expr)] = expr, tuple(locals_in(expr)), tuple(reads(expr, e.functions))
+        _, names, read = self._names[id(expr)]
+        given = (expr, *map(env.locals.get, names), *map(env.state.get, read), *map((env.next or {}).get, read))
+        key = tuple(map(id, given))
+        if key in self._known:
+            return self._known[key][0]
+        facts = len(e.u.facts)
+        found = e.value(expr, env)
+        if len(self._known) >= MOST:
+            self._known.clear()
+        if len(e.u.facts) == facts:
+            self._known[key] = found, given
+        return found
