@@ -1,8 +1,8 @@
-"""Operations a second of the real Raft cluster next to PySyncObj, in one run on this machine.
+"""Operations a second of real clusters next to PySyncObj, in one run on this machine.
 
     python tests/bench/cluster_throughput.py [--seconds 8] [--clients 4] [--pipeline 200]
 
-Three processes each on loopback, every write flushed to the disk before it is acknowledged. Our clients pipeline over
+Three processes each on loopback (data types: one), every write flushed to the disk before it is acknowledged. Our clients pipeline over
 the Redis protocol; PySyncObj's client is a caller in one of its processes that keeps as many calls under way. Its
 journal is flushed by its own setting (`flushJournal`), which is the strictest it has.
 """
@@ -25,6 +25,12 @@ from impl.runtime.processes import cluster, plan
 Answers = multiprocessing.Queue  # of (count, latencies)
 KEYS = 1000
 VALUE = b"x" * 16
+SET = (b"SET", VALUE)
+#: Each data type with a command that changes a key, without the key.
+DATA_TYPES = {
+    "crdt_counter": (b"INCR",), "crdt_register": SET, "crdt_map": (b"HSET", b"field", VALUE),
+    "crdt_set": (b"SADD", VALUE), "crdt_op": SET, "causal_crdt": (b"INCR",), "xdcr": SET,
+}  # fmt: skip
 
 
 def percentile(values: list[float], share: float) -> float:
@@ -32,40 +38,40 @@ def percentile(values: list[float], share: float) -> float:
     return 1000 * statistics.quantiles(values, n=1000)[int(share * 1000) - 1] if len(values) > 1 else float("nan")
 
 
-def our_client(address: str, pipeline: int, seconds: float, answers: Answers) -> None:
-    """SET in batches of `pipeline`, each answered before the next is sent."""
+def our_client(address: str, command: tuple[bytes, ...], pipeline: int, seconds: float, answers: Answers) -> None:
+    """A command in batches of `pipeline`, each answered before the next is sent."""
     host, port = plan.parse_address(address)
     link = socket.create_connection((host, port))
-    batch = b"".join(encode((b"SET", b"key%d" % (number % KEYS), VALUE)) for number in range(pipeline))
+    batch = b"".join(encode((command[0], b"key%d" % (number % KEYS), *command[1:])) for number in range(pipeline))
     count, latencies = 0, []
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         begun = time.monotonic()
         link.sendall(batch)
-        missing = 5 * pipeline
+        missing = pipeline
         while missing > 0:
             data = link.recv(1 << 16)
-            if not data or data[:1] == b"-":
+            if not data or b"-" in data:
                 raise OSError(f"the cluster answered {data[:100]!r}")
-            missing -= len(data)
+            missing -= data.count(b"\n")
         latencies.append(time.monotonic() - begun)
         count += pipeline
     answers.put((count, latencies))
 
 
-def measure_ours(seconds: float, clients: int, pipeline: int) -> dict[str, float]:
+def measure_ours(protocol: str, seconds: float, clients: int, pipeline: int) -> dict[str, float]:
     """A fresh cluster, some clients at its nodes, and how much they got done."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        made = cluster.create(folder, "raft", 3, 0)
+        made = cluster.create(folder, protocol, 1 if protocol in DATA_TYPES else 3, 0)
         for node in made.clients:
             cluster.start(folder, node)
         if not cluster.wait_ready(folder):
             raise SystemExit("the cluster did not come up")
         try:
-            leader = next(view["leader"] for view in cluster.status(folder).values())
+            leader = next(view.get("leader", "n1") for view in cluster.status(folder).values())
             answers: multiprocessing.Queue[tuple[int, list[float]]] = multiprocessing.Queue()
-            arguments = (made.clients[leader], pipeline, seconds, answers)
+            arguments = (made.clients[leader], DATA_TYPES.get(protocol, SET), pipeline, seconds, answers)
             workers = [multiprocessing.Process(target=our_client, args=arguments) for _ in range(clients)]
             return gather(workers, answers, seconds)
         finally:
@@ -163,17 +169,17 @@ def measure_theirs(seconds: float, window: int) -> dict[str, float]:
                 process.wait()
 
 
-def compare(seconds: float, clients: int, pipeline: int) -> float:
-    """Measure both, print one table, and give the ratio to the better of PySyncObj's two runs."""
+def compare(seconds: float, clients: int, pipeline: int) -> None:
+    """Measure all, and print one table with the ratios to the better of PySyncObj's two runs."""
     window = clients * pipeline
-    rows = [(f"PySyncObj, {wide} under way", measure_theirs(seconds, wide)) for wide in (window, 5 * window)]
-    rows.append((f"impl raft, {window} under way", measure_ours(seconds, clients, pipeline)))
-    print(f"\n{'':30} {'ops/s':>10} {'p50 ms':>9} {'p99 ms':>9}")
-    for name, row in rows:
-        print(f"{name:30} {row['ops']:10.0f} {row['p50_ms']:9.2f} {row['p99_ms']:9.2f}")
-    ratio = rows[-1][1]["ops"] / max(row["ops"] for _, row in rows[:-1])
-    print(f"{'ratio':30} {ratio:10.2f}")
-    return ratio
+    rows = {f"PySyncObj, {wide} under way": measure_theirs(seconds, wide) for wide in (window, 5 * window)}
+    theirs = max(row["ops"] for row in rows.values())
+    for protocol in ("raft", "multi_paxos", "zab", *DATA_TYPES):
+        name = f"{protocol}, one node" if protocol in DATA_TYPES else protocol
+        rows[name] = measure_ours(protocol, seconds, clients, pipeline)
+    print(f"\n{'':30} {'ops/s':>10} {'p50 ms':>9} {'p99 ms':>9} {'ratio':>7}")
+    for name, row in rows.items():
+        print(f"{name:30} {row['ops']:10.0f} {row['p50_ms']:9.2f} {row['p99_ms']:9.2f} {row['ops'] / theirs:7.2f}")
 
 
 def main() -> None:

@@ -1,4 +1,4 @@
-"""The real Raft cluster against PySyncObj; see `cluster_throughput`."""
+"""Real clusters against PySyncObj; see `cluster_throughput`."""
 
 import pytest
 
