@@ -48,10 +48,13 @@ EASY, EASY_SHARE = 0.2, 0.03
 #: The share of the budget, and the most seconds, in which lemmas of a partial result are held against the explored
 #: model, and the share for a sample of one instance.
 LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
-#: Stages of the search: templates of so many variables and what they speak of (hints: if there are any); the next
-#: begins when nothing separates what is left.
-STAGES = ((3, Depth.HINTS), (4, Depth.HINTS), (4, Depth.SOME), (3, Depth.ALL), (4, Depth.ALL))
-WITHOUT_HINTS = ((3, Depth.ALL), (3, Depth.JOINS), (4, Depth.ALL), (5, Depth.ALL), (6, Depth.ALL))
+#: Stages of the search: templates of so many variables, what they speak of (hints: if there are any), and the most
+#: literals of a lemma; the next begins when nothing separates what is left. Long lemmas of few variables come late:
+#: most are true of small instances only.
+STAGES = ((3, Depth.HINTS, 5), (4, Depth.HINTS, 5), (4, Depth.SOME, 5), (3, Depth.ALL, 5), (4, Depth.ALL, 5))
+WITHOUT_HINTS = (
+    (3, Depth.ALL, 3), (4, Depth.ALL, 4), (3, Depth.JOINS, 5), (5, Depth.ALL, 5), (6, Depth.ALL, 5),
+)  # fmt: skip
 
 
 @dataclass(frozen=True)
@@ -147,7 +150,8 @@ class _Search:
                 self.inductions[-1].add(self.knowledge.claim(candidate, prop.name))
         return made is not None
 
-    def _widen(self, variables: int, depth: Depth) -> None:
+    def _widen(self, variables: int, depth: Depth, literals: int) -> None:
+        self.knowledge.longest = literals
         self.knowledge.widen(variables, depth)
         self.met = {self.knowledge.same(candidate) for candidate in self.lemmas}
 
@@ -216,7 +220,7 @@ class _Search:
         return candidate not in self.lemmas and self.knowledge.same(candidate) not in self.met
 
     def _holds(self, candidate: Candidate) -> bool:
-        return not any(map(candidate.excludes, self.knowledge.known[candidate.template].rows))
+        return not self.knowledge.known[candidate.template].has(candidate.bits, candidate.values)
 
     def _teach(self, cti: Cti) -> None:
         state = after(cti)

@@ -2,7 +2,8 @@
 
     python tests/bench/cluster_throughput.py [--seconds 8] [--clients 4] [--pipeline 200]
 
-Three processes each on loopback (data types: one), every write flushed to the disk before it is acknowledged. Our clients pipeline over
+Three processes each on loopback, but one for a data type;
+every write flushed to the disk before it is acknowledged. Our clients pipeline over
 the Redis protocol; PySyncObj's client is a caller in one of its processes that keeps as many calls under way. Its
 journal is flushed by its own setting (`flushJournal`), which is the strictest it has.
 """

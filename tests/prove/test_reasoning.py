@@ -95,7 +95,7 @@ def test_a_constant_with_too_many_values_to_list_varies_all_the_same():
     assert lemma_table.line("ring_election", 300).proved
 
 
-SEARCHED = [pytest.param(n, marks=[pytest.mark.slow] * (n != "gateway")) for n in PUBLISHED if n != "retransmit"]
+SEARCHED = [pytest.param(n, marks=[pytest.mark.slow] * (n != "gateway")) for n in PUBLISHED if n != "logless"]
 
 
 @pytest.mark.parametrize("name", SEARCHED)

@@ -55,8 +55,8 @@ def _principle(goal: core.Quant) -> core.Expr | None:
 
 
 def tested_both_ways(spec: core.Spec) -> set[int]:
-    """The outermost quantifiers, by identity, of which it tells something that they are false: in conditions of actions that
-    are no guards."""
+    """The outermost quantifiers, by identity, whose being false matters: in conditions of actions that are no
+    guards."""
     functions, found, inner = {function.name: function.body for function in spec.functions}, set(), set[int]()
     branching = (one for a in spec.actions for one in nodes(a) if isinstance(one, core.If | core.IfExpr | core.SetComp))
     todo = [one.cond for one in branching if one.cond is not None]

@@ -63,7 +63,7 @@ class Knowledge:
         self.templates: list[Template] = []
         self.known: list[Known] = []
         self.plan = rows.Plan(())
-        self.seconds = SAMPLE_SECONDS
+        self.seconds, self.longest = SAMPLE_SECONDS, MOST_LITERALS
         self._samples: dict[Sizes, list[dict[str, Value]]] = {}
         self._visited: set[object] = set()
         self._evaluators: dict[Sizes, rows.Atoms | None] = {}
@@ -137,7 +137,7 @@ class Knowledge:
         fresh = [sorted(found - self.known[at].rows.keys()) for at, found in enumerate(rows_here)]
         for several in fresh:
             random.Random(0).shuffle(several)
-        for most in range(1, MOST_LITERALS + 1):
+        for most in range(1, self.longest + 1):
             some = fresh if most <= FEW_LITERALS else [several[:MOST_ROWS] for several in fresh]
             if found := self._offers(some, most, wanted):
                 return found

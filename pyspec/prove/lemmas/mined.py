@@ -50,6 +50,25 @@ def projections(spec: core.Spec) -> list[Predicate]:
     ])  # fmt: skip
 
 
+def pending(spec: core.Spec) -> list[Predicate]:
+    """Of an action that takes a row of a wide relation unless another one has it: that there is such a row with these
+    values in two columns, in that relation or in one like it. Messages that have not been received yet, say."""
+    found = []
+    for action in spec.actions:
+        conditions = list(_conditions(action))
+        for there, absent in itertools.permutations(conditions, 2):
+            match there, absent:
+                case core.Op(op="set.in", args=(row, pool)), core.Op(op="not", args=(core.Op(op="set.in"),)):
+                    columns = _free(row)
+                case _:
+                    continue
+            if len(columns) >= MOST_PARAMETERS and locals_in(absent) < locals_in(row):
+                for var in (core.StateVar(v.type, v.name) for v in spec.vars if v.type == pool.type):
+                    both = core.Op(BOOL, "and", (core.Op(BOOL, "set.in", (row, var)), absent))
+                    found += [_exists(hidden, both) for hidden in itertools.combinations(columns, len(columns) - 2)]
+    return _predicates(found)
+
+
 def joins(spec: core.Spec) -> list[Predicate]:
     """That two relations have the same value in one column."""
     found = []

@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -281,7 +282,8 @@ class Atoms:
         return rows
 
 
-def _row(bits: Sequence[int], truths: tuple[Value, ...] | None) -> int | None:
+@lru_cache(maxsize=1 << 16)
+def _row(bits: tuple[int, ...], truths: tuple[Value, ...] | None) -> int | None:
     if truths is None:
         return None
     return sum(1 << bit for bit, truth in zip(bits, truths, strict=False) if truth and bit >= 0)

@@ -7,11 +7,10 @@ ones in an atom is then one operation, and a set of literals separates if these 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 
 #: The most literals of a separator, the most separators of one row, and the most steps of the search for them.
 MOST_LITERALS, MOST_FOUND, MOST_STEPS = 5, 30, 3_000
-#: Of so many known rows that are not covered yet, the one in which fewest literals differ is covered next.
-LOOKED_AT = 4
 
 
 class Known:
@@ -21,6 +20,9 @@ class Known:
         self.rows: dict[int, None] = {}
         self.order: list[int] = []
         self.columns = [0] * atoms
+        self._done = 0  # rows that the columns have
+        self._others: list[int] = []  # the complements of the columns
+        self._inseparable: dict[int, int] = {}  # rows, by so many literals; more knowledge does not change that
 
     def __contains__(self, row: int) -> bool:
         return row in self.rows
@@ -28,45 +30,59 @@ class Known:
     def add(self, rows: Iterable[int]) -> list[int]:
         """Adds rows; those that are new."""
         fresh = [row for row in dict.fromkeys(rows) if row not in self.rows]
-        for row in fresh:
-            here = 1 << len(self.order)
-            self.rows[row] = None
-            self.order.append(row)
-            for at in _bits(row):
-                self.columns[at] |= here
+        self.rows |= dict.fromkeys(fresh)
+        self.order += fresh
         return fresh
+
+    def _agreeing(self, row: int) -> list[int]:
+        """For each atom the known rows in which it is as in this one."""
+        done, self._done = self._done, len(self.order)
+        if late := self.order[done:]:
+            digits = zip(*(f"{one:0{len(self.columns)}b}"[::-1] for one in reversed(late)))
+            self.columns = [old | int("".join(new), 2) << done for old, new in zip(self.columns, digits)]
+            self._others = [(1 << len(self.order)) - 1 ^ column for column in self.columns]
+        return [
+            column if row >> at & 1 else other for at, (column, other) in enumerate(zip(self.columns, self._others))
+        ]
+
+    def has(self, bits: int, values: int) -> bool:
+        """Whether some known row has these values."""
+        return bool(self.order and _agree(bits, self._agreeing(values)))
 
     def separators(self, row: int, most: int) -> list[int]:
         """Minimal sets of at most `most` bits in whose values the row differs from every known one."""
-        if row in self.rows or not self.order:
+        if row in self.rows or not self.order or self._inseparable.get(row, 0) >= most:
             return []
-        everything = (1 << len(self.order)) - 1
-        differs = [everything ^ column if row >> at & 1 else column for at, column in enumerate(self.columns)]
-        found = dict.fromkeys(self._covering(row, everything, differs, most))
-        return [bits for bits in found if _minimal(bits, everything, differs)][:MOST_FOUND]
+        agreeing = self._agreeing(row)
+        found = self._covering(row, agreeing, most)
+        minimal = (bits for bits in found if all(_agree(bits ^ 1 << at, agreeing) for at in _bits(bits)))
+        some = list(islice(minimal, MOST_FOUND))
+        if not some:
+            self._inseparable[row] = most
+        return some
 
-    def _covering(self, row: int, everything: int, differs: Sequence[int], most: int) -> Iterator[int]:
-        """Sets of at most `most` atoms whose differences cover all known rows: each covers one that was left."""
-        todo, steps = [(0, 0, most)], 0
-        while todo and steps < MOST_STEPS:
-            steps += 1
-            bits, covered, more = todo.pop()
-            left = everything & ~covered
-            hard = row ^ self._hardest(row, left)
-            for at in _bits(hard):
-                if not left & ~differs[at]:
+    def _covering(self, row: int, agreeing: Sequence[int], most: int) -> Iterator[int]:
+        """Each atom of a set excludes a known row that the ones before have left; what was tried for it is not tried
+        again below, so no set comes twice."""
+        order = self.order
+        todo = [(0, (1 << len(order)) - 1, -1, most)]
+        for _ in range(MOST_STEPS):
+            if not todo:
+                return
+            bits, left, allowed, more = todo.pop()
+            last = hard = (row ^ order[left.bit_length() - 1]) & allowed
+            while last:  # a row that one atom leaves rules out all atoms that leave it
+                at = last.bit_length() - 1
+                if rest := left & agreeing[at]:
+                    differing = (row ^ order[rest.bit_length() - 1]) & allowed
+                    hard = min(hard, differing, key=int.bit_count)
+                    last &= differing
+                else:
                     yield bits | 1 << at
-                elif more > 1:
-                    todo.append((bits | 1 << at, covered | differs[at], more - 1))
-
-    def _hardest(self, row: int, left: int) -> int:
-        """A known row among those left that differs from a row in few literals."""
-        looked: list[int] = []
-        while left and len(looked) < LOOKED_AT:
-            lowest = left & -left
-            looked.append(self.order[lowest.bit_length() - 1])
-            left ^= lowest
-        return min(looked, key=lambda known: (known ^ row).bit_count())
+                    last, allowed = last ^ 1 << at, allowed ^ 1 << at
+            for at in _bits(hard & allowed) if more > 1 else ():
+                allowed ^= 1 << at
+                todo.append((bits | 1 << at, left & agreeing[at], allowed, more - 1))
 
 
 def price(bits: int, cost: Sequence[int]) -> int:
@@ -81,11 +97,9 @@ def _bits(row: int) -> Iterator[int]:
         row ^= lowest
 
 
-def _minimal(bits: int, everything: int, differs: Sequence[int]) -> bool:
-    for one in _bits(bits):
-        covered = 0
-        for other in _bits(bits & ~(1 << one)):
-            covered |= differs[other]
-        if covered == everything:
-            return False
-    return True
+def _agree(bits: int, agreeing: Sequence[int]) -> int:
+    """The known rows that agree in all these atoms."""
+    left = -1
+    for at in _bits(bits):
+        left &= agreeing[at]
+    return left

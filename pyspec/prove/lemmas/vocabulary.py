@@ -95,7 +95,7 @@ HINTED = (Depth.HINTS, Depth.SOME)
 def templates(spec: core.Spec, count: int, depth: Depth = Depth.ALL) -> Iterator[Template]:
     """Every template of a specification with so many variables."""
     types = _quantified(spec)
-    own = [] if has_hints(spec) else [*mined.guards(spec), *mined.projections(spec)]
+    own = [] if has_hints(spec) else [*mined.guards(spec), *mined.pending(spec), *mined.projections(spec)]
     own += mined.joins(spec) if depth is Depth.JOINS else []
     for chosen in itertools.combinations_with_replacement(range(len(types)), count):
         kinds = [types[one] for one in chosen]
@@ -280,6 +280,8 @@ class _Atoms:
         for a, b in itertools.combinations(terms, 2):
             if isinstance(a.type, ty.Int | ty.Range) and isinstance(b.type, ty.Int | ty.Range):
                 yield from (op("lt", a, b), op("lt", b, a))
+            elif isinstance(a.type, ty.Set) and _of_one_map(a, b):
+                yield op("eq", a, b)
             elif isinstance(a.type, ty.Sort) and a.type == b.type:
                 yield op("eq", a, b)
                 if a.type.ordered:
@@ -348,6 +350,8 @@ class _Atoms:
             yield from self._messages(term, item)
             return
         yield from (op("set.in", value, term) for value in self._keys(item))
+        if isinstance(term, core.Const):
+            return
         yield op("eq", term, core.SetLit(term.type, ()))
         if isinstance(item, ty.Sort):
             yield op("eq", term, domain(item))
@@ -410,6 +414,10 @@ def predicates(spec: core.Spec) -> Iterator[tuple[Variables, int, Callable[[Mapp
 def _of_everything(atom: core.Expr) -> bool:
     """Whether an atom says that a set holds a whole sort: true too often where sorts are small."""
     return isinstance(atom, core.Op) and any(isinstance(arg, core.Domain) for arg in atom.args)
+
+
+def _of_one_map(a: core.Expr, b: core.Expr) -> bool:
+    return isinstance(a, core.Op) and isinstance(b, core.Op) and a.op == b.op == "map.at" and a.args[0] == b.args[0]
 
 
 def _called(function: core.Function, given: Mapping[str, core.Expr]) -> core.Expr:
