@@ -103,3 +103,11 @@ def test_its_lemmas_are_found_without_hints(name):
     bare = re.sub(r"^lemma .*\n( .*\n)*", "", PUBLISHED[name], flags=re.MULTILINE)
     spec, found = lemma_table.searched(bare, 300)
     assert found.lemmas and proved(bare + "".join(f"{lemma_line(spec, one)}\n" for one in found.lemmas))
+
+
+def test_a_counterexample_that_overflows_a_capacity_is_passed_over():
+    text = (
+        "protocol p\nvar seen: set[0..3, 1] = {}\nvar open: bool = false\naction flood:\n    when open\n"
+        "    either: seen = {1, 2}\n    or: seen = {1}\n    open = false\ninvariant quiet: seen == {}\nmodel ci\n"
+    )
+    assert lemma_table.searched(text, 3)[1].status in ("inductive", "nothing")

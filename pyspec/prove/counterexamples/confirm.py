@@ -13,7 +13,7 @@ from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import EngineDisagreement, step_of
 from pyspec.model.traces.trace import Failing, Step, Trace
 from pyspec.prove.conditions.obligations import Obligation, Obligations
-from pyspec.prove.encoding.decode import Decoder
+from pyspec.prove.encoding.decode import Decoder, TooLarge
 from pyspec.prove.encoding.execute import Run
 
 #: The first state of a counterexample that need not be reachable.
@@ -115,9 +115,11 @@ class Confirmation:
             for after in self.machine.each_run(runner, state, args):
                 if self.target.label and not self._holds(after.values(), state.values()):
                     return after
-        except EvaluationError:
+        except EvaluationError as problem:
             if not self.target.label:
                 return None
+            if problem.kind == "capacity":  # of another run than the one that the solver means
+                raise TooLarge from None
             raise
         what = f"{self.target.label or 'evaluation'} by {runner.name}{args!r} from {state!r}"
         raise EngineDisagreement(f"z3 violates {what}, the interpreter does not")
