@@ -127,13 +127,12 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
             ("Replica.view", me): state.view,
             (ACCEPTED, me): self.log(walk, node, ACCEPTED, low, accepted),
             (PREPARED, me): self.log(walk, node, PREPARED, low, prepared),
-            (EXECUTED, me): tuple([self.ordered(walk, n)[1] for n in range(1, state.replica.applied + 1)]),
+            (EXECUTED, me): tuple([self.ordered(walk, n) for n in range(1, state.replica.applied + 1)]),
         }
 
-    def ordered(self, walk: Walk, number: int) -> tuple[int, Value]:
-        """The view and the request that were committed under a number; if nobody did, a request that no client has."""
-        view, request = walk.facts.get(("order", number), (0, "nobody's"))
-        return view, request
+    def ordered(self, walk: Walk, number: int) -> Value:
+        """The request that was committed under a number; if nobody did, one that no client has."""
+        return walk.facts.get(("order", number), "nobody's")
 
     def kept(self, node: str, state: State) -> View:
         """With what its view has begun."""
@@ -201,7 +200,10 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
             for record in effect.records if isinstance(effect, Persist) else ():
                 self.recorded(walk, me, s, record)
         for number in range(len(walk.get(EXECUTED, me)) + 1, s.replica.applied + 1):
-            walk.take("execute", me, *self.ordered(walk, number))
+            # a certificate may have been lost in a crash, with the last of its votes; a later view has another one
+            *earlier, last = sorted(walk.facts.get(("views", number), {0}))
+            ordered = self.ordered(walk, number)
+            walk.take("execute", me, next((v for v in earlier if walk.can("execute", me, v, ordered)), last), ordered)
 
     def recorded(self, walk: Walk, me: Atom, s: State, record: Any) -> None:
         """The action that a record tells of."""
@@ -226,7 +228,9 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
             walk.take("prepare", me, record.votes[0].number)
         elif isinstance(record, Committed):
             vote = record.votes[0]
-            walk.remember(("order", vote.number), (vote.view, self.request(walk, record.operation)))
+            walk.remember(("order", vote.number), self.request(walk, record.operation))
+            views = walk.facts.get(("views", vote.number), frozenset())
+            walk.facts = walk.facts.set(("views", vote.number), views | {vote.view})
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """All replicas are the same after the same numbers; evidence is against faulty ones."""

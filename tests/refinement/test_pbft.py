@@ -192,3 +192,7 @@ def test_a_client_that_believes_one_replica_sees_wrong_answers() -> None:
     with BY_NAME["believes_one_replica"].planted():
         rejection = hold.simulations(mapping, range(2), 0.5)
     assert rejection is not None and "not linearizable" in rejection.title
+
+
+def test_a_replica_executes_in_a_later_view_what_it_had_executed_before_a_crash() -> None:
+    assert hold.simulations(MAPPING, range(10_020, 10_021)) is None

@@ -1,0 +1,23 @@
+"""More than 10,000 faults over all clusters in the simulator: steps and histories are what each one promises."""
+
+from itertools import count
+from random import Random
+
+import pytest
+
+from impl.runtime.schedule import Heal, Order, Restart
+from refinement.__main__ import find, protocols
+from refinement.harness.following.scenario import run
+from refinement.harness.ways.chaos import random_scenario
+
+SECONDS = 6.0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", protocols())
+def test_its_share_of_the_faults(protocol):
+    mapping, faults, seeds = find(protocol), 0, count(10_000)
+    while faults * len(protocols()) < 10_000:
+        scenario = random_scenario(mapping, Random(seed := next(seeds)), SECONDS)
+        assert run(mapping, scenario).rejection is None, f"seed {seed}"
+        faults += sum(at < SECONDS and not isinstance(one, Heal | Order | Restart) for at, one in scenario.schedule)
