@@ -45,6 +45,8 @@ Held = Map[bytes, Rows]
 
 def joined(a: Row, b: Row) -> Row:
     """Of both, what is newer: the greater numbers. A value that was undone is forgotten."""
+    if b.updates > a.updates and b.at > b.undone > a.undone:  # the usual case: its actor has set the field again
+        return b
     newer, undone = max(a, b, key=lambda row: row.updates), max(a, b, key=lambda row: row.undone)
     found = newer._replace(undone=undone.undone, less=undone.less)
     return found if found.at > found.undone else found._replace(at=0, stamp=0, text=b"")
@@ -139,7 +141,7 @@ class Maps(Keyed):
             gone = [field for field in dict.fromkeys(words) if value(known.get(field, ())) is not None]
             return len(gone), tuple([tuple(cleared(row)) for field in gone for row in known[field]]) or None
         pairs = dict(zip(words[::2], words[1::2], strict=True))
-        fresh = sum([value(known.get(field, ())) is None for field in pairs])
+        fresh = sum([all(row.updates == row.undone for row in known.get(field, ())) for field in pairs])
         rows = [row for field, text in pairs.items() for row in written(known.get(field, ()), actor, field, text, now)]
         return OK if name == b"HMSET" else fresh, tuple(map(tuple, rows))
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from impl.crdt_set.orset import EMPTY, Delta, add, remove
+from impl.crdt_set.orset import EMPTY, Delta, Shard, add, remove
 from impl.crdt_set.state import State
 from impl.runtime.core.effects import OK, Command, Failure, Result, Status
 
@@ -29,7 +29,7 @@ def _sadd(s: State, command: Command) -> Ran:
     key, wanted = command[1], dict.fromkeys(command[2:])
     fresh = sum(not has(s, key, member) for member in wanted)
     deltas: Deltas = []
-    contexts = dict(s.shards)
+    contexts: dict[int, Shard] = {}
     for member in wanted:
         number = s.number_of(key, member)
         shard, delta = add(contexts.get(number, s.shard(number)), s.actor, (key, member))

@@ -106,7 +106,7 @@ def add(shard: Shard, actor: str, element: Element) -> tuple[Shard, Delta]:
     dot = frozenset((shard.context.next(actor),))
     seen = dot | shard.dots(element)
     delta = Delta(NO_CONTEXT.add(seen), ((element, dot),))
-    return join(shard, delta), delta
+    return Shard(shard.context.add(dot), shard.put(element, dot).keys), delta
 
 
 def remove(shard: Shard, element: Element) -> tuple[Shard, Delta]:

@@ -54,6 +54,11 @@ def test_commands_arrive_whole_however_they_are_cut(sent: list[list[bytes]], ran
     assert received == [(words[0].upper(), *words[1:]) for words in sent]
 
 
+@given(st.lists(st.lists(st.sampled_from((b"", b"A", b"\r", b"\r\n", b"$1", b"A\r\n$1\r\nB")), min_size=1), max_size=4))
+def test_arguments_may_look_like_the_protocol(sent: list[list[bytes]]) -> None:
+    assert Parser(Limits()).feed(b"".join(map(framed, sent))) == list(map(tuple, sent))
+
+
 @given(
     st.lists(
         st.one_of(st.binary(max_size=40), st.sampled_from((b"*3\r\n", b"$5\r\n", b"*-1\r\n", b"$99999999999\r\n")))

@@ -12,6 +12,8 @@ from typing import Any
 from impl.runtime.core.effects import Command, Failure, Status
 
 END = b"\r\n"
+COUNTS = {b"*%d" % count: count for count in range(1, 64)}
+HEADS = {length: b"$%d" % length for length in range(1024)}
 
 
 class ProtocolError(Exception):
@@ -53,7 +55,7 @@ class Parser:
     def take(self, data: bytes, commands: list[Command]) -> None:
         """Add the commands that are complete with these bytes; after a ProtocolError, those before it are there."""
         buffer = self._rest + data if self._rest else data
-        position = 0
+        position = 0 if self._missing else self._usual(buffer, commands)
         while True:
             if self._missing:
                 position, complete = self._bulks(buffer, position)
@@ -72,6 +74,20 @@ class Parser:
         self._rest = buffer[position:]
         if not self._missing and len(self._rest) >= self.limits.inline:
             raise ProtocolError("too big mbulk count string" if self._rest[:1] == b"*" else "too big inline request")
+
+    def _usual(self, buffer: bytes, commands: list[Command]) -> int:
+        """The quick way, as far as commands are whole and short and no argument has a line end; the bytes taken."""
+        if len(buffer) > min(self.limits.bulk, self.limits.total):
+            return 0
+        lines, at = buffer.split(END), 0
+        heads = list(map(HEADS.get, map(len, lines)))
+        while 0 < (count := COUNTS.get(lines[at], 0)) <= self.limits.arguments:
+            end = at + 1 + 2 * count
+            if end >= len(lines) or lines[at + 1 : end : 2] != heads[at + 2 : end : 2]:
+                break
+            self._arguments, at = lines[at + 2 : end : 2], end
+            self._finish(commands)
+        return sum(map(len, lines[:at])) + 2 * at
 
     def _finish(self, commands: list[Command]) -> None:
         arguments = self._arguments

@@ -189,7 +189,8 @@ class Joined(Core):
         """Join what is known of some keys; those of which that was new."""
         fresh = []
         for key, more in items:
-            shard, held = s.shard(key), s.held(key)
+            shard = s.shard(key)
+            held = s.shards.get(shard, NONE).get(key)
             known = self.kind.load(more) if held is None else self.kind_of(s).join(held, self.kind.load(more))
             if known != held:
                 fresh.append((key, more))
