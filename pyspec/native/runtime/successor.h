@@ -5,6 +5,12 @@
 #ifndef PYSPEC_SUCCESSOR_H
 #define PYSPEC_SUCCESSOR_H
 
+#if defined(__OPTIMIZE__) && W_MAX == 1 /* where a step costs as little as a call */
+#define HOT static inline __attribute__((always_inline))
+#else
+#define HOT FN
+#endif
+
 #if HAS_SYMMETRY
 #define representative(cx, s, w, n) ((cx)->g->o.symmetry ? canonical(s, w, n) : (n))
 #else
@@ -21,7 +27,7 @@ FN void look_at_successor(Cx *cx) {
 }
 
 /* The next entry of the batch holds a state of n words. */
-FN void push(register Cx *cx, register Entry *e, unsigned n, U fp) {
+HOT void push(register Cx *cx, register Entry *e, unsigned n, U fp) {
     e->n = n;
     e->fp = fp;
     e->parent = cx->pos;
@@ -30,7 +36,7 @@ FN void push(register Cx *cx, register Entry *e, unsigned n, U fp) {
 }
 
 /* It holds nxt. */
-FN void admit(register Cx *cx, register Entry *e, unsigned n) {
+HOT void admit(register Cx *cx, register Entry *e, unsigned n) {
     int inside = 1;
     if (HAS_LIMIT) {
         look_at_successor(cx);
@@ -59,7 +65,7 @@ static void start(Cx *cx) {
 }
 
 /* A run of an action reached its end. */
-FN void completed(register Cx *cx, int action, unsigned n) {
+HOT void completed(register Cx *cx, int action, unsigned n) {
     register Entry *e = &cx->b[cx->bn];
     if (UNLIKELY(cx->tap != NULL)) {
         e->n = n;
