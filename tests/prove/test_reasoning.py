@@ -7,7 +7,10 @@ from pathlib import Path
 import pytest
 import z3
 
+from pyspec.check.mutants import mutants
 from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.search.engine import check
 from pyspec.prove import engine
 from pyspec.prove.lemmas.spell import lemma_line
 from tests.prove import lemma_table
@@ -16,7 +19,9 @@ PUBLISHED = {path.stem: path.read_text() for path in sorted((Path(__file__).pare
 
 
 def proved(text, seconds=60):
-    options = engine.Options(seconds=seconds, cti_seconds=0, threads=1, use_cache=False)
+    options = engine.Options(
+        seconds=min(seconds, 20), max_seconds=2 * seconds, cti_seconds=0, threads=1, use_cache=False
+    )
     return engine.prove(load_text(text), options=options).verdict == "proved"
 
 
@@ -89,6 +94,15 @@ def test_a_published_protocol_is_proved(name):
 @pytest.mark.sampled(2)
 def test_with_a_mistake_it_is_not(name, right, wrong):
     assert not proved(PUBLISHED[name].replace(right, wrong), 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PUBLISHED)
+def test_no_weakened_copy_with_a_violation_is_proved(name):
+    options = engine.Options(seconds=10, cti_seconds=0, max_seconds=2, threads=1, use_cache=False)
+    copies = [one.spec for one in mutants(load_text(PUBLISHED[name]))]
+    wrong = [spec for spec in copies if check(instantiate(spec), max_states=50_000).verdict == "violated"]
+    assert wrong and all(engine.prove(spec, options=options).verdict != "proved" for spec in wrong)
 
 
 def test_a_constant_with_too_many_values_to_list_varies_all_the_same():

@@ -1,6 +1,6 @@
 """`2 * len(q) > len(c)` for any size: majorities of a configuration that is itself a value.
 
-It is a relation of two sets, of which three laws are assumed. tests/prove/test_reasoning.py proves them by counting.
+It is a relation of two sets, of which a few laws are assumed. tests/prove/test_reasoning.py proves them by counting.
 """
 
 from __future__ import annotations
