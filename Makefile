@@ -25,7 +25,7 @@ test: setup lint ## lint, types, all but the slow tests
 lint: setup      ## ruff, formatting, strict types
 	@$(PYTHON_BIN) -m ruff check -q .
 	@$(PYTHON_BIN) -m ruff format -q --check .
-	@$(PYTHON_BIN) -m mypy --no-error-summary
+	@$(PYTHON_BIN) -m mypy -n 2 --no-error-summary
 
 fmt: setup       ## format Python and specifications
 	@$(PYTHON_BIN) -m ruff check -q --fix . ; $(PYTHON_BIN) -m ruff format -q .

@@ -214,6 +214,7 @@ def test_one_seed_gives_the_same_bytes(name: str, tmp_path: Path) -> None:
     assert traces(tmp_path / "third", name, 6) != first
 
 
+@pytest.mark.slow
 def test_the_bytes_do_not_depend_on_the_process(tmp_path: Path) -> None:
     """String hashes differ between processes; nothing that is written may."""
     found = set()

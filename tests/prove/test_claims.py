@@ -126,6 +126,7 @@ def _laws() -> dict[str, core.Spec]:
     return {name: spec for name, spec in found.items() if any(prop.kind == "law" for prop in spec.properties)}
 
 
+@pytest.mark.slow
 def test_every_law_of_the_library_is_proved() -> None:
     laws = _laws()
     assert {"crdt_counter", "crdt_set", "crdt_map", "xdcr", "vector_clock", "galera", "pbft_certificates"} <= set(laws)

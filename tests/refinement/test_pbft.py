@@ -194,5 +194,6 @@ def test_a_client_that_believes_one_replica_sees_wrong_answers() -> None:
     assert rejection is not None and "not linearizable" in rejection.title
 
 
+@pytest.mark.slow
 def test_a_replica_executes_in_a_later_view_what_it_had_executed_before_a_crash() -> None:
     assert hold.simulations(MAPPING, range(10_020, 10_021)) is None

@@ -41,6 +41,7 @@ class Hasty(RaftMapping):
     calm = 2.0
 
 
+@pytest.mark.slow
 def test_a_slow_election_after_the_last_fault_is_no_mistake() -> None:
     """Among these runs is one in which clients still wait two seconds after the faults."""
     runs = (random_scenario(Hasty(), Random(seed)) for seed in range(5, 40))

@@ -69,6 +69,7 @@ def test_a_mistake_is_rejected_by_walks(name: str, kind: str, title: str) -> Non
     assert rejection.kind == kind and title in rejection.title
 
 
+@pytest.mark.slow
 def test_acknowledgements_of_an_earlier_epoch_must_not_count() -> None:
     """It takes a leader that is elected again while one of them is still on its way: rare, but this seed has it."""
     with BY_NAME["counts_old_acks"].planted():

@@ -184,7 +184,7 @@ def conclusion(report: Report, *, strict: bool) -> Text:
         seen = plural(report["distinct"], "state")
         return Text(f"holds: {found}, decided in the first {seen}; the search ended there{cached}", "bold green")
     if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
-        what += " that the reduction leaves"
+        scope += " after its reduction"
     if not report["properties"]:
         return Text(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
