@@ -113,6 +113,13 @@ def test_what_a_careless_reduction_misses(rest, note, tmp_path):
     assert result.verdict == "violated" and note in result.notes[0]
 
 
+def test_what_something_leads_to_is_visible(tmp_path):
+    text = TWO.format(ONCE).replace("when ", "when go and ").replace("action", "fair action")
+    text += "var go: bool = false\nfair action start:\n    when not go\n    go = true\n"
+    text += "liveness a_first: not go leads to x > y\n"
+    assert engine.check(made(tmp_path, text), REDUCED).verdict == "violated"
+
+
 def test_a_wrong_independence_shows(tmp_path, monkeypatch):
     text = (
         random_processes.SHARED

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.lang import load_spec
+from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import generate
 from pyspec.native.search.engine import check
@@ -25,3 +25,16 @@ def test_the_same_with_and_without(name, model, flaw, monkeypatch):
     monkeypatch.setenv("PYSPEC_NO_REUSE", "1")
     assert not generate(instance).em.calls
     assert summary(check(instance, keep_going=quick)) == summary(reusing)
+
+
+@pytest.mark.parametrize(
+    ("claim", "fails"),
+    [
+        ("all a in 0..2, b in 0..2: 2 // (a + b + x) > 0 and a > 0 implies b < 3", True),
+        ("all a in 0..2, b in 0..2 // (a + x): a > 0 implies b < 3", True),
+        ("all a in 0..2, b in 1..a: 2 // (a + x) > 0 implies b < 3", False),
+    ],
+)
+def test_a_guard_that_is_tested_early_neither_hides_nor_adds_an_error(claim, fails):
+    result = check(instantiate(load_text(f"protocol p\nvar x: 0..1 = 0\ninvariant claim: {claim}\n")), fallback=False)
+    assert (result.error is not None) == fails
