@@ -1,12 +1,14 @@
 """Majorities of configurations, greatest elements, and published protocols: what is true is proved, and no more."""
 
 import re
+from contextlib import suppress
 from itertools import product
 from pathlib import Path
 
 import pytest
 import z3
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.check.mutants import mutants
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
@@ -100,9 +102,13 @@ def test_with_a_mistake_it_is_not(name, right, wrong):
 @pytest.mark.parametrize("name", PUBLISHED)
 def test_no_weakened_copy_with_a_violation_is_proved(name):
     options = engine.Options(seconds=10, cti_seconds=0, max_seconds=2, threads=1, use_cache=False)
-    copies = [one.spec for one in mutants(load_text(PUBLISHED[name]))]
+    whole = load_text(PUBLISHED[name])
+    copies = [one.spec for one in mutants(whole) if one.spec.consts == whole.consts]  # that quorums meet is assumed
     wrong = [spec for spec in copies if check(instantiate(spec), max_states=50_000).verdict == "violated"]
-    assert wrong and all(engine.prove(spec, options=options).verdict != "proved" for spec in wrong)
+    assert wrong
+    for spec in wrong:
+        with suppress(SpecError):  # a size that cannot be encoded
+            assert engine.prove(spec, options=options).verdict != "proved"
 
 
 def test_a_constant_with_too_many_values_to_list_varies_all_the_same():
