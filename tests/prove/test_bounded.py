@@ -36,7 +36,7 @@ from tests.random_specs import write_spec
 
 COUNT = int(os.environ.get("PYSPEC_RANDOM_BOUNDED", "16"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-CHUNK = 2
+CHUNK = 4
 DEPTH = 3
 MOST_STATES = 400
 MOST_SECONDS = 10.0  # for one specification
@@ -165,7 +165,7 @@ def compare(instance: Instance, where: str) -> Counter[str]:
 
 
 @pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(4)
 def test_the_same_properties_are_reached_at_each_depth(first: int) -> None:
     seen: Counter[str] = Counter()
     for seed in range(first, min(first + CHUNK, FIRST + COUNT)):
