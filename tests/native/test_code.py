@@ -70,3 +70,10 @@ def test_the_answer_is_that_of_one_library(
     assert ready.code.text is None, "the search was too short to be taken over"
     assert said(changed) == said(alone)
     assert alone.distinct > 1000
+
+
+def test_a_search_is_saved_though_its_shared_library_cannot_save(tmp_path) -> None:
+    searched = instance()
+    shared = engine.compile_model(searched, False, True), 0
+    engine.check(searched, shared=shared, checkpoint=str(tmp_path), max_states=100, draft=True)
+    assert (tmp_path / "checkpoint").exists()

@@ -105,7 +105,8 @@ def check(
     refuse_impossible(instance, asked)
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
-    return _check(instance, asked, fallback and asked.ranks is None, None if asked.bitstate else shared)
+    own_library = asked.bitstate or asked.checkpoint or asked.resume
+    return _check(instance, asked, fallback and asked.ranks is None, None if own_library else shared)
 
 
 def _check(
