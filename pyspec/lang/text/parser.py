@@ -25,12 +25,14 @@ _TERMINALS = {"name": "NAME", "int": "INT", "string": "STRING"}
 
 
 def _cache_file() -> str | bool:
-    """Where the parser's tables are kept: with the byte code if that folder is ours, else in the cache. They are
-    rebuilt when the grammar changes."""
+    """Where the parser's tables are kept: in a checkout with the byte code, else in the cache, since an installed
+    package is to leave no file behind. They are rebuilt when the grammar changes."""
     from pyspec import __version__
     from pyspec.base.cache import cache_dir
 
-    for folder in (partial(Path(__file__).with_name, "__pycache__"), cache_dir):
+    here = Path(__file__)
+    checkout = (here.parents[3] / "requirements.lock").exists()
+    for folder in (partial(here.with_name, "__pycache__"), cache_dir) if checkout else (cache_dir,):
         with suppress(OSError, RuntimeError), tempfile.TemporaryFile(dir=folder()):
             return str(folder() / f"grammar-{__version__}-{sys.implementation.cache_tag}.lark")
     return False
