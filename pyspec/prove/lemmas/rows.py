@@ -154,9 +154,9 @@ def reach(of: Instance, seconds: float, most: int, seed: int = 0) -> Reach:
 def _walked_natively(machine: Machine, most: int, seed: int) -> list[State]:
     try:
         found = walks.sample(machine.instance, most, WALK, seed)
-    except (CannotBuild, CannotEmit, OSError):
+        return list(filter(machine.within_limits, map(machine.state, found or ())))
+    except (CannotBuild, CannotEmit, EvaluationError, OSError):
         return []
-    return list(filter(machine.within_limits, map(machine.state, found or ())))
 
 
 def _following(machine: Machine, level: list[State], seen: dict[State, None], until: float) -> list[State]:
