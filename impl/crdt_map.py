@@ -64,9 +64,14 @@ def integer(text: bytes) -> int | None:
     return int(text) if right and abs(int(text)) < LIMIT else None
 
 
+def absent(rows: Rows) -> bool:
+    """Whether all updates of a field are undone."""
+    return all(row.updates == row.undone for row in rows)
+
+
 def value(rows: Rows) -> bytes | None:
     """What a field shows."""
-    if all(row.updates == row.undone for row in rows):
+    if absent(rows):
         return None
     texts = [(row.stamp, row.actor, row.text) for row in rows if row.at]
     text = max(texts)[2] if texts else b"0"
@@ -141,7 +146,7 @@ class Maps(Keyed):
             gone = [field for field in dict.fromkeys(words) if value(known.get(field, ())) is not None]
             return len(gone), tuple([tuple(cleared(row)) for field in gone for row in known[field]]) or None
         pairs = dict(zip(words[::2], words[1::2], strict=True))
-        fresh = sum([all(row.updates == row.undone for row in known.get(field, ())) for field in pairs])
+        fresh = sum([absent(known.get(field, ())) for field in pairs])
         rows = [row for field, text in pairs.items() for row in written(known.get(field, ()), actor, field, text, now)]
         return OK if name == b"HMSET" else fresh, tuple(map(tuple, rows))
 

@@ -251,7 +251,8 @@ class Concretizer:
         values = {name: getattr(node, name) for name in kept}
         for name, stored in rewritten:
             values[name] = self._part(getattr(node, name), stored)
-        return kind(**values)  # type: ignore[no-any-return]
+        made: Node = kind(**values)
+        return made
 
     def _part(self, part: object, stored: bool) -> object:
         if isinstance(part, core.Expr):

@@ -30,7 +30,7 @@ FLAGS = (
     *("-std=gnu11", "-fPIC", "-shared", "-fvisibility=hidden", "-w", "-pthread"),
     *("-fno-strict-aliasing", "-fno-sanitize=all", "-fno-asynchronous-unwind-tables"),
 )
-#: With gcc this gives code about as fast as -O2 does in half the time; clang inlines too little below -O2.
+#: With gcc this gives code about as fast as -O2 does, and sooner; clang inlines too little below -O2.
 FAST = ("-O1", "-finline-small-functions", "-fno-tree-loop-optimize")
 CAREFUL = ("-O2",)
 #: For a short search: a third of the time to compile, code that takes two or three times as long.

@@ -58,9 +58,9 @@ class Encoder:
         self.spec, self.finite, self.flaws = spec, finite, flaws
         self.u = Universe(finite)
         self.u.number = self.number
-        counting = [one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op)]
-        self.u.configurations = set() if finite else halves.configurations(counting)
-        self.u.counted = {kind_name(one.args[0].type) for one in counting if one.op in ("succ", "pred", "index_of")}
+        operations = [one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op)]
+        self.u.configurations = set() if finite else halves.configurations(operations)
+        self.u.counted = {kind_name(one.args[0].type) for one in operations if one.op in ("succ", "pred", "index_of")}
         self.functions = {function.name: function for function in spec.functions}
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # by id: whether nothing in it can fail; it stays alive
