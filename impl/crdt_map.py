@@ -6,7 +6,6 @@ all increments that stand beside it. See specs/crdt_map.pspec; Baquero, Almeida,
 counters and a solution (2016).
 """
 
-from operator import itemgetter
 from random import Random
 from typing import Any, NamedTuple
 
@@ -54,7 +53,7 @@ def joined(a: Row, b: Row) -> Row:
 
 def cleared(row: Row) -> Row:
     """All updates that have been seen are undone."""
-    return row._replace(at=0, stamp=0, text=b"", undone=row.updates, less=row.added)
+    return Row(row.field, row.actor, row.updates, row.added, 0, 0, b"", row.updates, row.added)
 
 
 def integer(text: bytes) -> int | None:
@@ -81,10 +80,14 @@ def value(rows: Rows) -> bytes | None:
 
 def written(rows: Rows, actor: str, field: bytes, text: bytes, now: int) -> list[Row]:
     """Undo what has been seen of a field, and make one more update of it."""
-    known = {row.actor: cleared(row) for row in rows}
-    own, stamp = known.get(actor, Row(field, actor)), max(now, 1 + max([row.stamp for row in rows], default=0))
-    known[actor] = own._replace(updates=own.updates + 1, at=own.updates + 1, stamp=stamp, text=text)
-    return list(known.values())
+    found, updates, added, stamp = [], 0, 0, max(now, 1)
+    for row in rows:
+        stamp = max(stamp, row.stamp + 1)
+        if row.actor == actor:
+            updates, added = row.updates, row.added
+        else:
+            found.append(cleared(row))
+    return [*found, Row(field, actor, updates + 1, added, updates + 1, stamp, text, updates, added)]
 
 
 class Maps(Keyed):
@@ -110,14 +113,15 @@ class Maps(Keyed):
         """Row by row."""
         for field, rows in b.items():
             known = {row.actor: row for row in a.get(field, ())}
-            known |= {row.actor: joined(known.get(row.actor, row), row) for row in rows}
-            a = a.set(field, tuple([known[actor] for actor in sorted(known)]))
+            for row in rows:
+                known[row.actor] = joined(known.get(row.actor, row), row)
+            a = a.set(field, tuple(sorted(known.values())))
         return a
 
     def load(self, data: tuple[tuple[Any, ...], ...]) -> Held:
         """Rows by their fields."""
         found: dict[bytes, Rows] = {}
-        for row in sorted(data, key=itemgetter(0, 1)):
+        for row in sorted(data):
             found[row[0]] = (*found.get(row[0], ()), Row(*row))
         return Map(found)
 
@@ -145,9 +149,10 @@ class Maps(Keyed):
         if name == b"HDEL":
             gone = [field for field in dict.fromkeys(words) if value(known.get(field, ())) is not None]
             return len(gone), tuple([tuple(cleared(row)) for field in gone for row in known[field]]) or None
-        pairs = dict(zip(words[::2], words[1::2], strict=True))
-        fresh = sum([absent(known.get(field, ())) for field in pairs])
-        rows = [row for field, text in pairs.items() for row in written(known.get(field, ()), actor, field, text, now)]
+        fresh, rows = 0, []
+        for field, text in dict(zip(words[::2], words[1::2])).items():
+            fresh += absent(old := known.get(field, ()))
+            rows += written(old, actor, field, text, now)
         return OK if name == b"HMSET" else fresh, tuple(map(tuple, rows))
 
     def increment(self, rows: Rows, actor: str, words: list[bytes]) -> tuple[Result, Any]:

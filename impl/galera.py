@@ -14,13 +14,12 @@ from immutables import Map
 from impl import multi_paxos
 from impl.multi_paxos import Alive, MultiPaxos
 from impl.runtime.core.codec import check_of
-from impl.runtime.core.effects import Command, Failure, Reply, Request, Tick
+from impl.runtime.core.effects import BUSY, Command, Failure, Reply, Request, Tick
 from impl.runtime.core.packing import pack, unpack
 from impl.runtime.core.turn import Turn, timer
 from impl.runtime.services import keyspace
 from impl.runtime.services.keyspace import Draft, Keyspace
 from impl.runtime.services.machine import Results, StateMachine
-from impl.runtime.services.ordered import BUSY
 from impl.runtime.services.sessions import NONE
 from impl.runtime.services.timeless import STORE
 

@@ -13,8 +13,9 @@ from impl.galera import DEADLOCK, Database, State, WriteSet
 from impl.runtime.core.effects import Changed, Command, Request
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import Step, View
+from refinement.harness.services.gateway import replies
 from refinement.harness.services.lists import LISTS, ListClients
-from refinement.harness.services.ordered import OrderedMapping, replies
+from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 

@@ -12,7 +12,7 @@ from impl.runtime.services.documents.store import CONCERN, LOCAL, MAJORITY
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Rec
 from refinement.harness.mapping import Step, View
-from refinement.harness.services.ordered import replies
+from refinement.harness.services.gateway import replies
 from refinement.harness.services.tentative import TentativeMapping
 from refinement.harness.specification.walk import Walk
 

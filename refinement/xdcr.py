@@ -34,7 +34,7 @@ class DocumentMapping(StringsMapping):
 
     def kind_of(self, state: State) -> Any:
         """The policy that was chosen."""
-        return POLICIES[state.options.policy]  # type: ignore[attr-defined]  # the options of this protocol
+        return POLICIES[state.options.policy]
 
     def document(self, walk: Walk, key: bytes, held: Document | None) -> Rec:
         """A document as the specification has it."""

@@ -32,11 +32,12 @@ def canonical(state: State) -> tuple[Any, ...]:
     return (state.actor, state.shards)
 
 
+CORE = core.Sets()
 PROTOCOL = Protocol(
     name="crdt_set",
     codec=CODEC,
-    boot=core.boot,
-    step=core.step,
+    boot=CORE.boot,
+    step=CORE.step,
     observe=core.observe,
     reads=READS,
     writes=WRITES,

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from impl.crdt_set.orset import EMPTY, Delta, Shard, add, remove
+from impl.crdt_set.orset import EMPTY, Delta, add, remove
 from impl.crdt_set.state import State
 from impl.runtime.core.effects import OK, Command, Failure, Result, Status
 
@@ -26,14 +26,12 @@ def keys(s: State) -> list[bytes]:
 
 
 def _sadd(s: State, command: Command) -> Ran:
-    key, wanted = command[1], dict.fromkeys(command[2:])
-    fresh = sum(not has(s, key, member) for member in wanted)
-    deltas: Deltas = []
-    contexts: dict[int, Shard] = {}
-    for member in wanted:
-        number = s.number_of(key, member)
-        shard, delta = add(contexts.get(number, s.shard(number)), s.actor, (key, member))
-        contexts[number] = shard
+    key, fresh, deltas = command[1], 0, []
+    for member in dict.fromkeys(command[2:]):
+        old = s.shard(number := s.number_of(key, member))
+        fresh += not old.dots((key, member))
+        shard, delta = add(old, s.actor, (key, member))
+        s.put(number, shard)
         deltas.append((number, delta))
     return fresh, deltas
 
@@ -44,7 +42,9 @@ def removal(s: State, key: bytes, wanted: list[bytes]) -> Ran:
     for member in wanted:
         number = s.number_of(key, member)
         if has(s, key, member):
-            deltas.append((number, remove(s.shard(number), (key, member))[1]))
+            shard, delta = remove(s.shard(number), (key, member))
+            s.put(number, shard)
+            deltas.append((number, delta))
     return len(deltas), deltas
 
 
@@ -125,7 +125,7 @@ def check(command: Command) -> str | None:
 
 
 def run(s: State, command: Command) -> Ran:
-    """The reply to a command and the changes it makes; they are not yet in the state."""
+    """The reply to a command and the changes that it has made to the state."""
     found = COMMANDS.get(command[0])
     if found is None:
         return Failure("ERR unknown command"), []

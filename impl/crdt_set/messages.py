@@ -5,9 +5,10 @@ from dataclasses import dataclass
 
 from immutables import Map
 
-from impl.crdt_set.orset import Context, Delta, Dot, Shard, whole
+from impl.crdt_set.orset import Context, Delta, Shard, whole
 from impl.runtime.core.codec import Codec
 from impl.runtime.core.packing import pack
+from impl.runtime.services.gossip import Life
 
 Dots = tuple[tuple[str, int], ...]
 
@@ -21,13 +22,6 @@ class Piece:
     beyond: Dots
     rows: tuple[tuple[bytes, bytes, Dots], ...]
     whole: bool
-
-
-@dataclass(frozen=True, slots=True)
-class Life:
-    """Record: a life of this node has begun; its number is part of the actor's name."""
-
-    number: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,16 +58,11 @@ MESSAGES: tuple[type, ...] = (Change, Digest, Shards)
 CODEC = Codec((Piece, *RECORDS, *MESSAGES))
 
 
-def plain_dots(dots: frozenset[Dot]) -> Dots:
-    """Dots in order."""
-    return tuple(sorted(dots))
-
-
 def piece_of(number: int, delta: Delta) -> Piece:
     """A delta as plain data; equal deltas give equal pieces."""
-    rows = tuple((key, member, plain_dots(dots)) for (key, member), dots in delta.rows)
-    upto = tuple(sorted(delta.context.upto.items()))
-    return Piece(number, upto, plain_dots(delta.context.beyond), rows, delta.whole)
+    rows = tuple([(key, member, tuple(sorted(dots))) for (key, member), dots in delta.rows])
+    upto = tuple(sorted(delta.context.upto.items())) if delta.context.upto else ()
+    return Piece(number, upto, tuple(sorted(delta.context.beyond)), rows, delta.whole)
 
 
 def delta_of(piece: Piece) -> Delta:

@@ -103,10 +103,10 @@ class Delta:
 
 def add(shard: Shard, actor: str, element: Element) -> tuple[Shard, Delta]:
     """Add an element: a fresh dot takes the place of those seen."""
-    dot = frozenset((shard.context.next(actor),))
-    seen = dot | shard.dots(element)
-    delta = Delta(NO_CONTEXT.add(seen), ((element, dot),))
-    return Shard(shard.context.add(dot), shard.put(element, dot).keys), delta
+    (key, member), dot = element, shard.context.next(actor)
+    members, dots = shard.keys.get(key, EMPTY), frozenset((dot,))
+    delta = Delta(NO_CONTEXT.add(dots | members.get(member, NO_DOTS)), ((element, dots),))
+    return Shard(shard.context.add(dots), shard.keys.set(key, members.set(member, dots))), delta
 
 
 def remove(shard: Shard, element: Element) -> tuple[Shard, Delta]:

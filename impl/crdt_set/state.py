@@ -1,43 +1,27 @@
 """The state of one replica of a set."""
 
 import zlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from immutables import Map
 
-from impl.crdt_set.orset import NO_SHARD, Shard
+from impl.crdt_set.orset import EMPTY, NO_SHARD, Shard
+from impl.runtime.services import gossip
 
 
-@dataclass(frozen=True, slots=True)
-class Options:
-    """What an operator may set; `gossip_ticks` between two rounds of gossip, at most `piece_rows` elements in one."""
+@dataclass(frozen=True)
+class Options(gossip.Options):
+    """What an operator may set, besides: at most `piece_rows` elements in one round of gossip."""
 
-    shards: int = 64
-    gossip_ticks: int = 4
     piece_rows: int = 20_000
-    compact_records: int = 5000
 
 
 @dataclass
-class State:
-    """Everything a node knows. `actor` is the name under which this life of the node gives dots."""
+class State(gossip.State):
+    """A replica. The members of one key are spread over all shards."""
 
-    me: str
-    members: tuple[str, ...]
     options: Options
-    actor: str = ""
-    life: int = 0
-    shards: Map[int, Shard] = field(default_factory=Map)
-    marks: Map[int, bytes] = field(default_factory=Map)
-    quiet: int = 0
-    records: int = 0
-    cursor: int = 0
-
-    def copy(self) -> "State":
-        """A working copy that shares every value."""
-        state = State.__new__(State)
-        state.__dict__.update(self.__dict__)
-        return state
+    shards: Map[int, Shard] = EMPTY
 
     def shard(self, number: int) -> Shard:
         """A shard, empty if nothing was ever in it."""

@@ -11,14 +11,12 @@ from impl.pbft.core import Agreement
 from impl.pbft.messages import Operation
 from impl.pbft.replica import LARGEST
 from impl.pbft.state import Call, State
-from impl.runtime.core.effects import Command, Failure, Request
+from impl.runtime.core.effects import BUSY, UNKNOWN, Command, Failure, Request
 from impl.runtime.core.packing import pack
 from impl.runtime.core.turn import Turn
 
 SIGNED = b"SIGNED"
-BUSY = Failure("BUSY too many requests are waiting, try again")
 FORGED = Failure("ERR this is not signed by its client, or no command")
-UNKNOWN = Failure("UNKNOWN the outcome of this command is not known")
 NOT_DONE = Failure("CLUSTERDOWN not enough replicas could be reached in time")
 OLD = Failure("UNKNOWN a later operation of this client was executed")
 TOO_LARGE = Failure("ERR too much at once")

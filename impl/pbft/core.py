@@ -33,6 +33,7 @@ class Agreement(Core):
     """How replicas agree on an operation for each number, and forget what all of them need no longer."""
 
     def __init__(self, machine: StateMachine) -> None:
+        super().__init__()
         self.machine = machine
 
     def executed(self, turn: Turn[State], operation: Operation) -> None:

@@ -5,32 +5,17 @@ pre-vote (9.6), the quorum check (6.2), read index (6.4), snapshots (5), single-
 correction of 2015), leadership transfer (3.10) and client sessions (6.3).
 """
 
-from random import Random
 from typing import Any
 
 from impl.raft import core
-from impl.raft.machine import decode_batch
 from impl.raft.messages import CODEC, MESSAGES, RECORDS, Entry, Kind
-from impl.raft.state import State
 from impl.runtime.core.effects import Command
 from impl.runtime.core.protocol import Protocol
+from impl.runtime.core.turn import untimed
 from impl.runtime.services import commands
 from impl.runtime.services.commands import READS, WRITES
-
-
-def workload(random: Random) -> Command:
-    """A command of a simulated client: few keys, so that clients meet."""
-    key = b"k%d" % random.randrange(4)
-    value = b"%d" % random.randrange(1000)
-    choices: tuple[Command, ...] = (
-        (b"GET", key),
-        (b"SET", key, value),
-        (b"INCR", b"counter"),
-        (b"DEL", key),
-        (b"SET", key, value, b"NX", b"PX", b"%d" % random.randrange(1, 3000)),
-        (b"APPEND", b"history", b"%d," % random.randrange(10)),
-    )
-    return random.choice(choices)
+from impl.runtime.services.keys import workload
+from impl.runtime.services.sessions import decode_batch
 
 
 def check(command: Command) -> str | None:
@@ -50,14 +35,6 @@ def describe(value: Any) -> Any:
     return plain
 
 
-TIMERS = frozenset(("clock", "wall", "ahead", "compared", "elapsed", "jitter", "beat", "applied_bytes"))
-
-
-def canonical(state: State) -> tuple[Any, ...]:
-    """A state without its timers."""
-    return tuple(value for name, value in state.__dict__.items() if name not in TIMERS)
-
-
 PROTOCOL = Protocol(
     name="raft",
     codec=CODEC,
@@ -71,6 +48,6 @@ PROTOCOL = Protocol(
     check=check,
     workload=workload,
     quiet_notes=frozenset(("commit",)),
-    canonical=canonical,
+    canonical=untimed,
     describe=describe,
 )

@@ -1,8 +1,9 @@
 """What is committed is applied, answered, and in time folded into a snapshot."""
 
-from impl.raft import compaction, gateway, machine
-from impl.raft.messages import Kind
+from impl.raft import compaction, machine
+from impl.raft.gateway import GATEWAY
 from impl.raft.state import Turn
+from impl.runtime.services import sessions
 
 
 def commit(turn: Turn, index: int) -> None:
@@ -22,7 +23,6 @@ def go_on(turn: Turn) -> None:
     while s.applied < s.commit and size < s.options.step_bytes:
         size += len(s.log.entry(s.applied + 1).data)
         apply_next(turn)
-    gateway.serve_reads(turn)
     compaction.compact_if_long(turn)
 
 
@@ -30,10 +30,6 @@ def apply_next(turn: Turn) -> None:
     """Apply one entry and tell its client, if that is ours."""
     s = turn.s
     entry = s.log.entry(s.applied + 1)
-    s.machine, outcome = machine.apply(s.machine, entry, s.options.most_sessions)
-    s.applied = entry.index
+    s.replica, outcome = sessions.apply(GATEWAY.machine, s.replica, machine.ordered(entry), s.options.most_sessions)
     s.applied_bytes += len(entry.data) + 32
-    if outcome is not None:
-        gateway.settle(turn, outcome)
-    elif entry.kind == Kind.OPEN:
-        gateway.opened(turn, entry.index)
+    GATEWAY.applied(turn, entry.kind, outcome)

@@ -8,9 +8,8 @@ from impl.raft import config, machine
 from impl.raft.messages import Appended, Hard, Install, Snapshot, Start
 from impl.raft.state import NO_PIECES, State, Turn, pieces_of
 from impl.runtime.core.effects import Rewrite, Save
-
-ENTRY_BYTES = 200
-"""What an entry takes in memory, beside its data."""
+from impl.runtime.services import sessions
+from impl.runtime.services.copies import ENTRY_BYTES
 
 
 def records_of(s: State) -> tuple[Any, ...]:
@@ -42,10 +41,10 @@ def save(turn: Turn) -> None:
     rest = (Hard(s.term, s.vote), Start(entry.index, entry.term, entry.time))
     later = s.log.between(s.applied + 1, s.log.last)
     turn.note("save", index=s.applied)
-    turn.out.append(Save(pieces(header, s.machine, (*rest, Appended(later)) if later else rest)))
+    turn.out.append(Save(pieces(header, s.replica, (*rest, Appended(later)) if later else rest)))
 
 
-def pieces(header: Snapshot, whole: machine.Machine, rest: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+def pieces(header: Snapshot, whole: sessions.Replica, rest: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
     """The records of a large snapshot: its data, piece by piece, and what else a disk needs to hold."""
     offset = 0
     for part in machine.dump_parts(whole):
@@ -75,7 +74,7 @@ def compact(turn: Turn) -> None:
     term = s.log.term_at(s.applied)
     time = s.log.entry(s.applied).time
     members = config.at(s, s.applied)
-    s.snapshot = Snapshot(s.applied, term or 0, time, members, machine.dump(s.machine))
+    s.snapshot = Snapshot(s.applied, term or 0, time, members, machine.dump(s.replica))
     s.pieces, s.saving = NO_PIECES, None
     s.configs = tuple([(index, config) for index, config in s.configs if index > s.applied])
     s.log = s.log.compact(max(s.log.base, s.applied - s.options.keep_entries))

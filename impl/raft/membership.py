@@ -5,6 +5,8 @@ from dataclasses import replace
 from impl.raft import config, election, spreading
 from impl.raft.messages import Admin, AdminReply, Kind, Members
 from impl.raft.state import LEADER, State, Turn, committed_in_term
+from impl.runtime.core.effects import OK, UNKNOWN, Failure, Request
+from impl.runtime.services import gateway
 
 CLOSE = 10
 """A learner this few entries behind is made a voter."""
@@ -50,6 +52,34 @@ def removed(members: Members, node: str) -> Members | str:
         tuple(learner for learner in members.learners if learner != node),
         tuple(known for known in members.addresses if known[0] != node),
     )
+
+
+def order(turn: Turn, request: Request) -> None:
+    """An order of our client. It is numbered like a read, and sent once: its outcome may stay unknown."""
+    s, number = turn.s, turn.s.clients.read + 1
+    gateway.change(turn, read=number)
+    s.admin = s.admin.set(number, (request.ticket, 0))
+    if s.leader is not None:
+        words = tuple(word for word in request.commands[0][1:] if type(word) is bytes)
+        turn.send(s.leader, Admin(number, words), held=False)
+
+
+def on_admin_reply(turn: Turn, sender: str, message: AdminReply) -> None:
+    """An order has been carried out or refused."""
+    s = turn.s
+    if message.id in s.admin:
+        turn.reply(s.admin[message.id][0], (OK if message.error is None else Failure(message.error),))
+        s.admin = s.admin.delete(message.id)
+
+
+def age_orders(turn: Turn) -> None:
+    """Orders that have waited too long have an unknown outcome."""
+    s = turn.s
+    for number, (ticket, age) in sorted(s.admin.items()):
+        s.admin = s.admin.set(number, (ticket, age + 1))
+        if age >= s.options.give_up_ticks:
+            s.admin = s.admin.delete(number)
+            turn.reply(ticket, (UNKNOWN,))
 
 
 def on_admin(turn: Turn, sender: str, message: Admin) -> None:

@@ -35,9 +35,9 @@ def admit(turn: Turn) -> None:
 def fresh_index(turn: Turn) -> int:
     """The commit index; where keys can expire, an entry first carries the time forward, so that reads see it."""
     s = turn.s
-    if s.machine.keys.volatile and log_time(s) >= s.log.last_time + s.options.clock_grain:
+    if s.replica.value.volatile and log_time(s) >= s.log.last_time + s.options.clock_grain:
         return spreading.propose(turn, Kind.NOOP, b"")
-    return s.log.last if s.machine.keys.volatile else s.commit
+    return s.log.last if s.replica.value.volatile else s.commit
 
 
 def quorum_round(s: State) -> int:

@@ -2,7 +2,8 @@
 
 from dataclasses import replace
 
-from impl.raft import compaction, config, election, gateway, machine, reads, replication, spreading
+from impl.raft import compaction, config, election, machine, reads, replication, spreading
+from impl.raft.gateway import GATEWAY
 from impl.raft.log import Log
 from impl.raft.messages import Install, InstallReply, Snapshot
 from impl.raft.state import LEADER, NO_PIECES, State, Turn
@@ -46,13 +47,13 @@ def install(turn: Turn, snapshot: Snapshot) -> None:
     else:
         s.log, s.configs = Log(snapshot.index, snapshot.term, snapshot.time), ()
     s.snapshot, s.pieces, s.saving = snapshot, NO_PIECES, None
-    s.machine = machine.load(snapshot.data)
-    s.commit = s.applied = snapshot.index
+    s.replica = machine.load(snapshot.data, snapshot.index, snapshot.time)
+    s.commit = snapshot.index
     s.applied_bytes = 0
     config.refresh(turn)
     turn.note("install", index=snapshot.index)
     turn.out.append(compaction.rewrite(s))
-    gateway.catch_up(turn)
+    GATEWAY.find_answers(turn)
 
 
 def on_install_reply(turn: Turn, sender: str, message: InstallReply) -> None:

@@ -13,20 +13,13 @@ from impl.raft import spreading
 from impl.raft.messages import Kind
 from impl.raft.state import State, Turn, committed_in_term, log_time
 from impl.runtime.core.packing import pack
+from impl.runtime.services.keys import NOTICED
 
 EVERY = 1000
 """Milliseconds after which the time is written down again while keys can expire, and the clocks are compared."""
 
 CLOSE = 2000
 """Milliseconds by which the leader's wall clock may differ from what others are heard to say: messages take time."""
-
-NOTICED = 500
-"""Milliseconds by which the wall clock must have moved against the log's time to be told to all."""
-
-
-def wall_clock(s: State) -> int:
-    """What a clock on the wall would show, as the cluster has it."""
-    return log_time(s) + s.machine.keys.offset
 
 
 def follow(s: State) -> None:
@@ -64,7 +57,7 @@ def begin(turn: Turn, patient: bool) -> None:
     wall = s.wall if wall is None else wall
     s.ahead = s.log.last_time - s.clock
     if wall is not None:
-        move(turn, wall - s.machine.keys.offset)
+        move(turn, wall - s.replica.value.offset)
     compare(turn)
     early, s.early = s.early, ()
     for data in early:
@@ -89,11 +82,11 @@ def compare(turn: Turn) -> None:
     wall = agreed(s, len(s.members.voters) // 2 + 1)
     if wall is None or s.ahead is None:
         return
-    if not s.machine.keys.volatile and s.applied == s.log.last:
+    if not s.replica.value.volatile and s.applied == s.log.last:
         move(turn, wall)
     offset = wall - s.ahead
     mute = any(other.active and other.wall is None for node, other in s.progress.items() if node != s.me)
-    if abs(offset - s.machine.keys.offset) >= NOTICED and not mute:
+    if abs(offset - s.replica.value.offset) >= NOTICED and not mute:
         spreading.propose(turn, Kind.NOOP, pack(offset))
 
 
@@ -105,5 +98,5 @@ def tick(turn: Turn) -> None:
         return
     if s.clock - s.compared >= EVERY:
         compare(turn)
-    if s.machine.keys.volatile and log_time(s) >= s.log.last_time + EVERY:
+    if s.replica.value.volatile and log_time(s) >= s.log.last_time + EVERY:
         spreading.propose(turn, Kind.NOOP, b"")

@@ -15,6 +15,7 @@ from impl.redis_lock.state import State
 from impl.runtime.core.effects import Command
 from impl.runtime.core.packing import unpack
 from impl.runtime.core.protocol import Protocol
+from impl.runtime.core.turn import untimed
 from impl.runtime.services.commands import READS, WRITES, check
 
 
@@ -41,13 +42,9 @@ def describe(value: Any) -> Any:
     return plain | {"commands": unpack(value.data)}
 
 
-TIMERS = frozenset(("clock", "wall", "ahead", "ticks", "quiet", "waited", "jitter", "sent_at", "uncompacted"))
-
-
 def canonical(state: State) -> tuple[Any, ...]:
     """A state without its timers; whether the vote is bound counts."""
-    plain = tuple(value for name, value in state.__dict__.items() if name not in TIMERS)
-    return (*plain, state.quiet < state.options.wait_ticks)
+    return (*untimed(state), state.quiet < state.options.wait_ticks)
 
 
 PROTOCOL = Protocol(

@@ -11,21 +11,18 @@ from dataclasses import replace
 from impl.redis_lock import stream
 from impl.redis_lock.messages import Answer, Ask
 from impl.redis_lock.state import LEADER, LIVES, Asked, Follower, Pending, Served, State, Turn, data_time
-from impl.runtime.core.effects import Command, Failure, Request, Result
+from impl.runtime.core.effects import BUSY, NO_LEADER, UNKNOWN, Command, Request, Result
 from impl.runtime.services.commands import execute, valid_command
 
-BUSY = Failure("BUSY too many requests are waiting, try again")
-UNKNOWN = Failure("UNKNOWN the outcome of this command is not known")
-NO_LEADER = Failure("CLUSTERDOWN no leader could be reached in time")
 IDS = 1 << 30
 """How many questions a node numbers in one life."""
 
 
-def on_request(turn: Turn, request: Request) -> None:
+def request(turn: Turn, request: Request) -> None:
     """Commands of our own clients."""
     s = turn.s
     if len(s.asked) + len(s.pending) >= s.options.most_pending:
-        turn.reply(request.ticket, (BUSY,) * len(request.commands))
+        turn.reply(request.ticket, (BUSY,) * len(request.commands), held=True)
         return
     if s.role == LEADER:
         serve(turn, s.me, request.ticket, request.commands, request.reads)
@@ -46,7 +43,7 @@ def submit_waiting(turn: Turn) -> None:
             s.last_question += 1
             s.questions = s.questions.set(s.last_question, ticket)
             s.asked = s.asked.set(ticket, replace(asked, sent=s.promise.epoch, number=s.last_question))
-            turn.send(s.leader, Ask(s.next_id + s.last_question, asked.commands, asked.reads))
+            turn.send(s.leader, Ask(s.next_id + s.last_question, asked.commands, asked.reads), held=False)
 
 
 def next_leader(turn: Turn) -> None:
@@ -57,7 +54,7 @@ def next_leader(turn: Turn) -> None:
         asked = taken_back(s, ticket)
         if not asked.reads:
             s.asked = s.asked.delete(ticket)
-            turn.reply(ticket, (UNKNOWN,) * len(asked.commands))
+            turn.reply(ticket, (UNKNOWN,) * len(asked.commands), held=True)
     submit_waiting(turn)
 
 
@@ -89,7 +86,7 @@ def on_ask(turn: Turn, sender: str, message: Ask) -> None:
     if s.role != LEADER or not valid or len(s.pending) >= s.options.most_pending:
         if s.ticks >= s.options.wait_ticks:  # else it may have been done before we started
             remember(s, sender, message.id)
-            turn.send(sender, Answer(message.id, ()))
+            turn.send(sender, Answer(message.id, ()), held=False)
     else:
         remember(s, sender, message.id)
         serve(turn, sender, message.id, message.commands, message.reads)
@@ -119,7 +116,7 @@ def on_answer(turn: Turn, sender: str, message: Answer) -> None:
     taken_back(s, ticket)
     if message.results:
         s.asked = s.asked.delete(ticket)
-        turn.reply(ticket, message.results)
+        turn.reply(ticket, message.results, held=True)
 
 
 def quorum_round(s: State) -> int:
@@ -148,9 +145,9 @@ def confirm(turn: Turn) -> None:
 def answer(turn: Turn, pending: Pending, results: tuple[Result, ...]) -> None:
     """Give results to our own client or to the node that asked."""
     if pending.origin == turn.s.me:
-        turn.reply(pending.id, results)
+        turn.reply(pending.id, results, held=True)
     else:
-        turn.send(pending.origin, Answer(pending.id, results), held=True)
+        turn.send(pending.origin, Answer(pending.id, results))
 
 
 def drop_pending(turn: Turn) -> None:
@@ -169,7 +166,7 @@ def tick(turn: Turn) -> None:
         if asked.age >= s.options.give_up_ticks:
             taken_back(s, ticket)
             s.asked = s.asked.delete(ticket)
-            turn.reply(ticket, ((UNKNOWN if asked.sent else NO_LEADER),) * len(asked.commands))
+            turn.reply(ticket, ((UNKNOWN if asked.sent else NO_LEADER),) * len(asked.commands), held=True)
         else:
             s.asked = s.asked.set(ticket, replace(asked, age=asked.age + 1))
     if s.leader is not None:

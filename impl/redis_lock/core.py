@@ -1,13 +1,13 @@
 """The pure core: `boot` from records, `step` by events."""
 
-from types import ModuleType
 from typing import Any
 
 from impl.redis_lock import clients, failover, messages, stream
 from impl.redis_lock.messages import Change, Image, Promise
 from impl.redis_lock.state import LEADER, Options, State, Turn
-from impl.runtime.core.effects import Effect, Event, Nudge, Peers, Receive, Request, Tick
+from impl.runtime.core.effects import Effect, Peers, Request, Tick
 from impl.runtime.core.protocol import Setup
+from impl.runtime.core.turn import Core
 
 IDS = clients.IDS
 
@@ -34,55 +34,46 @@ def restore(state: State, record: Any) -> None:
         state.uncompacted += 1
 
 
-HANDLERS: dict[type, tuple[ModuleType, str]] = {
-    messages.Claim: (failover, "on_claim"),
-    messages.Grant: (failover, "on_grant"),
-    messages.Beat: (failover, "on_beat"),
-    messages.BeatReply: (failover, "on_beat_reply"),
-    messages.Stream: (stream, "on_stream"),
-    messages.Sync: (stream, "on_sync"),
-    messages.Ask: (clients, "on_ask"),
-    messages.Answer: (clients, "on_answer"),
-}
+class Locks(Core):
+    """Which part takes which event."""
 
+    parts = (failover, stream, clients)
 
-def step(state: State, event: Event) -> tuple[State, tuple[Effect, ...]]:
-    """The state after an event, and what the host must do, in order. `state` itself stays as it is."""
-    turn = Turn(state)
-    s = turn.s
-    s.clock = max(s.clock, event.clock)
-    if type(event) is Receive:
-        module, name = HANDLERS[type(event.message)]
-        getattr(module, name)(turn, event.sender, event.message)
-    elif type(event) is Tick:
-        s.wall = event.wall - s.clock if event.wall else None
+    def request(self, turn: Turn, event: Request) -> None:
+        """Commands of our clients."""
+        clients.request(turn, event)
+
+    def ticked(self, turn: Turn, event: Tick) -> None:
+        """One tick of time."""
+        turn.s.wall = event.wall - turn.s.clock if event.wall else None
         failover.tick(turn, event.random)
         stream.tick(turn)
         clients.tick(turn)
-    elif type(event) is Request:
-        clients.on_request(turn, event)
-    elif type(event) is Nudge:
-        nudge(turn, event.order)
-    if s.role == LEADER and any(pending.round > s.round for pending in s.pending):
-        failover.beat(turn)
-        clients.confirm(turn)
-    return s, tuple(turn.out)
+
+    def nudged(self, turn: Turn, order: str) -> None:
+        """What an operator, or an explorer without clocks, orders."""
+        s = turn.s
+        if order == "campaign" and s.role != LEADER:
+            failover.claim(turn, pre=True)
+        elif order == "wait":
+            s.quiet = s.waited = s.options.wait_ticks
+        elif order == "heartbeat" and s.role == LEADER:
+            failover.beat(turn)
+        elif order == "resign" and s.role == LEADER:
+            failover.become_replica(turn, None)
+            s.quiet = s.waited = 0
+        elif order == "compact":
+            stream.compact(turn)
+
+    def finish(self, turn: Turn) -> None:
+        """Results wait for a round that begins after them."""
+        s = turn.s
+        if s.role == LEADER and any(pending.round > s.round for pending in s.pending):
+            failover.beat(turn)
+            clients.confirm(turn)
 
 
-def nudge(turn: Turn, order: str) -> None:
-    """What an operator, or an explorer without clocks, orders."""
-    s = turn.s
-    if order == "campaign" and s.role != LEADER:
-        failover.claim(turn, pre=True)
-    elif order == "wait":
-        s.quiet = s.waited = s.options.wait_ticks
-    elif order == "heartbeat" and s.role == LEADER:
-        failover.beat(turn)
-    elif order == "resign" and s.role == LEADER:
-        failover.become_replica(turn, None)
-        s.quiet = s.waited = 0
-    elif order == "compact":
-        stream.compact(turn)
+step = Locks().step
 
 
 def observe(state: State) -> dict[str, Any]:

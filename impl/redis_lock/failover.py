@@ -14,8 +14,8 @@ from impl.redis_lock.state import (
     State,
     Turn,
     data_time,
-    majority,
 )
+from impl.runtime.core.turn import majority
 
 
 def promise(turn: Turn, epoch: int, leader: str) -> None:
@@ -57,8 +57,8 @@ def claim(turn: Turn, pre: bool) -> None:
     if not pre:
         s.quiet = 0
         promise(turn, epoch, s.me)
-    turn.send(s.me, Grant(epoch, True, pre), held=True)
-    turn.broadcast(Claim(epoch, s.at, pre))
+    turn.send(s.me, Grant(epoch, True, pre))
+    turn.broadcast(Claim(epoch, s.at, pre), held=False)
 
 
 def in_lease(s: State) -> bool:
@@ -83,7 +83,7 @@ def on_claim(turn: Turn, sender: str, message: Claim) -> None:
         become_replica(turn, None)
         s.quiet = s.waited = 0
     granted = granted or (again and not message.pre)
-    turn.send(sender, Grant(message.epoch if granted else s.promise.epoch, granted, message.pre), held=True)
+    turn.send(sender, Grant(message.epoch if granted else s.promise.epoch, granted, message.pre))
 
 
 def on_grant(turn: Turn, sender: str, message: Grant) -> None:
@@ -98,7 +98,7 @@ def on_grant(turn: Turn, sender: str, message: Grant) -> None:
     if message.epoch != asked or s.role != (PRECLAIMANT if message.pre else CLAIMANT):
         return
     s.granted |= {sender}
-    if not majority(s, len(s.granted)):
+    if not majority(s.members, s.granted):
         return
     if message.pre:
         claim(turn, pre=False)
@@ -124,21 +124,21 @@ def beat(turn: Turn) -> None:
     s = turn.s
     s.round += 1
     s.sent_at = (*s.sent_at[-64:], (s.round, s.ticks))
-    turn.broadcast(Beat(s.promise.epoch, s.round))
+    turn.broadcast(Beat(s.promise.epoch, s.round), held=False)
 
 
 def on_beat(turn: Turn, sender: str, message: Beat) -> None:
     """A leader is there."""
     s = turn.s
     if message.epoch < s.promise.epoch:
-        turn.send(sender, BeatReply(s.promise.epoch, 0, s.at))
+        turn.send(sender, BeatReply(s.promise.epoch, 0, s.at), held=False)
         return
     promise(turn, message.epoch, sender)
     if s.role != REPLICA:
         become_replica(turn, sender)
     s.quiet = s.waited = 0
     follow(turn, sender)
-    turn.send(sender, BeatReply(message.epoch, message.round, s.at), held=True)
+    turn.send(sender, BeatReply(message.epoch, message.round, s.at))
 
 
 def on_beat_reply(turn: Turn, sender: str, message: BeatReply) -> None:

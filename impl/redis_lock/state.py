@@ -6,7 +6,9 @@ from typing import Any
 from immutables import Map
 
 from impl.redis_lock.messages import Change, Position, Promise
-from impl.runtime.core.effects import Command, Effect, Note, Persist, Reply, Result, Send
+from impl.runtime.core import turn
+from impl.runtime.core.effects import Command, Result
+from impl.runtime.core.turn import timer
 from impl.runtime.services.keyspace import Keyspace
 
 REPLICA, PRECLAIMANT, CLAIMANT, LEADER = "replica", "preclaimant", "claimant", "leader"
@@ -107,16 +109,16 @@ class State:
     at: Position = START
     role: str = REPLICA
     leader: str | None = None
-    clock: int = 0
-    wall: int | None = None
-    ahead: int | None = None
-    ticks: int = 0
-    quiet: int = 0
-    waited: int = 0
-    jitter: int | None = None
+    clock: int = timer()
+    wall: int | None = timer(None)
+    ahead: int | None = timer(None)
+    ticks: int = timer()
+    quiet: int = timer()
+    waited: int = timer()
+    jitter: int | None = timer(None)
     granted: frozenset[str] = frozenset()
     round: int = 0
-    sent_at: tuple[tuple[int, int], ...] = ()
+    sent_at: tuple[tuple[int, int], ...] = timer(())
     followers: Map[str, Follower] = field(default_factory=Map)
     start: Position = START
     backlog: tuple[Change, ...] = ()
@@ -125,52 +127,12 @@ class State:
     questions: Map[int, int] = field(default_factory=Map)
     last_question: int = 0
     served: Map[str, tuple[Served, ...]] = field(default_factory=Map)
-    uncompacted: int = 0
-
-    def copy(self) -> "State":
-        """A working copy that shares every value."""
-        state = State.__new__(State)
-        state.__dict__.update(self.__dict__)
-        return state
+    uncompacted: int = timer()
 
 
-class Turn:
-    """One step in the making."""
-
-    __slots__ = ("out", "s")
-
-    def __init__(self, state: State) -> None:
-        self.s = state.copy()
-        self.out: list[Effect] = []
-
-    def send(self, to: str, message: Any, held: bool = False) -> None:
-        """Send a message."""
-        self.out.append(Send(to, message, held))
-
-    def broadcast(self, message: Any) -> None:
-        """Send a message to every other node."""
-        for node in self.s.members:
-            if node != self.s.me:
-                self.send(node, message)
-
-    def persist(self, *records: Any) -> None:
-        """Write records."""
-        self.out.append(Persist(records))
-
-    def reply(self, ticket: int, results: tuple[Result, ...]) -> None:
-        """Answer a client, once what it was told is on the disk."""
-        self.out.append(Reply(ticket, results, held=True))
-
-    def note(self, name: str, **fields: Any) -> None:
-        """Tell the trace."""
-        self.out.append(Note(name, tuple(fields.items())))
+Turn = turn.Turn[State]
 
 
 def data_time(s: State) -> int:
     """The time of the data now, as far as this node knows: it passes evenly, also where another node leads."""
     return s.keys.now if s.ahead is None else max(s.keys.now, s.clock + s.ahead)
-
-
-def majority(s: State, count: int) -> bool:
-    """Whether so many nodes are more than half."""
-    return 2 * count > len(s.members)

@@ -8,13 +8,11 @@ from impl.runtime.core.effects import Command, Result, Rewrite
 from impl.runtime.core.packing import Unreadable, pack, unpack
 from impl.runtime.services import keyspace
 from impl.runtime.services.commands import execute
+from impl.runtime.services.keys import KEYS
 from impl.runtime.services.keyspace import Keyspace
 
 EVERY = 1000
 """Milliseconds after which the replicas are told the time again."""
-
-NOTICED = 500
-"""Milliseconds by which the leader's wall clock must have moved against the time of the data to be told to all."""
 
 
 def write(turn: Turn, commands: tuple[Command, ...]) -> tuple[Result, ...]:
@@ -26,7 +24,7 @@ def write(turn: Turn, commands: tuple[Command, ...]) -> tuple[Result, ...]:
     s.at = Position(change.epoch, change.offset)
     s.backlog = (*s.backlog[-s.options.backlog :], change)
     turn.persist(change)
-    turn.broadcast(Stream(s.promise.epoch, before, (change,)))
+    turn.broadcast(Stream(s.promise.epoch, before, (change,)), held=False)
     compact_if_long(turn)
     return results
 
@@ -39,8 +37,8 @@ def tick(turn: Turn) -> None:
     if not s.keys.volatile and s.wall is not None:
         s.ahead = max(s.ahead or 0, s.wall)  # nothing depends on the time now
     offset = s.keys.offset if s.wall is None else s.clock + s.wall - data_time(s)
-    if abs(offset - s.keys.offset) >= NOTICED:
-        write(turn, ((b"CLOCK", b"%d" % offset),))
+    if (command := KEYS.tell(s.keys, offset)) is not None:
+        write(turn, (command,))
     elif s.keys.volatile:
         write(turn, ())
 
@@ -88,9 +86,9 @@ def feed(turn: Turn, node: str, at: Position) -> None:
     ours = at.epoch == s.promise.epoch or at == s.start
     missing = tuple([change for change in s.backlog if change.offset > at.offset])
     if ours and missing and missing[0].offset == at.offset + 1:
-        turn.send(node, Stream(s.promise.epoch, at, missing))
+        turn.send(node, Stream(s.promise.epoch, at, missing), held=False)
     elif at != s.at:
-        turn.send(node, Sync(s.promise.epoch, image(s)))
+        turn.send(node, Sync(s.promise.epoch, image(s)), held=False)
 
 
 def image(s: State) -> Image:

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from impl.raft import PROTOCOL, TIMERS, messages
+from impl.raft import PROTOCOL, messages
 from impl.raft.state import CANDIDATE, LEADER, State
+from impl.runtime.core.turn import untimed
 from pyspec.model.data.values import Atom, Rec, Value
 from refinement.harness.mapping import ProtocolMapping, View
 from refinement.harness.specification.walk import Walk
@@ -149,13 +150,9 @@ class RaftAbstraction(ProtocolMapping):
 
     def alike(self, state: State) -> Any:
         """Without timers, without the order of the members, and without the random numbers of an idle gateway."""
-        plain = {**state.__dict__, "members": frozenset(state.members.everyone)}
-        gateway = state.gateway
-        if not gateway.writes and not gateway.reads and gateway.session is None:
-            plain["gateway"] = gateway.opening
-        if not state.snapshot.index:
-            plain["snapshot"] = None
-        return tuple(value for name, value in plain.items() if name not in TIMERS)
+        clients = None if state.clients.idle else state.clients
+        snapshot = state.snapshot if state.snapshot.index else None
+        return untimed(state, members=frozenset(state.members.everyone), clients=clients, snapshot=snapshot)
 
     def beyond(self, state: State) -> bool:
         """Near the end of the specification's terms or log."""

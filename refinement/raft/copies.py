@@ -15,8 +15,8 @@ from refinement.harness.specification.walk import Walk
 def demands(walk: Walk, step: Step) -> Iterator[str]:
     """Everything that is wrong with a step, as far as copies are concerned."""
     s = step.after
-    if step.before is None or s.applied != step.before.applied or s.machine is not step.before.machine:
-        dump = machine.dump(s.machine)
+    if step.before is None or s.applied != step.before.applied or s.replica is not step.before.replica:
+        dump = machine.dump(s.replica)
         if walk.remember(("machine", s.applied), dump) != dump:
             yield f"{step.node} has another state machine after entry {s.applied} than another node had"
     if s.applied > s.commit:

@@ -38,7 +38,7 @@ def paced(walk: Walk, step: Step) -> Iterator[str]:
     if s.log is before.log:
         return
     told = isinstance(step.event, Receive) and isinstance(step.event.message, Append)
-    free = not before.machine.keys.volatile or not s.machine.keys.volatile
+    free = not before.replica.value.volatile or not s.replica.value.volatile
     for entry in s.log.between(max(s.log.base, before.log.last) + 1, s.log.last):
         least = s.log.entry(entry.index - 1).time if entry.index - 1 > s.log.base else s.log.base_time
         time = expected(walk, step, least)
@@ -53,7 +53,7 @@ def timely(walk: Walk, step: Step) -> Iterator[str]:
     """Where keys can expire, the index of a read is that of an entry as old as the read, so that it sees what has."""
     s = step.after
     known = {(read.origin, read.id) for read in step.before.reads if read.index is not None}
-    for read in s.reads if s.machine.keys.volatile else ():
+    for read in s.reads if s.replica.value.volatile else ():
         if read.index is None or (read.origin, read.id) in known or not s.log.base < read.index <= s.log.last:
             continue
         time, now = s.log.entry(read.index).time, expected(walk, step, s.log.last_time)

@@ -20,11 +20,12 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
-from impl.redis_lock import PROTOCOL, TIMERS
+from impl.redis_lock import PROTOCOL
 from impl.redis_lock.messages import Answer, BeatReply, Grant, Position, Stream, Sync
 from impl.redis_lock.state import START, State
 from impl.runtime.core.effects import Command, Failure, Receive, Reply
 from impl.runtime.core.packing import unpack
+from impl.runtime.core.turn import untimed
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec, Value
 from refinement.harness.mapping import ProtocolMapping, Step, View
@@ -214,11 +215,8 @@ class LockMapping(ProtocolMapping):
 
     def alike(self, state: State) -> Any:
         """Without timers, without the order of the members, and without the numbers of requests if none waits."""
-        plain = {**state.__dict__, "members": frozenset(state.members)}
-        if not state.asked:
-            plain["next_id"] = plain["last_question"] = 0
-        bound = state.quiet < state.options.wait_ticks
-        return (bound, *(value for name, value in plain.items() if name not in TIMERS))
+        numbers = {} if state.asked else {"next_id": 0, "last_question": 0}
+        return (state.quiet < state.options.wait_ticks, *untimed(state, members=frozenset(state.members), **numbers))
 
     def worlds(self) -> dict[str, Bounds]:
         """Elections with the votes free or bound; a lock that is taken and released."""

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from impl.redis_lock.clients import IDS, NO_LEADER
+from impl.redis_lock.clients import IDS
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Change, Claim, Grant, Position, Stream, Sync
 from impl.redis_lock.state import LEADER, LIVES, REPLICA, TOKENS_PER_EPOCH
-from impl.runtime.core.effects import Nudge, Persist, Receive, Reply, Request, Send, Tick
+from impl.runtime.core.effects import NO_LEADER, Nudge, Persist, Receive, Reply, Request, Send, Tick
 from impl.runtime.core.packing import unpack
 from refinement.harness.mapping import Step
 from refinement.harness.specification.walk import Walk

@@ -115,7 +115,7 @@ def hunt_raft(seed: int, seconds: float = 25.0) -> None:
     simulation.run(seconds)
     check_counter(simulation.history)
     states = [host.node.state for host in simulation.hosts.values() if host.node is not None]
-    if len({state.applied for state in states}) == 1 and len({machine.dump(state.machine) for state in states}) > 1:
+    if len({state.applied for state in states}) == 1 and len({machine.dump(state.replica) for state in states}) > 1:
         raise Broken("the state machines differ after the same log")
     late = [call for call in simulation.history if call.invoked > 0.8 * seconds * SECOND]
     if not late or any(call.returned is None or isinstance(call.result, Failure) for call in late[:-5]):

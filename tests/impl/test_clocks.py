@@ -143,5 +143,5 @@ def test_replicas_stay_alike_beside_one_of_the_first_version(old: str | None, mo
     for node in NODES:
         drive.run.inject(Jump(node, HOUR))
     drive.run.run(10)
-    offsets = [host.node.state.machine.keys.offset for host in drive.run.hosts.values() if host.node is not None]
+    offsets = [host.node.state.replica.value.offset for host in drive.run.hosts.values() if host.node is not None]
     assert all(abs(offset - (0 if old else HOUR)) < 2000 for offset in offsets), offsets

@@ -11,10 +11,11 @@ from typing import Any
 import pytest
 import redis
 
-from impl.raft import PROTOCOL, machine
-from impl.raft.machine import Batch
+from impl.raft import PROTOCOL
 from impl.raft.messages import CODEC, Append, Entry, Forward, Kind
 from impl.runtime.processes import certs, cluster, plan
+from impl.runtime.services import sessions
+from impl.runtime.services.sessions import Batch
 from tests.impl import fuzz
 from tests.impl.live import Live, running, until
 
@@ -150,11 +151,11 @@ def test_a_replayed_session_takes_effect_once(live: Live) -> None:
     with live.client(leader) as client, dial(live, leader, context) as connection:
         client.set("settled", 1)
         before = cluster.status(live.folder)[leader]["last"]
-        opening = Forward(int(Kind.OPEN), (machine.encode_open("replayer", 77),))
+        opening = Forward(int(Kind.OPEN), (sessions.encode_open("replayer", 77),))
         connection.sendall(framed(CODEC.encode(opening)))
         until(lambda: cluster.status(live.folder)[leader]["applied"] == before + 1)
         for seq in (1, 2):
-            batch = machine.encode_batch(Batch(before + 1, seq, 0, ((b"INCR", b"replayed"),)))
+            batch = sessions.encode_batch(Batch(before + 1, seq, 0, ((b"INCR", b"replayed"),)))
             connection.sendall(framed(CODEC.encode(Forward(int(Kind.BATCH), (batch,)))) * 3)
         until(lambda: cluster.status(live.folder)[leader]["applied"] == before + 7)
         assert client.get("replayed") == b"2"

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from impl.raft import gateway
+from impl.runtime.core import effects
 from impl.runtime.core.effects import Command, Failure
 from impl.runtime.services import keyspace
 from impl.runtime.services.commands import COMMANDS, execute, valid_command
@@ -60,7 +60,7 @@ def test_every_command_is_among_the_random_ones() -> None:
 def test_an_error_of_a_command_is_served() -> None:
     _, (wrong,) = execute(Keyspace(), ((b"INCRBY", b"k", b"x"),), EPOCH)
     assert isinstance(wrong, Failure) and not redis_model.unserved(wrong)
-    assert all(map(redis_model.unserved, (gateway.BUSY, gateway.UNKNOWN, gateway.NO_LEADER)))
+    assert all(map(redis_model.unserved, (effects.BUSY, effects.UNKNOWN, effects.NO_LEADER)))
 
 
 @pytest.mark.parametrize("seed", range(20))

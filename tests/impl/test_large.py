@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from impl.raft import PROTOCOL, gateway, machine
-from impl.raft.machine import Batch, Machine
 from impl.raft.messages import CODEC, Append, Forward, Hard
 from impl.raft.state import pieces_of
 from impl.runtime.core.effects import OK, Effect, Event, Send
 from impl.runtime.schedule import Order, Weather
+from impl.runtime.services import sessions
 from impl.runtime.services.commands import execute
-from impl.runtime.services.keyspace import Keyspace
+from impl.runtime.services.keyspace import PART, Keyspace
+from impl.runtime.services.sessions import Batch, Replica
 from impl.runtime.simulator import Simulation
 from impl.runtime.storage.store import Write
 from impl.runtime.storage.volumes import Volumes
@@ -21,12 +22,12 @@ from impl.runtime.storage.volumes import Volumes
 NODES = ("n1", "n2", "n3")
 
 
-def filled(count: int, offset: int = 0) -> Machine:
+def filled(count: int, offset: int = 0) -> Replica:
     keys = Keyspace(offset=offset)
     commands = [
         (b"SET", b"key%d" % number, b"v" * (number % 50), b"PX", b"%d" % (1 + number)) for number in range(count)
     ]
-    return Machine(execute(keys, commands, 1000)[0])
+    return Replica(execute(keys, commands, 1000)[0])
 
 
 @pytest.mark.parametrize("count", [0, 1, 15, 16, 2000, 70_000])
@@ -34,7 +35,7 @@ def test_parts_of_a_dump_give_the_machine_back(count: int) -> None:
     whole = filled(count, offset=count % 2)
     parts = list(machine.dump_parts(whole))
     assert machine.load(b"".join(parts)) == whole == machine.load(machine.dump(whole))
-    assert max(map(len, parts)) < 2 * machine.PART
+    assert max(map(len, parts)) < 2 * PART
 
 
 def test_pieces_are_found_by_offset() -> None:
@@ -66,7 +67,7 @@ def test_clusters_with_large_data_go_on_after_crashes_and_lagging_nodes() -> Non
         assert all(state.snapshot.index > 50 for state in states)
         assert all(state.pieces.parts or state.snapshot.data for state in states)  # the latter where it was installed
         assert any(state.pieces.parts for state in states)
-        assert len({machine.dump(state.machine) for state in states}) == 1
+        assert len({machine.dump(state.replica) for state in states}) == 1
 
 
 def test_volumes_give_back_what_was_written_whenever_a_node_stops(tmp_path: Path) -> None:
@@ -101,7 +102,7 @@ def test_volumes_give_back_what_was_written_whenever_a_node_stops(tmp_path: Path
 
 def test_entries_go_to_the_leader_in_messages_that_it_takes() -> None:
     items = tuple(
-        machine.encode_batch(Batch(1, seq, 0, ((b"SET", b"k", b"x" * size),))) for seq, size in enumerate(SIZES)
+        sessions.encode_batch(Batch(1, seq, 0, ((b"SET", b"k", b"x" * size),))) for seq, size in enumerate(SIZES)
     )
     portions = list(gateway.portions(items))
     assert tuple(item for portion in portions for item in portion) == items

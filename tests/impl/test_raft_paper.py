@@ -29,6 +29,8 @@ from impl.raft.messages import (
 from impl.raft.state import CANDIDATE, FOLLOWER, LEADER, PRECANDIDATE
 from impl.runtime.core.effects import Nudge, Persist, Receive, Reply, Request, Rewrite, Send, Tick
 from impl.runtime.core.protocol import Setup
+from impl.runtime.services import sessions
+from impl.runtime.services.commands import execute
 
 NODES = ("n1", "n2", "n3")
 
@@ -323,26 +325,26 @@ def test_a_leader_reads_only_after_committing_in_its_own_term() -> None:
 
 def test_a_command_sent_again_takes_effect_once() -> None:
     drive = Drive(Hard(1, None))
-    opening = entry(1, 1, Kind.OPEN, machine.encode_open("n9", 3))
-    batch = machine.encode_batch(machine.Batch(1, 1, 0, ((b"INCR", b"key"),)))
+    opening = entry(1, 1, Kind.OPEN, sessions.encode_open("n9", 3))
+    batch = sessions.encode_batch(sessions.Batch(1, 1, 0, ((b"INCR", b"key"),)))
     twice = (opening, entry(2, 1, Kind.BATCH, batch), entry(3, 1, Kind.BATCH, batch))
     drive.receive("n2", Append(1, 0, 0, twice, 3, 1))
-    assert machine.read(drive.state.machine, ((b"GET", b"key"),)) == (b"1",)
-    assert drive.state.machine.sessions[1].answers[1] == (1,)
+    assert execute(drive.state.replica.value, ((b"GET", b"key"),), 0)[1] == (b"1",)
+    assert drive.state.replica.sessions[1].answers[1] == (1,)
 
 
 def test_a_command_of_an_unknown_session_has_no_effect() -> None:
     drive = Drive(Hard(1, None))
-    batch = machine.encode_batch(machine.Batch(77, 1, 0, ((b"INCR", b"key"),)))
+    batch = sessions.encode_batch(sessions.Batch(77, 1, 0, ((b"INCR", b"key"),)))
     drive.receive("n2", Append(1, 0, 0, (entry(1, 1, Kind.BATCH, batch),), 1, 1))
-    assert machine.read(drive.state.machine, ((b"GET", b"key"),)) == (None,)
+    assert execute(drive.state.replica.value, ((b"GET", b"key"),), 0)[1] == (None,)
 
 
 def test_entries_that_replicas_cannot_execute_never_enter_the_log() -> None:
     drive = elected()
     last = drive.state.log.last
-    wrong = (b"", b"\xc1", machine.encode_batch(machine.Batch(0, 0, 0, ((b"NO",),))))
-    wrong += (machine.encode_batch(machine.Batch(0, 0, 0, ((b"EXEC", ((b"k", b"x"),), ()),))),)
+    wrong = (b"", b"\xc1", sessions.encode_batch(sessions.Batch(0, 0, 0, ((b"NO",),))))
+    wrong += (sessions.encode_batch(sessions.Batch(0, 0, 0, ((b"EXEC", ((b"k", b"x"),), ()),))),)
     drive.receive("n2", Forward(int(Kind.BATCH), wrong))
     drive.receive("n2", Forward(int(Kind.MEMBERS), (b"\x93\x90\x90\x90",)))
     drive.receive("n2", Forward(99, (b"x",)))
@@ -367,7 +369,7 @@ def test_a_snapshot_replaces_the_log_and_keeps_everything_else() -> None:
     again = Drive(*rewrite.records, *records)
     assert (again.state.term, again.state.vote) == (1, "n1")
     assert again.state.log == drive.state.log
-    assert machine.dump(again.state.machine) == machine.dump(drive.state.machine)
+    assert machine.dump(again.state.replica) == machine.dump(drive.state.replica)
     assert again.state.commit == 5
 
 
@@ -378,13 +380,13 @@ def test_a_follower_that_is_far_behind_is_sent_the_snapshot() -> None:
     follower = Drive(me="n3")
     reply = only(follower.receive("n1", install), InstallReply)
     assert (reply.done, follower.state.commit, follower.state.log.last) == (True, 5, 5)
-    assert machine.dump(follower.state.machine) == machine.dump(drive.state.machine)
+    assert machine.dump(follower.state.replica) == machine.dump(drive.state.replica)
     assert any(isinstance(effect, Rewrite) for effect in follower.effects)
 
 
 def test_a_snapshot_that_covers_a_prefix_keeps_the_entries_after_it() -> None:
     follower = Drive(Hard(1, None), logs(1, 1, 1))
-    snapshot = Snapshot(2, 1, 0, follower.state.members, machine.dump(machine.Machine()))
+    snapshot = Snapshot(2, 1, 0, follower.state.members, machine.dump(machine.EMPTY))
     follower.receive("n2", Install(1, snapshot, 0, len(snapshot.data), 1))
     assert (follower.state.log.base, follower.state.log.last) == (2, 3)
 
@@ -456,7 +458,7 @@ def test_a_client_is_answered_when_its_command_is_committed() -> None:
     drive.receive("n2", AppendReply(1, True, 2, 0, 0, 0))
     assert not [effect for effect in drive.effects if isinstance(effect, Reply)], "the session is open"
     drive.receive("n2", AppendReply(1, True, drive.state.log.last, 0, 0, 0))
-    assert drive.state.gateway.writes == machine.NONE
+    assert drive.state.clients.writes == sessions.NONE
 
 
 def test_a_step_leaves_its_state_as_it_was() -> None:

@@ -10,18 +10,19 @@ from immutables import Map
 
 from impl.raft import PROTOCOL as RAFT
 from impl.raft import reads
-from impl.raft.gateway import NO_LEADER, UNKNOWN
 from impl.raft.messages import AppendReply, Entry, InstallReply, Kind, Members
-from impl.raft.state import LeaderRead, PendingWrite, Progress
+from impl.raft.state import LeaderRead, Progress
 from impl.redis_lock import PROTOCOL as LOCKS
 from impl.redis_lock import messages, stream
 from impl.redis_lock.clients import IDS
 from impl.redis_lock.state import START, Follower
-from impl.runtime.core.effects import Event, Nudge, Receive, Reply, Request, Tick
+from impl.runtime.core.effects import NO_LEADER, UNKNOWN, Event, Nudge, Receive, Reply, Request, Tick
 from impl.runtime.core.protocol import Protocol, Setup
 from impl.runtime.services.commands import execute
+from impl.runtime.services.gateway import Call
 from impl.runtime.services.keyspace import Keyspace
 from refinement.harness.mapping import Step
+from refinement.harness.services import gateway
 from refinement.harness.specification.walk import Position, Walk
 from refinement.raft import MAPPING as RAFT_MAPPING
 from refinement.raft import elections, serving
@@ -37,7 +38,6 @@ Demands = Callable[[Walk, Step], Iterator[str]]
 def leader(protocol: Protocol, **fields: Any) -> Any:
     """A state of n1 that leads."""
     state, _ = protocol.boot(Setup("n1", NODES, {}), (), 0, 1)
-    state = state.copy()
     for name, value in {"role": "leader", "leader": "n1", **fields}.items():
         setattr(state, name, value)
     return state
@@ -128,19 +128,17 @@ def test_a_lock_of_an_earlier_epoch_has_a_token_of_this_one_in_a_write_as_well()
 
 def test_a_batch_whose_session_is_gone_is_answered_all_the_same() -> None:
     before = raft_leader()
-    before.gateway = replace(before.gateway, session=5, writes=Map({1: PendingWrite(7, ((b"INCR", b"x"),))}))
-    walk = Walk(RAFT_MAPPING.abstract, Position(RAFT_MAPPING.abstract.initial), RAFT_MAPPING.free)
-    walk.remember(("tried", "n1", 5, 1), True)
+    before.clients = replace(before.clients, session=5, writes=Map({1: Call(7, ((b"INCR", b"x"),), False)}))
     for result, wrong in ((3, False), (UNKNOWN, False), (NO_LEADER, True)):
         step = Step("n1", Tick(0, 0), before, raft_leader(), (Reply(7, (result,)),))
-        assert any("may be executed" in problem for problem in serving.denied_too_early(walk, step)) is wrong
+        assert any("may be executed" in problem for problem in gateway.denied_too_early(step)) is wrong
 
 
 def test_a_read_may_wait_for_the_next_acknowledgement_when_there_are_other_voters() -> None:
     state = raft_leader()
     state.members = Members(("n1", "n2"), ("n3",))
     state.log = state.log.append((Entry(1, 3, 0, int(Kind.NOOP), b""),))
-    state.commit = state.applied = 1
+    state.commit, state.replica = 1, replace(state.replica, applied=1)
     state.round, state.reads = 6, (LeaderRead("n3", 1, 1, 6),)
     state.progress = Map({"n1": Progress(match=1), "n2": Progress(match=1), "n3": Progress(match=1, round=6)})
 

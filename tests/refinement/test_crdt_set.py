@@ -21,7 +21,7 @@ def test_simulated_clusters_take_steps_of_the_specification() -> None:
     ("name", "kind"),
     [
         ("union_merge", "step"),
-        ("context_not_joined", "step"),
+        ("context_not_joined", "recovery"),
         ("adds_without_fresh_dot", "step"),
         ("removes_with_whole_context", "demand"),
         ("answers_before_flush", "hasty"),

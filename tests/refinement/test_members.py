@@ -70,7 +70,7 @@ def test_a_mistake_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_configuration_that_a_snapshot_has_replaced_never_held() -> None:
     lost = Entry(1, 1, 0, int(Kind.MEMBERS), config.encode(Members(("n1", "n2"))))
     before, _ = core.boot(Setup("n3", MAPPING.nodes, {}), (Hard(1, "n3"), Appended((lost,))), 0, 1)
-    data = machine.dump(machine.Machine())
+    data = machine.dump(machine.EMPTY)
     install = Install(2, Snapshot(4, 2, 0, Members(MAPPING.nodes), data), 0, len(data), 1)
     event = Receive("n1", install)
     after, effects = core.step(before, event)

@@ -59,7 +59,7 @@ def test_a_slow_election_after_the_last_fault_is_no_mistake() -> None:
         ("commits_without_majority", "step"),
         ("acks_before_flush", "hasty"),
         ("snapshot_without_vote", "recovery"),
-        ("always_cuts", "stopped"),
+        ("always_cuts", "step"),
         ("numbers_go_on", "demand"),
         ("session_returns", "demand"),
         ("denies_the_lost", "demand"),

@@ -1,5 +1,7 @@
 """The lock service step by step against its specification and its leases: clean as it is, rejected with a mistake."""
 
+from copy import copy
+
 import pytest
 from immutables import Map
 
@@ -54,7 +56,7 @@ def test_a_copy_may_lose_everything_to_a_leader_that_has_nothing() -> None:
     empty, effects = core.boot(Setup("n2", MAPPING.nodes, dict(MAPPING.options)), records, 0, 1)
     refiner = Refiner(MAPPING)
     position = refiner.check(refiner.start(), Step("n2", None, None, empty, effects, 0, records))
-    state = empty.copy()
+    state = copy(empty)
     state.role, state.followers = "leader", Map({"n1": Follower(), "n3": Follower()})
     take = Request(1, ((b"SET", b"lock", b"c1", b"NX", b"PX", b"1000"),))
     for event in (take, Receive("n3", Beat(2, 1)), Receive("n3", Sync(2, stream.image(empty)))):
@@ -69,12 +71,12 @@ def test_a_copy_that_comes_again_may_be_older_than_what_has_run_out() -> None:
     empty, effects = core.boot(Setup("n2", MAPPING.nodes, dict(MAPPING.options)), (Promise(1, "n2"),), 0, 1)
     refiner = Refiner(MAPPING)
     position = refiner.check(refiner.start(), Step("n2", None, None, empty, effects, 0, (Promise(1, "n2"),)))
-    leads = empty.copy()
+    leads = copy(empty)
     leads.role, leads.followers = "leader", Map({"n1": Follower(), "n3": Follower()})
     take = Request(1, ((b"SET", b"lock", b"c1", b"NX", b"PX", b"1000"),))
     held, effects = core.step(leads, take)
     position = refiner.check(position, Step("n2", take, leads, held, effects))
-    swept = held.copy()
+    swept = copy(held)
     swept.keys, _ = execute(held.keys, ((b"GET", b"lock"),), 2000)
     assert not swept.keys.items
     state = held

@@ -37,6 +37,9 @@ Result: TypeAlias = Any
 """A reply to one command: None, int, bytes, Status, Failure, a tuple or a frozenset of results."""
 
 OK = Status("OK")
+BUSY = Failure("BUSY too many requests are waiting, try again")
+UNKNOWN = Failure("UNKNOWN the outcome of this command is not known")
+NO_LEADER = Failure("CLUSTERDOWN no leader could be reached in time")
 
 
 @dataclass(frozen=True, slots=True)

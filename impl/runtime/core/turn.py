@@ -6,7 +6,7 @@ Fields of a state that only measure time are declared with `timer()`: they do no
 import typing
 from collections.abc import Collection, Mapping
 from dataclasses import field, fields
-from functools import cached_property
+from functools import cache
 from typing import Any, ClassVar, Generic, TypeVar
 
 from impl.runtime.core.effects import (
@@ -42,6 +42,11 @@ class Turn(Generic[S]):
         """Send a message; a held one waits for what has been persisted."""
         self.out.append(Send(to, message, held))
 
+    def broadcast(self, message: Any, held: bool = True) -> None:
+        """Send a message to all other `members` of the state."""
+        s: Any = self.s
+        self.out += [Send(node, message, held) for node in s.members if node != s.me]
+
     def persist(self, *records: Any) -> None:
         """Write records."""
         self.out.append(Persist(records))
@@ -65,43 +70,54 @@ class Core:
 
     orders: ClassVar[Mapping[str, str]] = {}
     """What an operator, or an explorer without clocks, may order, and the name of the method that does it."""
+    parts: ClassVar[tuple[object, ...]] = ()
+    """Modules and objects that have further handlers `on_...`, where a protocol is more than one file."""
+    turn: ClassVar[type[Turn[Any]]] = Turn
 
-    def request(self, turn: Turn[Any], event: Request) -> None:
+    def __init__(self) -> None:
+        self.handlers = self._find_handlers()
+
+    def request(self, turn: Any, event: Request) -> None:
         """Commands of this node's clients."""
         raise NotImplementedError
 
-    def ticked(self, turn: Turn[Any], event: Tick) -> None:
+    def ticked(self, turn: Any, event: Tick) -> None:
         """A tick has passed."""
 
-    def saved(self, turn: Turn[Any], event: Saved) -> None:
+    def nudged(self, turn: Any, order: str) -> None:
+        """An order; one that is not known does nothing."""
+        if order in self.orders:
+            getattr(self, self.orders[order])(turn)
+
+    def saved(self, turn: Any, event: Saved) -> None:
         """What a Save asked for is durable."""
 
-    def finish(self, turn: Turn[Any]) -> None:
+    def finish(self, turn: Any) -> None:
         """The end of a step."""
 
-    @cached_property
-    def handlers(self) -> dict[type, str]:
-        """The name of the method for each class of messages: that with which its last argument is annotated."""
+    def _find_handlers(self) -> dict[type, tuple[object, str]]:
+        """Who has the handler for each class of messages, and its name. Its last argument is annotated with that."""
         found = {}
-        for name in sorted(dir(type(self))):
-            if name.startswith("on_") and getattr(type(self), name) is not None:
-                hints = typing.get_type_hints(getattr(type(self), name))
-                hints.pop("return", None)
-                found[list(hints.values())[-1]] = name
+        for part in (self, *self.parts):
+            for name in dir(part):
+                if name.startswith("on_") and getattr(part, name) is not None:
+                    hints = typing.get_type_hints(getattr(part, name))
+                    hints.pop("return", None)
+                    found[list(hints.values())[-1]] = (part, name)
         return found
 
     def step(self, state: Any, event: Event) -> Stepped:
         """The state after an event, and what the host must do, in order. `state` itself stays as it is."""
-        turn = Turn(state)
+        turn = self.turn(state)
         turn.s.clock = max(turn.s.clock, event.clock)
         if type(event) is Receive:
-            getattr(self, self.handlers[type(event.message)])(turn, event.sender, event.message)
+            getattr(*self.handlers[type(event.message)])(turn, event.sender, event.message)
         elif type(event) is Tick:
             self.ticked(turn, event)
         elif type(event) is Request:
             self.request(turn, event)
-        elif type(event) is Nudge and event.order in self.orders:
-            getattr(self, self.orders[event.order])(turn)
+        elif type(event) is Nudge:
+            self.nudged(turn, event.order)
         elif type(event) is Saved:
             self.saved(turn, event)
         self.finish(turn)
@@ -113,9 +129,15 @@ def timer(default: Any = 0) -> Any:
     return field(default=default, compare=False)
 
 
-def untimed(state: Any) -> tuple[Any, ...]:
-    """A state as a hashable value, without its timers."""
-    return tuple([getattr(state, one.name) for one in fields(state) if one.compare])
+def untimed(state: Any, **others: Any) -> tuple[Any, ...]:
+    """A state as a hashable value, without its timers; with other values for some fields."""
+    values = state.__dict__ | others
+    return tuple([values[name] for name in _compared(state.__class__)])
+
+
+@cache
+def _compared(kind: Any) -> tuple[str, ...]:
+    return tuple([one.name for one in fields(kind) if one.compare])
 
 
 def majority(members: tuple[str, ...], nodes: Collection[str]) -> bool:

@@ -13,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TextIO
 
 from impl.runtime.core.effects import (
+    BUSY,
     Command,
     Effect,
     Event,
-    Failure,
     Nudge,
     Receive,
     Request,
@@ -283,7 +283,7 @@ class Host:
     def _submit(self, commands: tuple[Command, ...], reads: bool, done: Done, size: int) -> None:
         """Take a client's run; runs of one moment go to the core together."""
         if self._pending > MOST_PENDING or self._failure is not None:
-            done((Failure("BUSY too many requests are waiting, try again"),) * len(commands))
+            done((BUSY,) * len(commands))
             return
         self._pending += len(commands)
         self._asked[reads].append((commands, done, size))

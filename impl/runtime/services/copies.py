@@ -108,6 +108,7 @@ class Copies:
     """The copies of one state machine. Methods take the turn of a step; the state has `copy` and `options`."""
 
     def __init__(self, machine: StateMachine) -> None:
+        super().__init__()
         self.machine = machine
 
     def records(self, s: Any) -> tuple[Any, ...]:

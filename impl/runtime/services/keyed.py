@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar
 
 from impl.runtime.core.effects import OK, Command, Failure, Result, Status
-from impl.runtime.services.joined import DataType, Item, Parts
+from impl.runtime.services.joined import FIRST, DataType, Item, Parts
 from impl.runtime.services.patterns import matcher
 
 Usage = tuple[int, int | None, bool]
@@ -64,11 +64,11 @@ class Keyed(DataType):
 
     def parts(self, command: Command, items: Callable[[], Iterable[Item]]) -> Parts:
         """A command on several keys, or on all of them, is one on each."""
+        if command[0] not in GENERAL or command[0] == b"TYPE":
+            return (command,), FIRST
         name, *words = command
         if name in (b"DEL", b"UNLINK", b"EXISTS"):
             return [(b"EXISTS" if name == b"EXISTS" else b"DEL", key) for key in words], sum
-        if name not in GENERAL or name == b"TYPE":
-            return super().parts(command, items)
         keys = sorted([key for key, held in items() if self.shown(held) is not None])
         if name in (b"FLUSHDB", b"FLUSHALL"):
             return [(b"DEL", key) for key in keys], lambda results: OK

@@ -78,19 +78,24 @@ class Outcome:
     early: bool = False
 
 
-def batch_entry(batch: Batch) -> tuple[Kind, bytes]:
-    """A batch to be ordered."""
-    return Kind.BATCH, pack((batch.session, batch.seq, batch.acked, batch.commands))
+def encode_batch(batch: Batch) -> bytes:
+    """The data of a BATCH entry."""
+    return pack((batch.session, batch.seq, batch.acked, batch.commands))
 
 
-def open_entry(owner: str, nonce: int) -> tuple[Kind, bytes]:
-    """The wish for a session."""
-    return Kind.OPEN, pack((owner, nonce))
+def unowned(*commands: Command) -> bytes:
+    """The data of a BATCH entry that is of no session, and is never sent again."""
+    return encode_batch(Batch(0, 0, 0, commands))
 
 
-def batch_of(entry: Entry) -> Batch:
-    """The batch in an entry that passed `valid`."""
-    return Batch(*unpack(entry.data))
+def encode_open(owner: str, nonce: int) -> bytes:
+    """The data of an OPEN entry: the wish for a session."""
+    return pack((owner, nonce))
+
+
+def decode_batch(data: bytes) -> Batch:
+    """The batch in data that passed `valid`."""
+    return Batch(*unpack(data))
 
 
 def valid(machine: StateMachine, kind: int, data: bytes) -> bool:
@@ -111,7 +116,7 @@ def apply(machine: StateMachine, replica: Replica, entry: Entry, most: int) -> t
     """The replica after the next entry, and what its owner should learn. There are at most `most` sessions."""
     replica = replace(replica, applied=replica.applied + 1, time=max(replica.time, entry.time))
     if entry.kind == Kind.BATCH:
-        return _apply_batch(machine, replica, batch_of(entry))
+        return _apply_batch(machine, replica, decode_batch(entry.data))
     if entry.kind == Kind.OPEN:
         owner, nonce = unpack(entry.data)
         return _open(replica, owner, nonce, most), None

@@ -9,13 +9,13 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import Request, Tick
+from impl.runtime.core.effects import BUSY, UNKNOWN, Request, Tick
 from impl.runtime.core.turn import Turn, timer
 from impl.runtime.services import ordered, sessions
 from impl.runtime.services.copies import Decided, first_of
 from impl.runtime.services.machine import Results
-from impl.runtime.services.ordered import BUSY, UNKNOWN, Ordered
-from impl.runtime.services.sessions import NONE, Batch, Entry, Replica
+from impl.runtime.services.ordered import Ordered
+from impl.runtime.services.sessions import NONE, Entry, Kind, Replica
 
 
 @dataclass(frozen=True)
@@ -107,8 +107,7 @@ class Tentative(Ordered):
         if len(s.tail) >= s.options.most_unsafe or len(s.owed) >= s.options.most_pending:
             turn.reply(event.ticket, (BUSY,) * len(event.commands))
             return
-        kind, data = sessions.batch_entry(Batch(0, 0, 0, event.commands))
-        entry = Entry(int(kind), self.time(s), data)
+        entry = Entry(int(Kind.BATCH), self.time(s), sessions.unowned(*event.commands))
         before = self.after(s, s.written, s.end)
         s.written, outcome = sessions.apply(self.machine, before, entry, s.options.most_sessions)
         assert outcome is not None and outcome.results is not None

@@ -7,7 +7,7 @@ does to that what a dumb model of it does.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from functools import cached_property
 from typing import Any, ClassVar
 
 from impl.runtime.core.effects import Command, Persist, Receive, Reply, Request, Send
@@ -35,6 +35,11 @@ class JoinedMapping(ProtocolMapping):
     """The command that shows what is under a key."""
     changes: ClassVar[tuple[Command, ...]]
     """Changes of one key, for small worlds."""
+
+    @cached_property
+    def service(self) -> Joined:
+        """Works out fingerprints."""
+        return Joined(self.kind)
 
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
         """What leaves a node is on its disk; a fingerprint says nothing."""
@@ -72,7 +77,7 @@ class JoinedMapping(ProtocolMapping):
 
     def compared(self, step: Step, digest: Digest) -> Iterator[str]:
         """Who hears of other fingerprints than its own tells what it knows, if that is anything."""
-        marks = Joined(self.kind).fingerprints(replace(step.after))
+        marks = [self.service.mark(step.after, shard) for shard in range(step.after.options.shards)]
         differ = [n for n, mark in enumerate(digest.marks) if mark != marks[n] and step.after.shards.get(n)]
         told = [effect for effect in step.effects if isinstance(effect, Send) and isinstance(effect.message, Change)]
         if bool(differ) != bool(told):

@@ -2,7 +2,7 @@
 told.
 
 A protocol's own part is the order of the entries. What follows from it is judged here: all replicas are the same after
-the same entries, and what a dumb model of the commands says; a batch takes effect once; a read is fresh.
+the same entries, and clients are told what `gateway` demands.
 """
 
 from __future__ import annotations
@@ -11,20 +11,16 @@ from collections.abc import Iterator, Mapping
 from random import Random
 from typing import Any, ClassVar
 
-from impl.runtime.core.effects import Command, Persist, Reply, Request, Send
-from impl.runtime.services.ordered import Clients, Forward, State
-from impl.runtime.services.sessions import Entry, Kind, Replica, batch_of
+from impl.runtime.core.effects import Command
+from impl.runtime.core.turn import untimed
+from impl.runtime.services.ordered import State
+from impl.runtime.services.sessions import Entry, Replica
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.services import histories
+from refinement.harness.services import gateway, histories
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
-
-
-def replies(step: Step) -> list[Reply]:
-    """What a step answers to clients."""
-    return [effect for effect in step.effects if isinstance(effect, Reply)]
 
 
 class OrderedMapping(histories.StoreClients, ProtocolMapping):
@@ -57,10 +53,7 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
 
     def alike(self, state: State) -> Any:
         """Without timers, and without the random numbers of a node whose clients have asked for nothing."""
-        clients = state.clients
-        idle = not clients.writes and not clients.reads and clients.session is None
-        plain = dict(zip(state.__dataclass_fields__, self.protocol.canonical(state), strict=False))
-        return tuple({**plain, "clients": (clients.made, clients.asked) if idle else clients}.values())
+        return untimed(state, clients=None if state.clients.idle else state.clients)
 
     # ---------------------------------------------------------------------------------------- every step
 
@@ -81,95 +74,8 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
         if replica.applied < step.before.executed:
             yield f"{step.node} goes back from {step.before.executed} entries to {replica.applied}"
         walk.facts = walk.facts.set(("most",), max(replica.applied, walk.facts.get(("most",), 0)))
-        yield from self.applied(step)
-        yield from self.numbered(step)
-        yield from self.fresh(walk, step)
-        yield from self.denied_too_early(walk, step)
-
-    def applied(self, step: Step) -> Iterator[str]:
-        """What entries do to the keys, and what their clients are told, by a dumb model."""
-        before: Replica = step.before.copy.replica
-        after: Replica = step.after.copy.replica
-        entries = dict(self.executed(step))
-        if not entries or len(entries) < after.applied - before.applied:
-            return
-        now, model = before.time, redis_model.model_of(self.keys(before.value), before.time)
-        last = {number: session.last for number, session in before.sessions.items()}
-        used = {number: session.used for number, session in before.sessions.items()}
-        results: dict[tuple[int, int], Any] = {}
-        for place, entry in entries.items():
-            now = max(now, entry.time)
-            if entry.kind == Kind.OPEN:
-                if len(last) >= step.after.options.most_sessions:  # the one that was not used for longest goes
-                    del last[min(last, key=lambda number: (used[number], number))]
-                last[place], used[place] = 0, now
-            elif entry.kind == Kind.BATCH:
-                batch = batch_of(entry)
-                if batch.session == 0 or last.get(batch.session) == batch.seq - 1:
-                    if batch.session:
-                        last[batch.session], used[batch.session] = batch.seq, now
-                    results[batch.session, batch.seq] = tuple(
-                        redis_model.execute(model, command, now) for command in batch.commands
-                    )
-        wrong = redis_model.difference(model, self.keys(after.value), now)
-        if wrong is not None:
-            yield f"after entries {before.applied + 1} to {after.applied}: {wrong}"
-        found = {number: session.last for number, session in after.sessions.items()}
-        if found != last:
-            yield f"the sessions have executed {found} batches, should have {last}"
-        if model.sure:
-            yield from self.told(step, results)
-
-    def told(self, step: Step, results: dict[tuple[int, int], Any]) -> Iterator[str]:
-        """The answers to the writes of the node's own clients."""
-        mine: Clients = step.before.clients
-        for effect in replies(step):
-            for seq, call in mine.writes.items():
-                wanted = results.get((mine.session or 0, seq))
-                if call.ticket == effect.ticket and wanted and not redis_model.fits(effect.results, wanted):
-                    yield f"{step.node} answers {effect.results} to {call.commands}, not {redis_model.shown(wanted)}"
-
-    def numbered(self, step: Step) -> Iterator[str]:
-        """Batches under way are numbered on from the last that was executed; a lost session stays lost."""
-        mine: Clients = step.after.clients
-        if step.before.clients.session is not None and mine.session is None and mine.nonce == step.before.clients.nonce:
-            yield f"{step.node} has lost its session, and asks for the next under the same number"
-        session = step.after.copy.replica.sessions.get(mine.session)
-        if mine.session is None or session is not None:
-            last = session.last if session is not None else 0
-            if sorted(mine.writes) != list(range(last + 1, mine.seq + 1)):
-                yield f"{step.node} has {sorted(mine.writes)} of {mine.seq} batches under way; {last} are executed"
-
-    def fresh(self, walk: Walk, step: Step) -> Iterator[str]:
-        """A read sees everything that any node had executed when it was asked for."""
-        if isinstance(step.event, Request):
-            walk.facts = walk.facts.set(("read", step.node, step.event.ticket), walk.facts[("most",)])
-        asked = {call.ticket: call for call in step.before.clients.reads.values()}
-        for effect in replies(step):
-            call = asked.get(effect.ticket)
-            if call is None or any(map(redis_model.unserved, effect.results)):
-                continue
-            least, replica = walk.facts.get(("read", step.node, call.ticket), 0), step.after.copy.replica
-            if replica.applied < least:
-                yield f"{step.node} answers a read after {replica.applied} entries; {least} were executed when it came"
-            model = redis_model.model_of(self.keys(replica.value), replica.time)
-            wanted = tuple(redis_model.execute(model, command, replica.time) for command in call.commands)
-            if not redis_model.fits(effect.results, wanted):
-                yield f"{step.node} answers {effect.results} to {call.commands}, not {redis_model.shown(wanted)}"
-
-    def denied_too_early(self, walk: Walk, step: Step) -> Iterator[str]:
-        """No client is told "not done" of what may still be executed: a batch that left its node, or was proposed."""
-        mine: Clients = step.before.clients
-        for effect in step.effects:
-            if isinstance(effect, Persist) or (isinstance(effect, Send) and isinstance(effect.message, Forward)):
-                for seq in mine.writes if mine.session is not None else ():
-                    walk.remember(("tried", step.node, mine.session, seq), True)
-        for effect in replies(step):
-            for seq, call in mine.writes.items():
-                if call.ticket == effect.ticket and ("tried", step.node, mine.session, seq) in walk.facts:
-                    denied = [one for one in effect.results if redis_model.unserved(one)]
-                    if not call.reads and any(not one.text.startswith("UNKNOWN ") for one in denied):
-                        yield f"{step.node} says {effect.results} to {call.commands}, which may still be executed"
+        entries = [entry for _, entry in self.executed(step)]
+        yield from gateway.demands(walk, step, entries, walk.facts[("most",)], self.keys)
 
     # ------------------------------------------------------------------------------------- whole runs
 

@@ -8,7 +8,8 @@ from impl.runtime.services import sessions
 from impl.runtime.services.machine import StateMachine
 from impl.runtime.services.tentative import State
 from refinement.harness.mapping import Step
-from refinement.harness.services.ordered import OrderedMapping, replies
+from refinement.harness.services.gateway import replies
+from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 

@@ -4,14 +4,15 @@ from dataclasses import replace
 from typing import Any
 
 from impl.crdt_set import commands, core, messages, orset
+from impl.crdt_set.core import Sets
 from impl.crdt_set.orset import NO_CONTEXT, NO_DOTS, Context, Delta, Shard
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import Persist, Reply, Rewrite, Send
+from impl.runtime.core.effects import Reply, Send
 from tests.impl.mutants import Mutant, replaced
+from tests.impl.mutants.joined import silent, unheld, unwritten
 
-ORIGINAL_ON_REQUEST = core.on_request
 ORIGINAL_ADD = orset.add
-ORIGINAL_COMPACT = core.compact
+ORIGINAL_RECORDS = Sets.records
 
 
 def union(ours: Any, our_context: Context, theirs: Any, their_context: Context) -> Any:
@@ -47,55 +48,29 @@ def add_once(shard: Shard, actor: str, element: Any) -> tuple[Shard, Delta]:
     return ORIGINAL_ADD(shard, actor, element)
 
 
-def one_actor(s: State, random: int) -> str:
+@property
+def one_actor(s: State) -> str:
     """Every life of a node gives dots under the same name."""
     return s.me
 
 
-def everyone(s: State, random: int) -> str:
+@property
+def everyone(s: State) -> str:
     """All nodes give dots under one name."""
     return "actor"
 
 
-def keep_at_the_end(s: State, out: list[Any], request: Any) -> None:
+def keep_at_the_end(self: Sets, turn: Any, calls: Any, wall: int) -> Any:
     """What commands change is taken over when all have run."""
-    results, deltas = [], []
-    for command in request.commands:
-        result, more = commands.run(s, command)
-        results.append(result)
-        deltas += more
-    pieces = tuple(core.keep(s, number, delta) for number, delta in deltas)
-    if pieces:
-        out.append(Persist((messages.Merged(pieces),)))
-        out.extend(Send(node, messages.Change(pieces)) for node in core.others(s))
-    out.append(Reply(request.ticket, tuple(results), held=True))
-
-
-def hasty(s: State, out: list[Any], request: Any) -> None:
-    """Changes leave before they are durable."""
-    ORIGINAL_ON_REQUEST(s, out, request)
-    out[:] = [replace(effect, held=False) if isinstance(effect, Send) else effect for effect in out]
-
-
-def hasty_reply(s: State, out: list[Any], request: Any) -> None:
-    """Clients are answered before their change is durable."""
-    ORIGINAL_ON_REQUEST(s, out, request)
-    out[:] = [replace(effect, held=False) if isinstance(effect, Reply) else effect for effect in out]
-
-
-def nothing_written(s: State, out: list[Any], request: Any) -> None:
-    """Clients' changes are not written down."""
-    ORIGINAL_ON_REQUEST(s, out, request)
-    out[:] = [effect for effect in out if not isinstance(effect, Persist)]
+    ran = [commands.run(replace(turn.s), command) for command in calls]
+    pieces = tuple(messages.piece_of(*one) for _, deltas in ran for one in deltas)
+    self.take(turn, pieces)
+    return tuple(result for result, _ in ran), pieces
 
 
 def whole_without_absent(shard: Shard, delta: Delta) -> Shard:
     """A whole shard is joined as if it were a change: what is absent from it stays."""
     return ORIGINAL_JOIN(shard, replace(delta, whole=False))
-
-
-def never(s: State, out: list[Any], node: str) -> None:
-    """No gossip."""
 
 
 def swallow_gaps(upto: Any, beyond: frozenset[Any]) -> Context:
@@ -105,15 +80,14 @@ def swallow_gaps(upto: Any, beyond: frozenset[Any]) -> Context:
     return Context(upto, NO_DOTS)
 
 
-def rows_without_context(s: State, out: list[Any]) -> None:
+def rows_without_context(self: Sets, s: State) -> Any:
     """A snapshot on the disk holds the elements without the context."""
-    ORIGINAL_COMPACT(s, out)
-    life, merged = out[-1].records
+    (merged,) = ORIGINAL_RECORDS(self, s)
     pieces = tuple(
         replace(piece, upto=(), beyond=tuple(sorted({dot for _, _, dots in piece.rows for dot in dots})))
         for piece in merged.pieces
     )
-    out[-1] = Rewrite((life, messages.Merged(pieces)))
+    return (messages.Merged(pieces),)
 
 
 def delete_by_value(shard: Shard, delta: Delta) -> Shard:
@@ -160,28 +134,26 @@ MUTANTS = (
     Mutant(
         "actor_reused",
         "a restarted node goes on under its old name, and its changes leave before they are durable",
-        ((core, "actor_name", one_actor), (core, "on_request", hasty)),
+        ((State, "actor", one_actor), (Sets, "request", unheld(Send))),
     ),
-    Mutant(
-        "old_name", "a restarted node goes on under its old name", replaced(core, "actor_name", one_actor), quiet=True
-    ),
+    Mutant("old_name", "a restarted node goes on under its old name", replaced(State, "actor", one_actor), quiet=True),
     Mutant(
         "part_for_whole", "a part of a shard is sent as the whole", replaced(core, "pieces_of", pieces_cut), quiet=True
     ),
-    Mutant("one_actor_for_all", "all nodes give the same dots", replaced(core, "actor_name", everyone)),
-    Mutant("answers_before_flush", "clients are answered too early", replaced(core, "on_request", hasty_reply)),
-    Mutant("nothing_written", "clients' changes are not durable", replaced(core, "on_request", nothing_written)),
+    Mutant("one_actor_for_all", "all nodes give the same dots", replaced(State, "actor", everyone)),
+    Mutant("answers_before_flush", "clients are answered too early", replaced(Sets, "request", unheld(Reply))),
+    Mutant("nothing_written", "clients' changes are not durable", replaced(Sets, "request", unwritten)),
     Mutant("absent_stays", "what a whole shard lacks is not removed", join_is(whole_without_absent)),
-    Mutant("no_gossip", "lost changes are never repaired", replaced(core, "gossip", never)),
+    Mutant("no_gossip", "lost changes are never repaired", replaced(Sets, "on_digest", silent)),
     Mutant("swallows_gaps", "dots never seen count as seen", replaced(orset, "compact", swallow_gaps)),
     Mutant(
-        "snapshot_without_context", "the disk forgets what was removed", replaced(core, "compact", rows_without_context)
+        "snapshot_without_context", "the disk forgets what was removed", replaced(Sets, "records", rows_without_context)
     ),
     Mutant("deletes_by_value", "a removal removes additions it has not seen", join_is(delete_by_value)),
     Mutant(
         "commands_unseen",
         "commands that are sent together do not see each other",
-        replaced(core, "on_request", keep_at_the_end),
+        replaced(Sets, "run", keep_at_the_end),
         quiet=True,
     ),
     Mutant("dots_repeat", "one dot is given twice", replaced(Context, "next", counter_by_size)),

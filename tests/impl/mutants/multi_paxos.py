@@ -112,7 +112,7 @@ def without_own_promise(self: MultiPaxos, turn: Turn[State]) -> None:
 def answer_at_once(self: Any, turn: Turn[State], sender: str, message: Ask) -> None:
     """A leader lets reads go on without asking whether it still leads."""
     if turn.s.orderer == turn.s.me:
-        turn.s.clients = replace(turn.s.clients, asked=turn.s.clients.asked.set(sender, (message.number, 0)))
+        turn.s.asked = turn.s.asked.set(sender, (message.number, 0))
         self.proved(turn, 0, max(turn.s.executed, turn.s.recovered))
 
 

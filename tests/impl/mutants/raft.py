@@ -7,7 +7,6 @@ from impl.raft import (
     applying,
     compaction,
     election,
-    gateway,
     machine,
     messages,
     reads,
@@ -18,7 +17,7 @@ from impl.raft import (
 from impl.raft.log import Log
 from impl.raft.state import LEADER, State, Turn
 from impl.runtime.core.effects import Reply, Result
-from impl.runtime.services import commands
+from impl.runtime.services import commands, gateway, sessions
 from impl.runtime.services.keyspace import Draft
 from tests.impl.mutants import Mutant, replaced, unheld
 
@@ -108,22 +107,21 @@ def own_round(s: State) -> int:
     return s.round
 
 
-def without_sessions(before: machine.Machine, entry: messages.Entry) -> tuple[machine.Machine, Any]:
+def without_sessions(keys: Any, before: sessions.Replica, batch: sessions.Batch) -> tuple[sessions.Replica, Any]:
     """A batch takes effect every time it is in the log."""
-    batch = machine.decode_batch(entry.data)
     session = before.sessions.get(batch.session)
     if session is not None and batch.seq <= session.last:
         before = replace(before, sessions=before.sessions.set(batch.session, replace(session, last=batch.seq - 1)))
-    return ORIGINAL_APPLY_BATCH(before, entry)
+    return ORIGINAL_APPLY_BATCH(keys, before, batch)
 
 
-ORIGINAL_APPLY_BATCH = machine._apply_batch
+ORIGINAL_APPLY_BATCH = sessions._apply_batch
 ORIGINAL_DUMP = machine.dump
 
 
-def dump_without_sessions(value: machine.Machine) -> bytes:
+def dump_without_sessions(value: sessions.Replica) -> bytes:
     """A snapshot of the keys alone."""
-    return ORIGINAL_DUMP(replace(value, sessions=machine.NONE))
+    return ORIGINAL_DUMP(replace(value, sessions=sessions.NONE))
 
 
 def records_without_hard(s: State) -> tuple[Any, ...]:
@@ -209,29 +207,29 @@ def reply_of_any_term(turn: Turn, sender: str, message: messages.InstallReply) -
 
 
 ORIGINAL_ON_INSTALL_REPLY = snapshots.on_install_reply
-ORIGINAL_LOSE_SESSION = gateway.lose_session
+ORIGINAL_LOSE_SESSION = gateway.Gateway.lose_session
 
 
-def number_on(turn: Turn) -> None:
+def number_on(self: Any, turn: Turn) -> None:
     """The batches of the next session are numbered on from the last one's."""
-    seq = turn.s.gateway.seq
-    ORIGINAL_LOSE_SESSION(turn)
+    seq = turn.s.clients.seq
+    ORIGINAL_LOSE_SESSION(self, turn)
     gateway.change(turn, seq=seq)
 
 
-def deny_the_lost(turn: Turn) -> None:
+def deny_the_lost(self: Any, turn: Turn) -> None:
     """Clients are told that nothing was done, of batches that may be in a log."""
     count = len(turn.out)
-    ORIGINAL_LOSE_SESSION(turn)
+    ORIGINAL_LOSE_SESSION(self, turn)
     for place in range(count, len(turn.out)):
         if isinstance(turn.out[place], Reply):
             turn.out[place] = replace(turn.out[place], results=(gateway.NO_LEADER,) * len(turn.out[place].results))
 
 
-def same_nonce(turn: Turn) -> None:
+def same_nonce(self: Any, turn: Turn) -> None:
     """The next session is asked for as the lost one was."""
-    nonce = turn.s.gateway.nonce
-    ORIGINAL_LOSE_SESSION(turn)
+    nonce = turn.s.clients.nonce
+    ORIGINAL_LOSE_SESSION(self, turn)
     gateway.change(turn, nonce=nonce)
 
 
@@ -345,7 +343,7 @@ MUTANTS = (
         replaced(reads, "admit", admit_at_once),
     ),
     Mutant(
-        "repeats_batches", "a batch sent again takes effect again", replaced(machine, "_apply_batch", without_sessions)
+        "repeats_batches", "a batch sent again takes effect again", replaced(sessions, "_apply_batch", without_sessions)
     ),
     Mutant(
         "snapshot_without_sessions", "a snapshot forgets the sessions", replaced(machine, "dump", dump_without_sessions)
@@ -408,19 +406,19 @@ MUTANTS = (
     Mutant(
         "numbers_go_on",
         "a new session's first batch is not its first",
-        replaced(gateway, "lose_session", number_on),
+        replaced(gateway.Gateway, "lose_session", number_on),
         quiet=True,
     ),
     Mutant(
         "denies_the_lost",
         "a batch that may be executed is called undone",
-        replaced(gateway, "lose_session", deny_the_lost),
+        replaced(gateway.Gateway, "lose_session", deny_the_lost),
         quiet=True,
     ),
     Mutant(
         "session_returns",
         "a lost session is taken for a new one",
-        replaced(gateway, "lose_session", same_nonce),
+        replaced(gateway.Gateway, "lose_session", same_nonce),
         quiet=True,
     ),
     Mutant(

@@ -87,9 +87,9 @@ def vote_again(turn: Turn, sender: str, message: messages.Claim) -> None:
     ORIGINAL_ON_CLAIM(turn, sender, message)
 
 
-def lead_alone(s: State, count: int) -> bool:
+def lead_alone(members: tuple[str, ...], nodes: frozenset[str]) -> bool:
     """Too few votes are enough."""
-    return 2 * count >= len(s.members) - 1
+    return 2 * len(nodes) >= len(members) - 1
 
 
 def any_stream(turn: Turn, sender: str, message: Stream) -> None:

@@ -95,6 +95,7 @@ class Causal(Core):
     orders: ClassVar[Mapping[str, str]] = {"gossip": "gossip", "compact": "compact"}
 
     def __init__(self, kind: Operations) -> None:
+        super().__init__()
         self.kind = kind
 
     def protocol(self, name: str) -> Protocol:
