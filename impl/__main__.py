@@ -74,9 +74,10 @@ def up(
     folder: Path,
 ) -> None:
     """Start a cluster, new or as its folder holds it, show its state, and stop it cleanly on Ctrl-C."""
-    usual, options = protocol.find(name).nodes, options_of(protocol.find(name), settings)
-    if (folder / "cluster.json").exists():
-        old = plan.load(folder)
+    old = plan.load(folder) if (folder / "cluster.json").exists() else None
+    usual = len(old.members) if old else protocol.find(name).nodes
+    options = options_of(protocol.find(name), settings, nodes or usual)
+    if old is not None:
         if any(cluster.pid_of(folder, node) is not None for node in old.clients):
             raise PlanError(f"the cluster in {folder} is running: stop it with `pyspec cluster down`")
         if old.protocol != name or nodes not in (None, len(old.members)):

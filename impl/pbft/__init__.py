@@ -1,21 +1,24 @@
 """Practical Byzantine Fault Tolerance: a key-value store that goes on correctly although some of its replicas lie.
 
 Castro and Liskov, OSDI 1999; TOCS 20(4), 2002. `core` has the three phases and checkpoints, `views` how a primary
-is replaced, `clients` who asks and is answered; here is how a node starts, and how replicas help those behind.
-The names are those of specs/pbft_messages.pspec.
+is deposed, `replacement` how a faulty replica loses its seat, `clients` who asks and is answered; here is how a node
+starts, and how replicas help those behind. The names are those of specs/pbft_messages.pspec.
 """
 
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
 from impl.pbft import replica
-from impl.pbft.clients import SIGNED, Clients
+from impl.pbft.clients import SIGNED
 from impl.pbft.core import after
+from impl.pbft.members import Roster
 from impl.pbft.messages import (
     Accepted,
+    Checkpoint,
     Commit,
     Committed,
     Evidence,
+    Handover,
     NewView,
     Prepare,
     Prepared,
@@ -24,7 +27,8 @@ from impl.pbft.messages import (
     Status,
     ViewChange,
 )
-from impl.pbft.state import Call, Options, State
+from impl.pbft.replacement import Replacement
+from impl.pbft.state import VIEWS, Call, Options, State
 from impl.pbft.views import Views, settled
 from impl.runtime.core.codec import Codec
 from impl.runtime.core.effects import Command, Effect, Peers, Tick
@@ -41,7 +45,7 @@ def check(command: Command) -> str | None:
     return None if len(command) == 5 else "ERR wrong number of arguments for 'signed' command"
 
 
-class Pbft(Clients, Views):
+class Pbft(Replacement, Views):
     """The core."""
 
     orders: ClassVar[Mapping[str, str]] = {"change_view": "change_view", "propose": "write", "heartbeat": "report"}
@@ -49,7 +53,7 @@ class Pbft(Clients, Views):
     def protocol(self) -> Protocol:
         """What the hosts run."""
         messages = tuple(self.handlers)
-        stored = (Accepted, Prepared)
+        stored = (Accepted, Prepared, Handover)
         return Protocol(
             name="pbft",
             codec=Codec(tuple(sorted({*messages, *stored}, key=lambda kind: kind.__name__))),
@@ -59,7 +63,7 @@ class Pbft(Clients, Views):
             reads=self.machine.reads,
             writes=self.machine.writes | {SIGNED},
             messages=messages,
-            records=(Stable, ViewChange, NewView, Accepted, Prepared, Committed, Evidence),
+            records=(Stable, ViewChange, NewView, Accepted, Prepared, Committed, Evidence, Handover),
             check=check,
             workload=self.machine.workload,
             canonical=untimed,
@@ -71,7 +75,9 @@ class Pbft(Clients, Views):
         """A node that starts with these durable records."""
         empty = replica.Replica(self.machine.empty)
         name = f"{setup.node}.{random}"
-        state = State(setup.node, setup.members, Options(**setup.options), name, setup.keys, empty, clock=clock)
+        options = Options(**setup.options)
+        roster = Roster(setup.members, options.spares)
+        state = State(setup.node, roster.members(()), options, name, setup.keys, empty, roster, clock=clock)
         turn = Turn(state)
         self.restore(turn, records)
         turn.out.append(Peers(tuple([(node, "") for node in setup.members])))
@@ -85,6 +91,8 @@ class Pbft(Clients, Views):
             if type(record) is Stable:
                 s.stable = record
                 s.replica = replica.load(self.machine, record.data) if record.data else s.replica
+            elif type(record) is Handover:
+                self.take_over(s, record)
             elif type(record) is Accepted:
                 s.accepted = s.accepted.set(record.number, record)
             elif type(record) is Prepared:
@@ -97,7 +105,7 @@ class Pbft(Clients, Views):
                 s.begun = record
             elif type(record) is Evidence:
                 s.evidence = s.evidence.set(record.one.by, record)
-        if s.view:
+        if s.view > s.first_view:
             s.active = s.begun is not None and s.begun.view == s.view
             s.settled = settled(s.begun) if s.begun is not None and s.active else 0
         s.accepted, s.prepared = after(s.accepted, s.low), after(s.prepared, s.low)
@@ -109,10 +117,10 @@ class Pbft(Clients, Views):
         self.execute(turn)
 
     def records(self, s: State) -> tuple[Any, ...]:
-        """What was said in this view and is not stable, and the evidence."""
+        """The handovers, what was said in this view and is not stable, and the evidence."""
         views = [record for record in (s.begun, s.changes.get(s.me)) if record is not None]
         logs = (s.accepted, s.prepared, s.committed, s.evidence)
-        return (*views, *[record for log in logs for _, record in sorted(log.items())])
+        return (*s.handovers, *views, *[record for log in logs for _, record in sorted(log.items())])
 
     # ----------------------------------------------------------------------------------- time, and what was lost
 
@@ -123,6 +131,10 @@ class Pbft(Clients, Views):
         if s.ticks % s.options.status_ticks == 0:
             self.report(turn)
         self.give_up(turn)
+        if not s.voting:
+            return
+        self.ask_for_replacement(turn)
+        self.propose(turn)
         if s.active and (s.watched is None or s.watched not in s.waiting.values()):
             s.watched, s.patient = next((one for _, one in sorted(s.waiting.items())), None), 0
         asked = [change for change in s.changes.values() if change.view >= s.view]
@@ -135,17 +147,26 @@ class Pbft(Clients, Views):
     def report(self, turn: Turn[State]) -> None:
         """Say how far this replica is, and what still waits."""
         s = turn.s
-        source = s.members[s.ticks // s.options.status_ticks % len(s.members)]
-        self.tell(turn, Status(s.view, s.active, s.replica.applied, source), held=False)
+        source = s.roster.nodes[s.ticks // s.options.status_ticks % len(s.roster.nodes)]
+        for node in s.roster.nodes:
+            if node != s.me:
+                turn.send(node, Status(s.view, s.active, s.replica.applied, source, s.low), held=False)
+        for number in sorted(s.states):
+            if number > s.low:
+                turn.broadcast(s.votes[Checkpoint.__name__, number, s.me])
         for _, operation in sorted(s.waiting.items()):
             if operation.by == s.name:
-                self.tell(turn, operation, held=False)
+                turn.broadcast(operation, held=False)
             elif s.primary != s.me:
                 turn.send(s.primary, operation, held=False)
 
     def on_status(self, turn: Turn[State], sender: str, m: Status) -> None:
         """Send again what another replica lacks."""
         s = turn.s
+        if 0 <= m.view < s.first_view and m.source == s.me:
+            turn.send(sender, s.handovers[m.view // VIEWS].stable)
+        if not s.current(m.view) or not {sender, s.me} <= {*s.members}:
+            return
         if (m.view, m.active) < (s.view, True) and s.me in s.changes:
             turn.send(sender, s.changes[s.me])
             if s.active and s.begun is not None:
@@ -154,6 +175,8 @@ class Pbft(Clients, Views):
             if m.source == s.me and s.stable.data:
                 turn.send(sender, s.stable)
             return
+        for vote in s.stable.proof if m.low < s.low else ():
+            turn.send(sender, vote)
         for number in range(m.executed + 1, max(s.replica.applied, *s.accepted, 0) + 1):
             if number in s.committed:
                 turn.send(sender, s.committed[number])
@@ -163,7 +186,7 @@ class Pbft(Clients, Views):
     def repeat(self, turn: Turn[State], node: str, accepted: Accepted) -> None:
         """The votes for a number, and the operation as its primary has proposed it."""
         s = turn.s
-        proposed = s.votes.get((Prepare.__name__, accepted.number, s.members[accepted.view % len(s.members)]))
+        proposed = s.votes.get((Prepare.__name__, accepted.number, s.primary_of(accepted.view)))
         if type(proposed) is Prepare and (proposed.view, proposed.digest) == (
             accepted.view,
             digest(accepted.operation),
@@ -183,9 +206,10 @@ class Pbft(Clients, Views):
         """The public fields of a node."""
         role = "changing view" if not s.active else "primary" if s.primary == s.me else "backup"
         return {
-            "role": role,
+            "role": role if s.me in s.members else "replaced" if s.me in s.replica.replaced else "spare",
             "leader": s.primary if s.active else None,
-            "view": s.view,
+            "view": s.view - s.first_view,
+            "members": list(s.members),
             "executed": s.replica.applied,
             "stable": s.low,
             "faulty": sorted(s.evidence),

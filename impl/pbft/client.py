@@ -19,6 +19,7 @@ from typing import Any, Protocol
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from impl.pbft.clients import SIGNED
+from impl.pbft.members import MEMBERS
 from impl.pbft.messages import Operation
 from impl.runtime.core.effects import Command
 from impl.runtime.core.packing import pack
@@ -89,10 +90,17 @@ class Refusal(str):
 
 
 class Client:
-    """One client of all replicas. It has one operation under way at a time; threads take turns."""
+    """One client of all replicas. It has one operation under way at a time; threads take turns.
 
-    def __init__(self, nodes: Sequence[Node], key: PrivateKey | None = None, seconds: float = 10.0) -> None:
+    `nodes` are all of the cluster, in its order. With `spares`, each answer also tells who the replicas are now.
+    """
+
+    def __init__(
+        self, nodes: Sequence[Node], key: PrivateKey | None = None, seconds: float = 10.0, spares: int = 0
+    ) -> None:
         self._nodes = tuple(nodes)
+        self._members = tuple(range(1, len(nodes) - spares + 1))
+        self._besides = ((MEMBERS,),) if spares else ()
         self._key = key or ec.generate_private_key(CURVE)
         self._seconds = seconds
         self._number = 0
@@ -108,15 +116,17 @@ class Client:
             raise ValueError(problem.removeprefix("ERR "))
         with self._turn:
             self._number = max(self._number + 1, time.time_ns() // 1_000_000)
-            signed = request(self._key, self._number, (command,))
-            call, limit = Call(signed, len(self._nodes)), time.monotonic() + self._seconds
-            for place, (thread, node) in enumerate(zip(self._threads, self._nodes, strict=True)):
-                thread.submit(call.ask, place, node, limit)
+            signed = request(self._key, self._number, (command, *self._besides))
+            call, limit = Call(signed, len(self._members)), time.monotonic() + self._seconds
+            for member in self._members:
+                self._threads[member - 1].submit(call.ask, member, self._nodes[member - 1], limit)
             call.done.wait(self._seconds)
             call.done.set()
+            if call.result is not None and self._besides:
+                self._members = call.result[1]
         if call.result is None:
-            raise Undecided(f"{len(call.answers)} of {len(self._nodes)} replicas have answered, and do not agree")
-        (result,) = call.result
+            raise Undecided(f"{len(call.answers)} of {call.replicas} replicas have answered, and do not agree")
+        result = call.result[0]
         if isinstance(result, Refusal):
             raise ValueError(result)
         return result

@@ -18,6 +18,7 @@ from impl.runtime.core.turn import Turn
 SIGNED = b"SIGNED"
 FORGED = Failure("ERR this is not signed by its client, or no command")
 NOT_DONE = Failure("CLUSTERDOWN not enough replicas could be reached in time")
+NO_REPLICA = Failure("CLUSTERDOWN this node is a spare, or was replaced")
 OLD = Failure("UNKNOWN a later operation of this client was executed")
 TOO_LARGE = Failure("ERR too much at once")
 TOGETHER = 1 << 20
@@ -39,7 +40,9 @@ class Clients(Agreement):
         """Commands of this node's clients, or an operation that a client has signed."""
         s = turn.s
         call = Call(event.ticket, s.name, 0, event.commands, since=s.ticks)
-        if len(s.calls) >= s.options.most_waiting:
+        if s.me not in s.members:
+            turn.reply(event.ticket, (NO_REPLICA,) * len(event.commands))
+        elif len(s.calls) >= s.options.most_waiting:
             turn.reply(event.ticket, (BUSY,) * len(event.commands))
         elif event.commands[0][0] != SIGNED:
             if len(pack(event.commands)) > LARGEST - 16:
@@ -73,7 +76,7 @@ class Clients(Agreement):
             commands += call.commands
         s.calls = tuple([numbered.get(call.ticket, call) for call in s.calls])
         operation = s.keys.sign(Operation(s.name, b"", s.number, pack(tuple(commands))))
-        self.tell(turn, operation, held=False)
+        turn.broadcast(operation, held=False)
         self.admit(turn, operation)
 
     def on_operation(self, turn: Turn[State], sender: str, m: Operation) -> None:
@@ -90,12 +93,12 @@ class Clients(Agreement):
             s.waiting = s.waiting.set(operation.by, operation)
             self.propose(turn)
 
-    def executed(self, turn: Turn[State], operation: Operation) -> None:
+    def executed(self, turn: Turn[State], *clients: str) -> None:
         """REPLY, to those who wait here."""
         s = turn.s
-        waiting = s.waiting.get(operation.by)
-        if waiting is not None and waiting.number <= operation.number:
-            s.waiting = s.waiting.delete(operation.by)
+        for client in clients:
+            if client in s.waiting and s.waiting[client].number <= s.replica.last(client):
+                s.waiting = s.waiting.delete(client)
         s.failures = 0
         self.answer(turn)
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from impl.pbft import replica
+from impl.pbft.members import contradict, convicts
 from impl.pbft.messages import (
     Accepted,
     Checkpoint,
@@ -36,19 +37,13 @@ class Agreement(Core):
         super().__init__()
         self.machine = machine
 
-    def executed(self, turn: Turn[State], operation: Operation) -> None:
-        """An operation was executed."""
+    def executed(self, turn: Turn[State], *clients: str) -> None:
+        """Operations of these clients may have been executed."""
         raise NotImplementedError
 
     def records(self, s: State) -> tuple[Any, ...]:
         """What a disk must hold besides the stable checkpoint."""
         raise NotImplementedError
-
-    def tell(self, turn: Turn[State], message: Any, held: bool = True) -> None:
-        """Send something to all other replicas."""
-        for node in turn.s.members:
-            if node != turn.s.me:
-                turn.send(node, message, held)
 
     # ---------------------------------------------------------------------------------------------- votes
 
@@ -63,7 +58,7 @@ class Agreement(Core):
         s, key = turn.s, (type(vote).__name__, vote.number, vote.by)
         old = s.votes.get(key)
         near = min(s.low, s.replica.applied) < vote.number <= s.high + 2 * s.options.checkpoint
-        if old == vote or not near or vote.by not in s.members or not s.keys.genuine(vote):
+        if old == vote or not near or not s.current(vote.view) or vote.by not in s.members or not s.keys.genuine(vote):
             return
         if old is None or old.view < vote.view:
             s.votes = s.votes.set(key, vote)
@@ -81,6 +76,7 @@ class Agreement(Core):
         return (
             len({vote.by for vote in votes} & {*s.members}) >= s.quorum
             and len({(type(vote), vote.view, vote.number, vote.digest) for vote in votes}) == 1
+            and s.current(votes[0].view)
             and all(map(s.keys.genuine, votes))
         )
 
@@ -91,12 +87,12 @@ class Agreement(Core):
             s.evidence = s.evidence.set(culprit, evidence)
             turn.persist(evidence)
             turn.note("faulty", replica=culprit, said=type(evidence.one).__name__, number=evidence.one.number)
-            self.tell(turn, evidence)
+            turn.broadcast(evidence)
 
     def on_evidence(self, turn: Turn[State], sender: str, m: Evidence) -> None:
         """Whoever sees it can check it."""
         s = turn.s
-        if m.one.by in s.members and contradict(m.one, m.other) and s.keys.genuine(m.one) and s.keys.genuine(m.other):
+        if m.one.by in s.members and convicts(s.keys, m):
             self.accuse(turn, m)
 
     # -------------------------------------------------------------------------------------- the three phases
@@ -104,7 +100,7 @@ class Agreement(Core):
     def propose(self, turn: Turn[State]) -> None:
         """The primary gives the next numbers to the operations that wait, as far as the window reaches."""
         s = turn.s
-        if not s.active or s.primary != s.me:
+        if not s.active or s.primary != s.me or s.stopped:
             return
         mine = {number: one.operation for number, one in s.accepted.items() if one.view == s.view}
         under_way = {operation for number, operation in mine.items() if number > s.replica.applied}
@@ -122,7 +118,7 @@ class Agreement(Core):
         turn.persist(accepted)
         vote = self.vote(turn, Prepare, s.view, number, digest(operation))
         new = s.primary == s.me and number > s.settled
-        self.tell(turn, PrePrepare(operation, vote) if new else vote)
+        turn.broadcast(PrePrepare(operation, vote) if new else vote)
         self.prepare(turn, number)
 
     def on_pre_prepare(self, turn: Turn[State], sender: str, m: PrePrepare) -> None:
@@ -139,7 +135,7 @@ class Agreement(Core):
 
     def asked(self, s: State, operation: Operation) -> bool:
         """Whether a client has signed this, and every replica can execute it."""
-        return s.keys.genuine(operation) and replica.valid(self.machine, operation)
+        return s.keys.genuine(operation) and replica.valid(self.machine, s.keys, operation)
 
     def on_prepare(self, turn: Turn[State], sender: str, m: Prepare) -> None:
         """Another replica has accepted something."""
@@ -158,7 +154,7 @@ class Agreement(Core):
             s.prepared = s.prepared.set(number, certificate)
             turn.persist(certificate)
             vote = self.vote(turn, Commit, s.view, number, votes[0].digest)
-            self.tell(turn, vote)
+            turn.broadcast(vote)
             self.commit(turn, vote)
 
     def on_commit(self, turn: Turn[State], sender: str, m: Commit) -> None:
@@ -192,11 +188,12 @@ class Agreement(Core):
     def execute(self, turn: Turn[State]) -> None:
         """Execute all that comes next."""
         s = turn.s
-        while s.replica.applied + 1 in s.committed:
+        while s.replica.applied + 1 in s.committed and not s.stopped:
             operation = s.committed[s.replica.applied + 1].operation
-            s.replica = replica.apply(self.machine, s.replica, operation, s.options.most_clients)
-            self.executed(turn, operation)
-            if s.replica.applied % s.options.checkpoint == 0 or s.replica.size >= s.options.checkpoint_bytes:
+            s.replica = replica.apply(self.machine, s.replica, operation, s.options.most_clients, s.roster)
+            self.executed(turn, operation.by)
+            large = s.replica.size >= s.options.checkpoint_bytes
+            if s.replica.applied % s.options.checkpoint == 0 or large or s.stopped:
                 self.checkpoint(turn)
 
     # ------------------------------------------------------------------------------------------ checkpoints
@@ -207,8 +204,8 @@ class Agreement(Core):
         s.replica = replace(s.replica, size=0)
         data = replica.dump(self.machine, s.replica)
         s.states = s.states.set(s.replica.applied, data)
-        vote = self.vote(turn, Checkpoint, 0, s.replica.applied, hashlib.sha256(data).digest())
-        self.tell(turn, vote)
+        vote = self.vote(turn, Checkpoint, s.first_view, s.replica.applied, hashlib.sha256(data).digest())
+        turn.broadcast(vote)
         self.settle(turn, vote)
 
     def on_checkpoint(self, turn: Turn[State], sender: str, m: Checkpoint) -> None:
@@ -219,8 +216,9 @@ class Agreement(Core):
     def settle(self, turn: Turn[State], vote: Checkpoint) -> None:
         """2f + 1 replicas had the same state: it is stable, and what led to it can be forgotten."""
         s, proof = turn.s, self.quorum(turn.s, vote)
+        proof = s.stable.proof if vote.number == s.low else proof
         data = s.states.get(vote.number, b"")
-        if proof and vote.number > s.kept and hashlib.sha256(data).digest() == vote.digest:
+        if proof and s.lacks(vote.number) and hashlib.sha256(data).digest() == proof[0].digest:
             self.advance(turn, Stable(proof, data))
             self.propose(turn)
 
@@ -244,20 +242,15 @@ class Agreement(Core):
         if not m.proof or not self.proved(s, m.proof) or hashlib.sha256(m.data).digest() != m.proof[0].digest:
             return
         number = m.proof[0].number
+        if not s.lacks(number):
+            return
         if number > s.replica.applied:
             s.replica = replica.load(self.machine, m.data)
             turn.note("install", number=number)
-            self.advance(turn, m)
-            self.execute(turn)
-        elif number > s.kept:
-            self.advance(turn, m)
+        self.advance(turn, m)
+        self.executed(turn, *s.waiting)
+        self.execute(turn)
         self.propose(turn)
-
-
-def contradict(one: Vote, other: Vote) -> bool:
-    """Whether no correct replica signs both."""
-    same = (type(one), one.by, one.view, one.number) == (type(other), other.by, other.view, other.number)
-    return same and one.digest != other.digest
 
 
 def after(log: Any, number: int) -> Any:

@@ -1,7 +1,8 @@
 """What replicas say to each other and write down, with the names of the paper."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from impl.runtime.core.codec import HINT
 from impl.runtime.core.signing import Signed
 
 
@@ -38,7 +39,7 @@ class Commit(Vote):
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint(Vote):
-    """CHECKPOINT: the state after this number; its view is 0."""
+    """CHECKPOINT: the state after this number; its view is the first of the configuration."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +88,13 @@ NOTHING = Stable((), b"")
 
 
 @dataclass(frozen=True, slots=True)
+class Handover:
+    """Record: the checkpoint with which a configuration has ended."""
+
+    stable: Stable
+
+
+@dataclass(frozen=True, slots=True)
 class ViewChange(Signed):
     """VIEW-CHANGE: the stable checkpoint with its proof, and the certificates for the numbers after it."""
 
@@ -116,6 +124,7 @@ class Status:
     active: bool
     executed: int
     source: str
+    low: int = field(default=0, metadata=HINT)
 
 
 @dataclass(frozen=True, slots=True)

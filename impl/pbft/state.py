@@ -5,6 +5,7 @@ from typing import Any
 
 from immutables import Map
 
+from impl.pbft.members import Roster
 from impl.pbft.messages import (
     NOTHING,
     Accepted,
@@ -12,6 +13,7 @@ from impl.pbft.messages import (
     Commit,
     Committed,
     Evidence,
+    Handover,
     NewView,
     Operation,
     Prepare,
@@ -24,6 +26,9 @@ from impl.runtime.core.signing import Keys
 from impl.runtime.core.turn import timer
 from impl.runtime.services.sessions import NONE
 
+VIEWS = 1 << 32
+"""Each configuration has so many views."""
+
 
 @dataclass(frozen=True)
 class Options:
@@ -31,7 +36,7 @@ class Options:
 
     A checkpoint is taken after so many numbers, or bytes of operations; the window between the watermarks has twice as
     many. So a view change, which tells all of that, fits into a message. Who waits longer than `patience` for an
-    operation or a new view wants another primary, each time twice as long.
+    operation or a new view wants another primary, each time twice as long. The last nodes may be `spares`.
     """
 
     checkpoint: int = 128
@@ -41,6 +46,7 @@ class Options:
     give_up_ticks: int = 200
     most_clients: int = 1024
     most_waiting: int = 1024
+    spares: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +66,7 @@ class State:
     """A node. The log: what it has accepted, what is prepared and committed, by number; the latest votes of all.
 
     `settled`: up to here the numbers of this view are what the new view says. `name` is that under which this life of
-    the node is a client itself, for those who send it plain commands.
+    the node is a client itself, for those who send it plain commands. `members` are the replicas now.
     """
 
     me: str
@@ -69,6 +75,8 @@ class State:
     name: str
     keys: Keys = field(compare=False)
     replica: Replica
+    roster: Roster
+    handovers: tuple[Handover, ...] = ()
     view: int = 0
     active: bool = True
     begun: NewView | None = None
@@ -92,14 +100,41 @@ class State:
     watched: Operation | None = field(default=None, compare=False)
 
     @property
+    def first_view(self) -> int:
+        """That with which this configuration has begun."""
+        return len(self.handovers) * VIEWS
+
+    @property
+    def start(self) -> int:
+        """The number after which this configuration has begun."""
+        return self.handovers[-1].stable.proof[0].number if self.handovers else 0
+
+    @property
+    def stopped(self) -> bool:
+        """Whether this node has executed the last operation of its configuration."""
+        return len(self.replica.replaced) > len(self.handovers)
+
+    @property
+    def voting(self) -> bool:
+        """Whether this node is a replica, and has not stopped."""
+        return self.me in self.members and not self.stopped
+
+    def current(self, view: int) -> bool:
+        """Whether a view is of this configuration."""
+        return view // VIEWS == len(self.handovers)
+
+    def primary_of(self, view: int) -> str:
+        """Who gives numbers in a view of this configuration."""
+        return self.members[view % len(self.members)]
+
+    @property
     def low(self) -> int:
         """The number of the stable checkpoint: the low watermark."""
         return self.stable.proof[0].number if self.stable.proof else 0
 
-    @property
-    def kept(self) -> int:
-        """The checkpoint of which this node has the state; it may lack that of the stable one."""
-        return self.low if self.stable.data else min(self.low, self.replica.applied) - 1
+    def lacks(self, number: int) -> bool:
+        """Whether the state of a checkpoint is of use: it is a later one, or this node has only the proof."""
+        return number > self.low or (number == self.low and not self.stable.data)
 
     @property
     def high(self) -> int:
@@ -114,7 +149,7 @@ class State:
     @property
     def primary(self) -> str:
         """Who gives numbers in this view."""
-        return self.members[self.view % len(self.members)]
+        return self.primary_of(self.view)
 
     @property
     def quorum(self) -> int:

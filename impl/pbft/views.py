@@ -13,13 +13,15 @@ class Views(Agreement):
     def change_view(self, turn: Turn[State], view: int = 0) -> None:
         """VIEW-CHANGE: no more votes in the old view; tell what is prepared. Without a number, into the next view."""
         s = turn.s
+        if not s.voting:
+            return
         s.view, s.active, s.patient = view or s.view + 1, False, 0
         prepared = tuple([one for _, one in sorted(s.prepared.items())])
         change = s.keys.sign(ViewChange(s.me, b"", s.view, s.stable.proof, prepared))
         s.changes = s.changes.set(s.me, change)
         turn.persist(change)
         turn.note("change_view", view=s.view)
-        self.tell(turn, change)
+        turn.broadcast(change)
         self.lead(turn)
 
     def accuse(self, turn: Turn[State], evidence: Evidence) -> None:
@@ -29,11 +31,12 @@ class Views(Agreement):
             self.change_view(turn)
 
     def sound(self, s: State, change: ViewChange) -> bool:
-        """Whether all that a VIEW-CHANGE tells is proved."""
+        """Whether all that a VIEW-CHANGE tells is proved. Where the configuration has begun is known."""
         return (
             change.by in s.members
             and s.keys.genuine(change)
-            and (not change.proof or self.proved(s, change.proof))
+            and s.current(change.view)
+            and (change.low == s.start or self.proved(s, change.proof))
             and all(self.certified(s, change, one) for one in change.prepared)
         )
 
@@ -68,7 +71,7 @@ class Views(Agreement):
     def on_new_view(self, turn: Turn[State], sender: str, m: NewView) -> None:
         """The primary shows why it may begin, and with what."""
         s = turn.s
-        if m.view < s.view or (m.view == s.view and s.active) or m.by != s.members[m.view % len(s.members)]:
+        if m.view < s.view or (m.view == s.view and s.active) or m.by != s.primary_of(m.view):
             return
         whose = {change.by for change in m.changes if change.view == m.view}
         enough = len(whose) >= s.quorum and len(whose) == len(m.changes) and s.keys.genuine(m)
@@ -84,13 +87,13 @@ class Views(Agreement):
         s.active, s.begun, s.settled, s.patient = True, begun, settled(begun), 0
         turn.persist(begun)
         if s.primary == s.me:
-            self.tell(turn, begun)
+            turn.broadcast(begun)
         turn.note("new_view", view=s.view, primary=s.primary)
         if first > s.low:
             newest = max(begun.changes, key=lambda change: change.low)
             self.advance(turn, Stable(newest.proof, s.states.get(first, b"")))
         for number, operation in enumerate(operations, first + 1):
-            if number > s.low:
+            if number > s.low and s.voting:
                 self.accept(turn, number, operation)
         self.propose(turn)
 

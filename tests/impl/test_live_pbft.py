@@ -77,3 +77,21 @@ def test_large_values_pass_and_a_view_change_tells_them(tmp_path: Path) -> None:
             assert plain.get("k0") == value
             with pytest.raises(redis.ResponseError, match="too much at once"):
                 plain.set("large", bytes(7 << 20))
+
+
+@pytest.mark.slow
+def test_a_process_that_contradicts_itself_is_replaced_and_another_one_may_fail(tmp_path: Path) -> None:
+    with running(tmp_path, "pbft", nodes=5, options={"spares": 1}) as live:
+        client, answers = Client([live.blunt(node) for node in live.nodes], seconds=30.0, spares=1), []
+        assert cluster.status(tmp_path)["n5"]["role"] == "spare"
+        live.kill("n1")
+        live.children.append(cluster.start(tmp_path, "n1", LIAR))
+        until(lambda: answers.append(client.execute("INCR", "n")) or '"replaced"' in live.log("n5"), 90)
+        for node in live.nodes:
+            live.kill(node)
+        for node in ("n3", "n4", "n5"):
+            live.start(node)
+        answers += [client.execute("INCR", "n") for _ in range(3)]
+        client.close()
+        assert answers == list(range(1, len(answers) + 1))
+        assert cluster.status(tmp_path)["n3"]["members"] == ["n5", "n2", "n3", "n4"]

@@ -7,9 +7,9 @@ from impl.runtime.core.protocol import Protocol, Setup
 from impl.runtime.processes.plan import PlanError
 
 
-def options_of(protocol: Protocol, settings: tuple[str, ...]) -> dict[str, Any]:
+def options_of(protocol: Protocol, settings: tuple[str, ...], nodes: int | None = None) -> dict[str, Any]:
     """What `NAME=VALUE` sets; each value is of the kind of its default. Raises PlanError."""
-    members = tuple(f"n{number}" for number in range(1, protocol.nodes + 1))
+    members = tuple(f"n{number}" for number in range(1, (nodes or protocol.nodes) + 1))
     defaults = dataclasses.asdict(protocol.boot(Setup("n1", members), (), 0, 1)[0].options)
     found = {}
     for name, _, text in (setting.partition("=") for setting in settings):

@@ -11,6 +11,7 @@ from impl.pbft.replica import Replica
 from impl.pbft.state import State
 from impl.runtime.core.effects import Persist
 from impl.runtime.core.signing import digest
+from impl.runtime.core.turn import Turn
 from refinement import pbft as mapping
 from tests.impl.mutants import Mutant, replaced
 
@@ -30,7 +31,7 @@ def uncertified(self: Any, s: State, change: Any, one: Any) -> bool:
 
 def unsigned(self: Any, s: State, operation: Any) -> bool:
     """Nobody checks that a client has signed an operation."""
-    return replicas.valid(self.machine, operation)
+    return replicas.valid(self.machine, s.keys, operation)
 
 
 def forgetful(self: Any, turn: Any, view: int = 0) -> None:
@@ -105,10 +106,10 @@ def keeps_voting(self: Any, turn: Any, view: int = 0) -> None:
         turn.s.view, turn.s.active = before, True
 
 
-def repeats(machine: Any, replica: Replica, operation: Any, most: int) -> Replica:
+def repeats(machine: Any, replica: Replica, operation: Any, *rest: Any) -> Replica:
     """An operation that has two numbers takes effect twice."""
     known = replica.clients.delete(operation.by) if operation.by in replica.clients else replica.clients
-    return APPLY(machine, replace(replica, clients=known), operation, most)
+    return APPLY(machine, replace(replica, clients=known), operation, *rest)
 
 
 def trusts_states(self: Any, turn: Any, sender: str, m: Stable) -> None:
@@ -132,7 +133,7 @@ def no_window(self: State) -> int:
 def unheld(kind: type) -> Any:
     """Votes of one kind do not wait for the disk."""
 
-    def tell(self: Any, turn: Any, message: Any, held: bool = True) -> None:
+    def tell(turn: Any, message: Any, held: bool = True) -> None:
         for node in turn.s.members:
             if node != turn.s.me:
                 turn.send(node, message, held and not isinstance(message, kind))
@@ -168,8 +169,8 @@ MUTANTS = (
     Mutant("no_high_watermark", "the log has no end", replaced(State, "high", property(no_window))),
     Mutant("repeats_operations", "an operation takes effect twice", replaced(replicas, "apply", repeats)),
     Mutant("trusts_states", "a state needs no proof", replaced(Agreement, "on_stable", trusts_states)),
-    Mutant("hasty_votes", "votes leave before they are durable", replaced(Agreement, "tell", unheld(Prepare))),
-    Mutant("hasty_commits", "COMMIT leaves before it is durable", replaced(Agreement, "tell", unheld(Commit))),
+    Mutant("hasty_votes", "votes leave before they are durable", replaced(Turn, "broadcast", unheld(Prepare))),
+    Mutant("hasty_commits", "COMMIT leaves before it is durable", replaced(Turn, "broadcast", unheld(Commit))),
     Mutant("forgets_votes", "votes are not written", replaced(Pbft, "finish", unwritten(Accepted))),
     Mutant("forgets_certificates", "certificates are not written", replaced(Pbft, "finish", unwritten(Prepared))),
     Mutant("forgets_views", "view changes are not written", replaced(Pbft, "finish", unwritten(ViewChange))),
