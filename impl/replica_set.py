@@ -81,7 +81,7 @@ class Terms:
 
 @dataclass
 class State(tentative.State):
-    """A node. `source` is the primary's oplog, as last heard; `heard`: who has pulled from this primary of late."""
+    """A node. `source` is the primary's oplog up to its commit point; `heard`: who has pulled from us of late."""
 
     term: int = 0
     voted: int = 0
@@ -200,7 +200,7 @@ class ReplicaSet(Tentative):
     # -------------------------------------------------------------------------------------------- primary
 
     def order(self, turn: Turn[State], entry: Entry) -> None:
-        """Append to the oplog. Secondaries may pull an entry before it is on this disk; it counts here only then."""
+        """Append to the oplog. An entry counts here, and secondaries get it, once it is on this disk."""
         s = turn.s
         self.append(turn, (entry,))
         s.oplog = (*[last for last in s.oplog if last[0] < s.term], (s.term, s.end))
@@ -232,13 +232,13 @@ class ReplicaSet(Tentative):
         for node, first in sorted(s.pulling.items()):
             if first <= s.end:
                 s.pulling = s.pulling.delete(node)
-                turn.send(node, Entries(s.term, s.oplog, s.executed, *self.batch(s, first, s.end)), held=False)
+                turn.send(node, Entries(s.term, s.oplog, s.executed, *self.batch(s, first, s.end)))
 
     def heartbeat(self, turn: Turn[State]) -> None:
         """The primary is there, and tells its commit point."""
         s = turn.s
         for node in s.others if s.role == PRIMARY else ():
-            turn.send(node, Entries(s.term, s.oplog, s.executed, 0, ()), held=False)
+            turn.send(node, Entries(s.term, s.oplog, s.executed, 0, ()))
 
     # ------------------------------------------------------------------------------------------ secondary
 
@@ -247,7 +247,7 @@ class ReplicaSet(Tentative):
         s = turn.s
         before = s.oplog
         if self.update_term(turn, m.term):
-            s.role, s.source, s.quiet = SECONDARY, m.oplog, 0
+            s.role, s.source, s.quiet = SECONDARY, until(m.oplog, m.commit), 0
             self.follow(turn, sender)
             shared = common(s.oplog, m.oplog)
             if shared < min(s.end, m.oplog[-1][1]):

@@ -40,7 +40,10 @@ def protocols() -> list[str]:
 
 def find(name: str) -> ProtocolMapping:
     """The mapping of a protocol."""
-    mapping = importlib.import_module(f"refinement.{name}").MAPPING
+    try:
+        mapping = importlib.import_module(f"refinement.{name}").MAPPING
+    except ModuleNotFoundError as missing:
+        raise click.UsageError(f"{name} needs the package {missing.name}: pip install {missing.name}") from None
     assert isinstance(mapping, ProtocolMapping)
     return mapping
 
@@ -212,7 +215,7 @@ def live(protocol: str, seconds: float, seed: int, as_json: bool, nodes: int | N
     mapping = find(protocol)
     with tempfile.TemporaryDirectory(prefix="refinement-") as folder:
         result = lives.live(
-            mapping, Path(folder), seconds, seed, nodes or len(mapping.nodes), told=partial(click.echo, err=True)
+            mapping, Path(folder), seconds, seed, nodes or mapping.protocol.nodes, told=partial(click.echo, err=True)
         )
     if as_json:
         click.echo(json.dumps(lives.to_data(result), indent=2))

@@ -20,7 +20,7 @@ class BinlogMapping(ListClients, TentativeMapping):
     """The mapping. Its fact `disk` has a server's states that may be the durable one, each with the writes since."""
 
     protocol, machine = code.PROTOCOL, STORE
-    deep = frozenset()
+    deep, steps_down, hands_over = frozenset(), False, False
     spec, role, length = "binlog.pspec", "Server", "MAX"
     sizes = {"Server": 3, "MAX": 200, "Server.crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Server": 2, "MAX": 1}
@@ -90,8 +90,7 @@ class BinlogMapping(ListClients, TentativeMapping):
             if isinstance(one, Events) and one.first + len(one.entries) > walk.facts["disk", step.node][0][2] + 1:
                 yield f"{step.node} ships transactions that are not on its disk"
         old, new = step.before, step.after
-        shipped = isinstance(getattr(step.event, "message", None), Events)
-        if shipped and old.stopped and old.sources == new.sources and new.end > old.end:
+        if old and old.stopped and old.sources == new.sources and new.end > old.end:
             yield f"{step.node} has stopped for a failover, and takes more transactions"
 
     def visible(self, walk: Walk, step: Step, event: Request) -> int:

@@ -31,6 +31,7 @@ class PaxosMapping(OrderedMapping):
     symmetric = False  # ballots compare names
     hears = False
     hurried = {"window": 3}
+    options = {**OrderedMapping.options, **hurried}
 
     def __init__(self) -> None:
         self._numbers: dict[Entry, int] = {}

@@ -4,7 +4,7 @@ import dataclasses
 import json
 from dataclasses import dataclass
 from random import Random
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, get_args
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +89,13 @@ class SlowDisk:
 
 
 @dataclass(frozen=True, slots=True)
+class FullDisk:
+    """There is no room for a node's next write: a part of it is written, and the node stops. A restart makes room."""
+
+    node: str
+
+
+@dataclass(frozen=True, slots=True)
 class Order:
     """An operator's order to a node, such as `campaign`, `resign` or `compact`."""
 
@@ -96,8 +103,10 @@ class Order:
     order: str
 
 
-Fault: TypeAlias = Weather | Partition | OneWay | Heal | Crash | Restart | Pause | Jump | Skew | SlowDisk | Order
-KINDS: tuple[type, ...] = (Weather, Partition, OneWay, Heal, Crash, Restart, Pause, Jump, Skew, SlowDisk, Order)
+Fault: TypeAlias = (
+    Weather | Partition | OneWay | Heal | Crash | Restart | Pause | Jump | Skew | SlowDisk | FullDisk | Order
+)
+KINDS: tuple[type, ...] = get_args(Fault)
 BY_NAME = {kind.__name__: kind for kind in KINDS}
 Schedule: TypeAlias = tuple[tuple[float, Fault], ...]
 """Pairs of a moment in seconds and a fault, in order of time."""

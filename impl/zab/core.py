@@ -102,7 +102,10 @@ class Zab(Ordered):
     # ----------------------------------------------------------------------------- phase 2: synchronization
 
     def lead(self, turn: Turn[State]) -> None:
-        """The history of this node is that of the new epoch. Nothing is added before a quorum has it."""
+        """The history of this node is that of the new epoch. Nothing is added before a quorum has it.
+
+        Others hear of it once it is on this disk: then this node has acknowledged it.
+        """
         s = turn.s
         s.wanted, s.followers = (0, False), NOBODY
         s.epoch, s.initial, s.quiet = s.promised, s.length, 0
@@ -143,7 +146,7 @@ class Zab(Ordered):
             self.hear(turn, sender)
             if first in s.tail or first in s.copy.log or first == s.length + 1:
                 entries = tuple(self.some(s, first))
-                turn.send(sender, Propose(s.epoch, first, entries, s.initial, s.executed), held=False)
+                turn.send(sender, Propose(s.epoch, first, entries, s.initial, s.executed), held=s.me not in s.acked)
             else:
                 super().on_missing(turn, sender, message)
 
@@ -184,7 +187,7 @@ class Zab(Ordered):
         if s.chosen >= 0 and len(s.tail) < s.options.window and size < s.options.window_bytes:
             place = s.length + 1
             for node in s.others:
-                turn.send(node, Propose(s.epoch, place, (entry,), s.initial, s.executed), held=False)
+                turn.send(node, Propose(s.epoch, place, (entry,), s.initial, s.executed), held=s.me not in s.acked)
             self.store(turn, place, (entry,))
             turn.send(s.me, Ack(s.epoch, place))
         elif len(s.queue) < s.options.most_pending:
@@ -244,7 +247,7 @@ class Zab(Ordered):
         """The leader is there, and so much is committed."""
         s = turn.s
         for node in s.others if s.leads else ():
-            turn.send(node, Propose(s.epoch, s.length + 1, (), s.initial, s.executed), held=False)
+            turn.send(node, Propose(s.epoch, s.length + 1, (), s.initial, s.executed), held=s.me not in s.acked)
 
     # ---------------------------------------------------------------------------------------------- the node
 

@@ -12,10 +12,10 @@ from impl.runtime.core.effects import Command
 from impl.runtime.schedule import from_json, to_json
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Choice
-from refinement.harness.following.refiner import Rejection
+from refinement.harness.following.refiner import Rejection, whole_run
 from refinement.harness.following.scenario import Call, Scenario, run
 from refinement.harness.following.worlds import Judged
-from refinement.harness.mapping import ProtocolMapping
+from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.ways.campaign import Found
 
 WALK = '''"""Found by `pyspec refine campaign {protocol}`: {title}."""
@@ -99,18 +99,20 @@ def walk_again(
         raise Outdated(f"there is no {bounds!r} any more")
     judged = Judged(mapping, world if calls is None else replace(world, calls=calls))
     wanted, taken = [choice_of(text, mapping) for text in texts], 0
+    steps: list[Step] = []
     try:
         place = judged.start()
         for one in wanted:
             choice: Choice | None = next((c for c in small.choices(place.world) if one in (c, repr(c))), None)
             if choice is not None:
                 taken += 1
-                place, _ = judged.take(place, choice)
+                place, more = judged.take(place, choice)
+                steps += more
     except Rejection as rejection:
         return rejection
     if texts and not taken:
         raise Outdated("none of the saved choices can be made any more")
-    return None
+    return whole_run(judged.mapping, steps)
 
 
 class Outdated(Exception):

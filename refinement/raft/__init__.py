@@ -26,6 +26,7 @@ LEAVES, COMES = (b"MEMBER", b"REMOVE", b"n3"), (b"MEMBER", b"ADD", b"n3")
 class RaftMapping(histories.StoreClients, RaftSteps):
     """The mapping."""
 
+    steps_down = hands_over = True
     others = (4, 5)
     deep = frozenset({"full"})
     costly = frozenset({"log_matching", "appends_are_of_the_log"})
@@ -40,7 +41,7 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         "give_up_ticks": 30,
     }
     calm = 10.0  # elections of two candidates may fail twice, and a leader that is removed leaves when all was well
-    alone = frozenset({b"MEMBER"})
+    alone = disturbing = frozenset({b"MEMBER"})
     orders = ("campaign", "precampaign", "resign", "compact")
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:

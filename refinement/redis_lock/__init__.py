@@ -55,6 +55,7 @@ class LockMapping(ProtocolMapping):
         "try_in_vain": "what clients hear is not in the cores",
         "replicate": "attention moves to the copy that has caught up",
     }
+    steps_down = True
     others = (4, 5)
     small_sizes = {"Client": 2, "TOKENS": 2}
     free = frozenset({"master", "replica", "belief"})

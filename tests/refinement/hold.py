@@ -8,7 +8,7 @@ from refinement.harness.following.scenario import run
 from refinement.harness.following.worlds import Judged
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways.campaign import walk_of
-from refinement.harness.ways.chaos import random_scenario
+from refinement.harness.ways.chaos import random_drill, random_scenario
 
 
 def seeds(count: int) -> range:
@@ -33,3 +33,8 @@ def simulations(mapping: ProtocolMapping, seeds: range, seconds: float = 6.0) ->
         if rejection is not None:
             return rejection
     return None
+
+
+def drills(mapping: ProtocolMapping, seeds: range) -> Rejection | None:
+    """The first thing that is wrong in these drills."""
+    return next(filter(None, (run(mapping, random_drill(mapping, Random(seed))).rejection for seed in seeds)), None)

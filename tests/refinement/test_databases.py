@@ -4,6 +4,11 @@ from random import Random
 
 import pytest
 
+from impl.replica_set import Entries
+from impl.runtime.core.effects import Receive
+from impl.runtime.core.protocol import Setup
+from impl.runtime.services import sessions
+from impl.runtime.services.copies import Part
 from refinement import binlog, galera, replica_set
 from refinement.harness.following.worlds import Judged
 from refinement.harness.ways.steering import Steering, never_tried
@@ -47,3 +52,14 @@ def test_steered_walks_say_what_they_have_not_come_to():
 def test_a_steered_walk_that_goes_wrong_is_given_from_its_beginning():
     with next(one for one in shipping.MUTANTS if one.name == "promotes_any").planted():
         assert "fail_over is not possible" in str(steered(500)[1].rejection)
+
+
+@pytest.mark.parametrize(("commit", "executed"), [(1, 0), (3, 3)])
+def test_a_secondary_takes_a_snapshot_only_of_entries_that_it_knows_to_be_committed(commit, executed):
+    """Its sender may have rolled the others back since, and have entries of a later term in their places."""
+    mapping = replica_set.MAPPING
+    data = b"".join(sessions.dump(mapping.machine, sessions.Replica(mapping.machine.empty, applied=3), True))
+    state, _ = mapping.protocol.boot(Setup("n2", mapping.nodes), (), 0, 1)
+    for message in (Entries(1, ((0, 0), (1, 3)), commit, 0, ()), Part(3, 0, len(data), data)):
+        state, _ = mapping.protocol.step(state, Receive("n1", message))
+    assert state.executed == executed

@@ -1,5 +1,6 @@
 """PBFT step by step against specs/pbft_messages.pspec, with a faulty node: clean as it is, rejected with a mistake."""
 
+import hashlib
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random
@@ -10,6 +11,8 @@ from impl.pbft.client import request
 from impl.pbft.clients import operation_of
 from impl.pbft.messages import Checkpoint, Operation, Prepare, Prepared, PrePrepare, Stable, ViewChange
 from impl.pbft.replica import Replica, dump
+from impl.runtime.core.effects import Receive
+from impl.runtime.core.protocol import Setup
 from impl.runtime.core.signing import Keys, digest
 from impl.runtime.services.timeless import STORE
 from impl.runtime.simulator import world as small
@@ -52,7 +55,7 @@ def test_simulated_clusters_take_steps_of_the_specification() -> None:
     ("name", "kind", "title"),
     [
         ("quorum_of_2f", "step", "prepare(1) is not possible"),
-        ("no_third_phase", "step", "execute"),
+        ("no_third_phase", "demand", "believes without proof"),
         ("forgets_prepared", "message", "sends ViewChange"),
         ("ignores_view_changes", "step", "pre_prepare"),
         ("keeps_voting", "step", "the states differ"),
@@ -190,10 +193,35 @@ def test_a_faulty_node_gets_nowhere_but_with_a_mistake(name: str) -> None:
 def test_a_client_that_believes_one_replica_sees_wrong_answers() -> None:
     mapping = with_liars(MAPPING, frozenset({"n4"}), 1, Habits(1, 0.0, 0.5))
     with BY_NAME["believes_one_replica"].planted():
-        rejection = hold.simulations(mapping, range(2), 0.5)
+        rejection = hold.simulations(mapping, range(3, 7), 0.5)
     assert rejection is not None and "not linearizable" in rejection.title
 
 
 @pytest.mark.slow
 def test_a_replica_executes_in_a_later_view_what_it_had_executed_before_a_crash() -> None:
     assert hold.simulations(MAPPING, range(10_020, 10_021)) is None
+
+
+def test_the_state_of_an_earlier_checkpoint_does_not_move_the_low_watermark_back() -> None:
+    """The certificates between both are forgotten: the next view change would hide them."""
+
+    def stable(number: int) -> Stable:
+        data = dump(STORE, Replica(STORE.empty, applied=number))
+        votes = [Checkpoint(node, b"", 0, number, hashlib.sha256(data).digest()) for node in ("n1", "n3", "n4")]
+        return Stable(tuple(map(ROOT.sign, votes)), data)
+
+    state, _ = MAPPING.protocol.boot(Setup("n2", MAPPING.nodes), (replace(stable(4), data=b""),), 0, 1)
+    assert MAPPING.protocol.step(state, Receive("n1", stable(2)))[0].low == 4
+    assert MAPPING.protocol.step(state, Receive("n1", stable(4)))[0].replica.applied == 4
+
+
+def test_checkpoints_whose_votes_were_lost_become_stable() -> None:
+    staged = Staged()
+    for number, client in enumerate("ab", 1):
+        staged.say(PrePrepare(asked(client), prepare(asked(client), number)), "n2", "n3", "n4")
+    for lost, low in ((Checkpoint, 0), ((), 2)):
+        while ways := [way for way in staged.place.world.network if way[1] != "n1" and not isinstance(way[2], lost)]:
+            staged.place, _ = staged.judged.take(staged.place, small.Deliver(*ways[0]))
+        assert staged.place.world.machines["n2"].state.low == low
+        staged.place = replace(staged.place, world=replace(staged.place.world, network=()))
+        staged.give("heartbeat", "n2", "n3", "n4")

@@ -17,7 +17,7 @@ from typing import Any
 from impl.runtime.core.effects import Command, Effect, Event, Nudge, Receive, Request, Result, Tick, commands_of
 from impl.runtime.core.protocol import Protocol, Setup
 from impl.runtime.node import Node, Outlets
-from impl.runtime.schedule import Crash, Fault, Jump, Order, Pause, Restart, Schedule, Skew, SlowDisk
+from impl.runtime.schedule import Crash, Fault, FullDisk, Jump, Order, Pause, Restart, Schedule, Skew, SlowDisk
 from impl.runtime.simulator.network import MILLISECOND, Network
 from impl.runtime.storage.disk import MemoryDisk
 from impl.runtime.storage.store import Store, Write
@@ -56,6 +56,7 @@ class Host:
     offset: int = 0
     factor: float = 1.0
     slowest: float = 2.0
+    full: bool = False
     paused_until: int = 0
     waiting: deque[Callable[[], None]] = field(default_factory=deque)
     ticket: int = 0
@@ -219,14 +220,16 @@ class Simulation:
         )
 
     def _written(self, host: Host, life: int, write: Write) -> None:
-        if host.life == life and host.node is not None:
+        if host.life == life and host.full:
+            self._crash(host, torn=True)
+        elif host.life == life and host.node is not None:
             host.store.finish(write)
             host.node.written(self.clock(host))
             self._flush(host)
 
     def inject(self, fault: Fault) -> None:
         """Let a fault begin now."""
-        if isinstance(fault, Crash | Restart | Pause | Jump | Skew | SlowDisk | Order):
+        if isinstance(fault, Crash | Restart | Pause | Jump | Skew | SlowDisk | FullDisk | Order):
             self._inject_node(self.hosts[fault.node], fault)
         else:
             self.network.change(fault)
@@ -234,8 +237,12 @@ class Simulation:
     def _inject_node(self, host: Host, fault: Fault) -> None:
         if isinstance(fault, Crash):
             self._crash(host, fault.torn)
-        elif isinstance(fault, Restart) and host.node is None:
-            self._start(host)
+        elif isinstance(fault, Restart):
+            host.full = False
+            if host.node is None:
+                self._start(host)
+        elif isinstance(fault, FullDisk):
+            host.full = True
         elif isinstance(fault, Pause):
             host.paused_until = self.now + fault.milliseconds * MILLISECOND
             self.at(host.paused_until, lambda: self._resume(host))

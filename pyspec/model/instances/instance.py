@@ -78,14 +78,16 @@ def instantiate(
     overrides: Mapping[str, Override] | None = None,
     flaws: tuple[str, ...] = (),
     most_elements: int = MOST_ELEMENTS,
+    searched: bool = True,
 ) -> Instance:
     """A specification with one of its models. `overrides` (by constant, sort, budget, `capacity NAME`) win over the
-    model. No sort has more than `most_elements` elements: packed engines keep a set of them in one word."""
+    model. No sort has more than `most_elements` elements: packed engines keep a set of them in one word.
+    Unless it is `searched`, types may have more values than can be listed."""
     block = choose_model(spec, model)
     check_flaws(spec, flaws)
     try:
         make = Concretizer(spec, Given(spec, block, overrides or {}), flaws, most_elements)
-        return _instantiate(make, block, flaws)
+        return _instantiate(make, block, flaws, searched)
     except RecursionError:
         raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
 
@@ -100,11 +102,12 @@ def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:
             raise error("E0710", f"{spec.name} has no flaw {flaw}", hint=hint)
 
 
-def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...]) -> Instance:
+def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], searched: bool) -> Instance:
     constants = _constants(make)
     folded = _fold(make)
     unrolled = dataclasses.replace(folded, vars=tuple(map(key_by_key, folded.vars)))
-    _check_domains(unrolled)
+    if searched:
+        _check_domains(unrolled)
     limits = tuple(make.expr(one.value) for one in block.settings if one.kind == "limit" and one.value is not None)
     view = next((make.expr(one.value) for one in block.settings if one.kind == "view" and one.value is not None), None)
     _check_assumptions(folded)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import traceback
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NoReturn
@@ -14,8 +14,12 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec, show
 from pyspec.model.traces.explain import explain
 from refinement.harness.mapping import ProtocolMapping, Step, View
+from refinement.harness.mapping.coarse import with_losses
 from refinement.harness.specification.abstract import Beyond, at
 from refinement.harness.specification.walk import Move, Position, Refused, Walk
+
+LAST_MOVES = 12
+"""How many moves of a whole run a report shows."""
 
 
 @dataclass(eq=False)
@@ -312,6 +316,24 @@ class Refiner:
         if state != walk.state:
             walk.state = state
             walk.moves.append(Move(None, (), "writes that were not durable are lost", before, state, before))
+
+
+def whole_run(mapping: ProtocolMapping, steps: Iterable[Step]) -> Rejection | None:
+    """What is wrong with a run by the protocol's further specifications."""
+    known = with_losses(step for step in steps if step.node not in mapping.faulty) if mapping.coarse else []
+    for kind in mapping.coarse:
+        coarse = kind(mapping)
+        try:
+            coarse.follow(known)
+        except Beyond:
+            continue
+        except Refused as refused:
+            moves = tuple(coarse.walk.moves[-LAST_MOVES:])
+            return Rejection("step", f"{kind.spec}: {refused.title}", tuple(refused.lines), moves, coarse.step)
+        except (LookupError, StopIteration) as problem:
+            lines = (repr(problem), *_places(problem))
+            return Rejection("step", f"{kind.spec}: this step cannot be read", lines, step=coarse.step)
+    return None
 
 
 def _in_order(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, bool]]:

@@ -12,7 +12,8 @@ from impl.runtime.core.effects import Command, Effect, Event, Result, commands_o
 from impl.runtime.core.protocol import Setup, Stepped
 from impl.runtime.schedule import Schedule
 from impl.runtime.simulator import SECOND, Operation, Simulation
-from refinement.harness.following.refiner import Refiner, Rejection, stopped
+from refinement.harness.following import drills
+from refinement.harness.following.refiner import Refiner, Rejection, stopped, whole_run
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Move
@@ -75,6 +76,7 @@ class _Run:
         self.position = self.refiner.start()
         self.before: dict[str, Any] = {}
         self.records: dict[str, tuple[Any, ...]] = {}
+        self.steps: list[tuple[float, Step]] = []
         self.booted: dict[str, int] = {}
         self.early: list[tuple[str, Event | None, tuple[Effect, ...], Any]] = []
         self.simulation: Simulation | None = None
@@ -133,7 +135,7 @@ class _Run:
         outcome.moment = simulation.now / SECOND
         outcome.history = simulation.history
         if outcome.rejection is None:
-            outcome.rejection = self._finished(simulation)
+            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps)) or self._finished(simulation)
         return outcome
 
     def _go(self, simulation: Simulation) -> None:
@@ -154,7 +156,9 @@ class _Run:
         left = [call for call in simulation.history if call.returned is None and call.invoked < calm]
         owed = [call for call in left if call.node in states and call.invoked >= self.booted[call.node]]
         problems = chain(
-            self.mapping.finished(states, simulation.history, whole), self.mapping.unanswered(states, owed)
+            drills.problems(self.mapping, self.outcome.scenario.schedule, self.steps, simulation.history),
+            self.mapping.finished(states, simulation.history, whole),
+            self.mapping.unanswered(states, owed),
         )
         found = next(problems, None)
         return None if found is None else Rejection("history", found)
@@ -172,6 +176,7 @@ class _Run:
         outcome = self.outcome
         outcome.count += 1
         outcome.steps.append((simulation.now / SECOND if simulation is not None else 0.0, step))
+        self.steps.append(outcome.steps[-1])
         if not outcome.cut:
             try:
                 self.position = self.refiner.check(self.position, step, outcome.moves)

@@ -15,7 +15,7 @@ from impl.runtime.core.protocol import Setup
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Bounds, Call, Choice, Deliver, Flush, Give, Machine, Pass, World
 from refinement.harness.following.liars import Habits, with_liars
-from refinement.harness.following.refiner import Refiner, Rejection, stopped
+from refinement.harness.following.refiner import Refiner, Rejection, stopped, whole_run
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Move, Position
@@ -151,6 +151,8 @@ def jams(random: Random, nodes: tuple[str, ...], kinds: tuple[type, ...]) -> Ite
     some of the nodes from the others, a link in one direction, one kind of message, or all that is on its way already:
     so that it comes when it is old. A node that is cut off may be the one that everybody turns to. In a third of the
     time what arrives does so at once, so that much happens on the side that goes on."""
+    while len(nodes) < 2:
+        yield None
     while True:
         one, other = random.sample(nodes, 2)
         found: tuple[Jam | None, ...] = (
@@ -285,6 +287,7 @@ def walk(
         found.rejection = rejection
     except Beyond:
         found.choices.pop()
+    found.rejection = found.rejection or whole_run(judged.mapping, (step for _, step in found.steps))
     return found
 
 
@@ -308,4 +311,5 @@ def follow(judged: Judged, choices: list[Choice]) -> Walked:
         found.rejection = rejection
     except Beyond:
         found.choices.pop()
+    found.rejection = found.rejection or whole_run(judged.mapping, (step for _, step in found.steps))
     return found

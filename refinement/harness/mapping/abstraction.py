@@ -22,7 +22,8 @@ View = dict[tuple[Any, ...], Value]
 class Step:
     """One step of a core. `event` is None where the node booted, and `before` then is None too.
 
-    `durable` counts the writes of this life that had reached the disk before the step, of `written` in all.
+    `durable` counts the writes of this life that had reached the disk before the step. That it is `lost`,
+    undone by a crash, is known in whole runs only.
     """
 
     node: str
@@ -32,6 +33,7 @@ class Step:
     effects: tuple[Effect, ...]
     durable: int = 0
     records: tuple[Any, ...] = ()
+    lost: bool = False
 
 
 class Abstraction:
@@ -96,14 +98,17 @@ class Abstraction:
             return self
         if count not in self._sized:
             nodes = tuple(f"n{number}" for number in range(1, count + 1))
-            sizes = dict(self.sizes) | ({self.role: count} if self.role in self.sizes else {})
             kind = type(self)
-            self._sized[count] = type(kind.__name__, (kind,), {"nodes": nodes, "sizes": sizes})()
+            self._sized[count] = type(kind.__name__, (kind,), {"nodes": nodes, **self.resized(count)})()
         return self._sized[count]
+
+    def resized(self, count: int) -> dict[str, Any]:
+        """The attributes that differ in a cluster of so many nodes."""
+        return {"sizes": dict(self.sizes) | ({self.role: count} if self.role in self.sizes else {})}
 
     def living(self, count: int, faulty: frozenset[str] = frozenset(), signing: Keys | None = None) -> Self:
         """The mapping for the traces of so many real processes, some of which are faulty."""
-        small, kind = self.of(count), type(self)
+        kind = type(small := self.of(count))
         sizes = {**small.sizes, **self.live_sizes}
         changed: dict[str, Any] = {"nodes": small.nodes, "sizes": sizes}
         changed |= {"unwatched": self.unwatched | self.live_unwatched}

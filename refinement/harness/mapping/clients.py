@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from random import Random
 from typing import Any
 
@@ -15,6 +16,10 @@ class LiveClients(Driving):
     def live_command(self, random: Random) -> Command:
         """A command of a client of real processes."""
         return self.workload(random)
+
+    def live_call(self, addresses: Mapping[str, str]) -> str:
+        """In a protocol of clients: what one of them does with the nodes at these addresses, and what it sees."""
+        raise NotImplementedError
 
     def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
         """What to ask which node when everything is well again."""

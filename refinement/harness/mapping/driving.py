@@ -15,6 +15,9 @@ class Driving:
     """The part of a mapping that makes things happen in simulated clusters and small worlds."""
 
     protocol: ClassVar[Protocol]
+    clustered: ClassVar[bool] = True
+    """False for a protocol of clients: one core is all of them, and is given orders only. It is not simulated, and
+    real clients make their own calls (`live_call`)."""
     others: ClassVar[tuple[int, ...]] = ()
     """Other numbers of nodes that campaigns try besides: what a majority is shows in even ones, and in larger ones."""
     deep: ClassVar[frozenset[str]] = frozenset()
@@ -23,6 +26,12 @@ class Driving:
     """Options of the cores in campaigns: small, so that everything happens soon."""
     calm: ClassVar[float] = 4.0
     """Simulated seconds without faults after which a cluster must serve, and its replicas agree."""
+    steps_down: ClassVar[bool] = False
+    """Whether a leader that is cut off soon stops leading."""
+    hands_over: ClassVar[bool] = False
+    """Whether, after the order `resign`, another node leads at once."""
+    disturbing: ClassVar[frozenset[bytes]] = frozenset()
+    """Commands that may cost a leader its place: drills have none."""
     alone: ClassVar[frozenset[bytes]] = frozenset()
     """Commands that are never sent together with others."""
     orders: ClassVar[tuple[str, ...]] = ()

@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import Any, ClassVar
 
 from impl.runtime.core.effects import Command, Persist, Receive, Reply, Request, Send
+from impl.runtime.core.turn import untimed
 from impl.runtime.services.joined import Change, Digest, Item, Joined, State
 from impl.runtime.services.keyed import Keyed
 from impl.runtime.simulator.world import Bounds
@@ -35,6 +36,8 @@ class JoinedMapping(ProtocolMapping):
     """The command that shows what is under a key."""
     changes: ClassVar[tuple[Command, ...]]
     """Changes of one key, for small worlds."""
+    changing: ClassVar[tuple[Any, ...]] = (Change,)
+    """The classes of messages whose `items` are joined."""
 
     @cached_property
     def service(self) -> Joined:
@@ -43,11 +46,11 @@ class JoinedMapping(ProtocolMapping):
 
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
         """What leaves a node is on its disk; a fingerprint says nothing."""
-        return self.stable if isinstance(message, Change | Reply) else frozenset()
+        return self.stable if isinstance(message, (Reply, *self.changing)) else frozenset()
 
     def alike(self, state: State) -> Any:
-        """What a node knows, and the life it lives."""
-        return state.life, state.shards
+        """Without timers, and without the order of the members."""
+        return untimed(state, me=None, members=None)
 
     def persisted(self, step: Step) -> list[Item]:
         """What a step has written down, in order."""
@@ -55,13 +58,13 @@ class JoinedMapping(ProtocolMapping):
 
     def arrived(self, step: Step) -> tuple[Item, ...]:
         """What another node has said."""
-        told = isinstance(step.event, Receive) and isinstance(step.event.message, Change)
+        told = isinstance(step.event, Receive) and isinstance(step.event.message, self.changing)
         return step.event.message.items if told else ()  # type: ignore[union-attr]  # it is a Receive then
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """Nobody says more than it knows, and clients are told the truth."""
         for effect in step.effects:
-            if isinstance(effect, Send) and isinstance(effect.message, Change):
+            if isinstance(effect, Send) and isinstance(effect.message, self.changing):
                 yield from self.invented(step, effect.to, effect.message)
         if isinstance(step.event, Request):
             yield from self.answered(step, step.event)
@@ -79,7 +82,9 @@ class JoinedMapping(ProtocolMapping):
         """Who hears of other fingerprints than its own tells what it knows, if that is anything."""
         marks = [self.service.mark(step.after, shard) for shard in range(step.after.options.shards)]
         differ = [n for n, mark in enumerate(digest.marks) if mark != marks[n] and step.after.shards.get(n)]
-        told = [effect for effect in step.effects if isinstance(effect, Send) and isinstance(effect.message, Change)]
+        told = [
+            effect for effect in step.effects if isinstance(effect, Send) and isinstance(effect.message, self.changing)
+        ]
         if bool(differ) != bool(told):
             yield f"{step.node} tells {told} where the shards {differ} differ"
 

@@ -13,6 +13,7 @@ from typing import Any, ClassVar
 
 from impl.runtime.core.effects import Command
 from impl.runtime.core.turn import untimed
+from impl.runtime.services.copies import ENTRY_BYTES
 from impl.runtime.services.ordered import State
 from impl.runtime.services.sessions import Entry, Replica
 from impl.runtime.simulator.world import Bounds
@@ -28,6 +29,7 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
 
     options = {"compact_entries": 30, "keep_entries": 8, "chunk_bytes": 400, "give_up_ticks": 30}
     calm = 6.0
+    steps_down = hands_over = True
     others = (4, 5)
     contend: ClassVar[str] = "campaign"
     """The order by which a node takes over."""
@@ -80,7 +82,10 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
     # ------------------------------------------------------------------------------------- whole runs
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
-        """In the end one node leads, all have executed the same, and those who ask are answered."""
+        """In the end one node leads, logs are short, and those who ask are answered."""
+        for node, s in states.items():
+            if s.executed - s.copy.snapshot.index > s.options.compact_entries + s.copy.snapshot.size // ENTRY_BYTES:
+                yield f"{node} has executed {s.executed} entries, with no snapshot since {s.copy.snapshot.index}"
         yield from histories.counted(history)
         if len({state.orderer for state in states.values()}) != 1:
             yield "the nodes do not agree who orders, long after the last fault"

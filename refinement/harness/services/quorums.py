@@ -33,10 +33,6 @@ class QuorumMapping(JoinedMapping):
         seen = dict(clock)
         return frozenset(write for write in walk.facts.get(("made", key), ()) if write[1] <= seen.get(write[0], 0))
 
-    def alike(self, state: Any) -> Any:
-        """Besides, what a node coordinates."""
-        return super().alike(state), state.asks, state.missed
-
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
         """Whatever says something of keys; questions, fingerprints and errors do not."""
         says = served(message) if isinstance(message, Reply) else hasattr(message, "items") or answers(message)
@@ -92,6 +88,25 @@ class QuorumMapping(JoinedMapping):
                     yield f"{step.node} tells {told} of {key!r}, but knows {step.after.held(key)}"
             if isinstance(effect, Reply) and served(effect):
                 yield from self.enough(walk, step, effect)
+        yield from self.repaired(step) if step.before else ()
+
+    def repaired(self, step: Step) -> Iterator[str]:
+        """Read repair and hinted handoff; without them gossip would bring the same, only later."""
+        before, after, event = step.before, step.after, step.event
+        told = {e.to for e in step.effects if isinstance(e, Send) and hasattr(e.message, "items")}
+        if not isinstance(event, Receive):
+            for number, ask in before.asks.items():
+                for node in ask.left if number not in after.asks and ask.results is not None else ():
+                    if not {*ask.keys} <= {*after.missed.get(node, ())}:
+                        yield f"{step.node} keeps no hint of {ask.keys} for {node}, which has not answered"
+        elif isinstance(event.message, Digest):
+            handed = {key for number, ask in after.asks.items() if number not in before.asks for key in ask.keys}
+            if handed != {*before.missed.get(event.sender, ())} or after.missed.get(event.sender):
+                yield f"{step.node} does not hand its hints to {event.sender}, once"
+        elif type(event.message).__name__ == "Fetched" and (ask := before.asks.get(event.message.number)):
+            stale = [key for key in ask.keys if after.held(key) != dict(event.message.items).get(key)]
+            if stale and event.sender in ask.left - told:
+                yield f"{step.node} has read that {event.sender} knows less of {stale}, and does not tell it"
 
     def enough(self, walk: Walk, step: Step, reply: Reply) -> Iterator[str]:
         """What is acknowledged is at W nodes; a read shows all that was acknowledged before it began."""

@@ -8,6 +8,7 @@ from functools import cache, cached_property
 from pathlib import Path
 
 from pyspec.lang import core, load_spec
+from pyspec.lang.core.types import Bool
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Rec, Value
@@ -46,11 +47,11 @@ class Abstract:
         if watched is not None:
             unwatched |= {prop.name for prop in spec.properties} - watched
         properties = tuple(prop for prop in spec.properties if prop.kind != "refines" and prop.name not in unwatched)
-        plain = dataclasses.replace(spec, refines=(), properties=properties)
+        plain = dataclasses.replace(spec, refines=(), properties=properties, actions=tuple(map(_guarded, spec.actions)))
         self.path = path
         self.hears = hears
         self.start = dict(start or {})
-        self.instance: Instance = instantiate(plain, model, dict(sizes))
+        self.instance: Instance = instantiate(plain, model, dict(sizes), searched=False)
         self.machine = Machine(self.instance)
         self.runners: dict[str, Runner] = {runner.name: runner for runner in self.machine.runners}
         self.attribute = {name: attribute for attribute, name in self.machine.State.NAMES.items()}
@@ -161,6 +162,20 @@ class Abstract:
     def property(self, name: str) -> core.Property:
         """A property by name."""
         return next(prop for prop in self.instance.spec.properties if prop.name == name)
+
+
+def _guarded(action: core.Action) -> core.Action:
+    """Arguments are given, so the sets that they are to come from are guards. A message is looked up in its pool."""
+    params = [one for one in action.params if not isinstance(one.domain, core.Domain) and action.kind != "handler"]
+    inside = [test for one in params for test in _inside(core.Local(one.type, one.name), one.domain)]
+    return dataclasses.replace(action, body=(*[core.When(one, span=action.span) for one in inside], *action.body))
+
+
+def _inside(value: core.Expr, domain: core.Expr) -> list[core.Expr]:
+    """Ranges may be too large to be listed."""
+    if isinstance(domain, core.Op) and domain.op == "range":
+        return [core.Op(Bool(), "le", pair) for pair in ((domain.args[0], value), (value, domain.args[1]))]
+    return [core.Op(Bool(), "set.in", (value, domain))]
 
 
 def _members(kind: object, ty: object) -> tuple[str, ...]:

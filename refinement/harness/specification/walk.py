@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -113,10 +113,12 @@ class Walk:
 
     # ------------------------------------------------------------------------------------------------ moves
 
-    def take(self, action: str, *args: Value, sends: Rec | None = None) -> None:
+    def take(
+        self, action: str, *args: Value, sends: Rec | None = None, where: Callable[[Any], bool] | None = None
+    ) -> None:
         """Take an action of the specification, or raise Refused with the guard that forbids it.
 
-        Where it leaves open what to send, `sends` says which message it is.
+        Where it leaves open what to send, `sends` says which message it is; `where` picks among other outcomes.
         """
         runner = self.abstract.runners[action]
         for value in args:
@@ -127,6 +129,8 @@ class Walk:
         try:
             for after in self.abstract.machine.each_run(runner, seen, args):
                 possible = True
+                if where is not None and not where(after):
+                    continue
                 if sends is None or sends in getattr(after, self.abstract.attribute[self.abstract.pools[sends._name]]):
                     self._move_to(after, action, args, self.text(action, args), seen)
                     return
@@ -134,6 +138,8 @@ class Walk:
             raise Refused(f"{self.text(action, args)} is not possible", [f"evaluation: {problem.message}"]) from None
         if possible and sends is not None:
             raise Refused(f"{self.text(action, args)} does not send {show(sends)}", [])
+        if possible:
+            raise Refused(f"{self.text(action, args)} cannot have this outcome", [])
         _, lines = why_refused(self.abstract.instance, runner.action, seen, args)
         raise Refused(f"{self.text(action, args)} is not possible", lines)
 

@@ -17,10 +17,10 @@ from hypothesis import strategies as st
 from refinement.harness.following import worlds
 from refinement.harness.following.liars import perhaps_with_liars
 from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.scenario import Outcome, run
+from refinement.harness.following.scenario import Outcome, Scenario, run
 from refinement.harness.following.worlds import Judged, Walked
 from refinement.harness.mapping import ProtocolMapping
-from refinement.harness.ways.chaos import random_scenario
+from refinement.harness.ways.chaos import random_drill, random_scenario
 from refinement.harness.ways.shrink import smaller_scenario, smaller_walk
 from refinement.harness.ways.steering import Line, Steering
 
@@ -81,7 +81,7 @@ def campaign(
     began = time.monotonic()
     report = Campaign(mapping.protocol.name, seed)
     steered = partial(steering, Steering())
-    ways: list[Callable[..., None]] = [walking, steered, simulating, steered, hypothesizing, simulating, steered]
+    ways: list[Callable[..., None]] = [walking, steered, simulating, drilling, hypothesizing, simulating, steered]
     round_, step = share
     while time.monotonic() - began < seconds and report.found is None:
         until = min(began + seconds, time.monotonic() + 0.04 * seconds + 0.5)
@@ -146,7 +146,7 @@ def _worlds(mapping: ProtocolMapping, random: Random) -> Iterator[Judged]:
     if mapping.others and random.random() < 0.5:
         found.append(random.choice(mapping.of(random.choice(mapping.others)).walks()))
     for bounds in found:
-        calls = {mapping.of(len(bounds.nodes)).call(random): 3 for _ in range(4)}
+        calls = {mapping.of(len(bounds.nodes)).call(random): 3 for _ in range(4) if mapping.clustered}
         suspicious = perhaps_with_liars(mapping.of(len(bounds.nodes)), random)
         yield Judged(suspicious, replace(bounds, calls=tuple((calls | dict(bounds.calls)).items())))
 
@@ -154,19 +154,26 @@ def _worlds(mapping: ProtocolMapping, random: Random) -> Iterator[Judged]:
 def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
     """Simulated clusters in trouble."""
     random = Random(f"simulation {name}")
-    while time.monotonic() < until:
+    while mapping.clustered and time.monotonic() < until and report.found is None:
         suspicious = perhaps_with_liars(mapping, random)
-        scenario = random_scenario(suspicious, random)
-        outcome = run(suspicious, scenario)
-        report.runs["simulations"] += 1
-        report.steps += outcome.count
-        if outcome.rejection is not None:
-            small = smaller_scenario(suspicious, outcome) if shrink else outcome
-            assert small.rejection is not None
-            report.found = Found(
-                "simulation", str(scenario.seed), small.rejection, None, None, small, scenario.size, suspicious
-            )
-            return
+        _simulate(suspicious, report, "simulation", random_scenario(suspicious, random), shrink)
+
+
+def drilling(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
+    """Simulated clusters with one fault at most."""
+    random = Random(f"drill {name}")
+    while mapping.clustered and time.monotonic() < until and report.found is None:
+        _simulate(mapping, report, "drill", random_drill(mapping, random), shrink)
+
+
+def _simulate(mapping: ProtocolMapping, report: Campaign, way: str, scenario: Scenario, shrink: bool) -> None:
+    outcome = run(mapping, scenario)
+    report.runs[f"{way}s"] += 1
+    report.steps += outcome.count
+    if outcome.rejection is not None:
+        small = smaller_scenario(mapping, outcome) if shrink else outcome
+        assert small.rejection is not None
+        report.found = Found(way, str(scenario.seed), small.rejection, None, None, small, scenario.size, mapping)
 
 
 def hypothesizing(mapping: ProtocolMapping, report: Campaign, name: str, until: float) -> None:

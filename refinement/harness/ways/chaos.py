@@ -7,6 +7,7 @@ from random import Random
 from impl.runtime.schedule import (
     Crash,
     Fault,
+    FullDisk,
     Heal,
     Jump,
     OneWay,
@@ -20,6 +21,7 @@ from impl.runtime.schedule import (
     Weather,
     random_partition,
 )
+from refinement.harness.following.drills import FAULT, HEALED, drills
 from refinement.harness.following.scenario import Call, Scenario
 from refinement.harness.mapping import ProtocolMapping
 
@@ -34,6 +36,16 @@ def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6
     whole = seconds + mapping.calm
     calls = random_calls(mapping, random, 0.9 * whole, clients, pause)
     return Scenario(random.getrandbits(32), whole, schedule, calls, len(mapping.nodes))
+
+
+def random_drill(mapping: ProtocolMapping, random: Random) -> Scenario:
+    """One fault at most, at a moment at which no call is under way; before it, several calls at once."""
+    whole, node = HEALED + mapping.calm, random.choice(mapping.nodes)
+    calls = [call for call in random_calls(mapping, random, 0.9 * whole, 2, 0.6) if abs(call.at - FAULT) > 0.2]
+    calls += [Call(FAULT - 0.5, client, node, mapping.call(random)) for client in range(2, 8)]
+    usual = sorted((call for call in calls if call.command[0] not in mapping.disturbing), key=lambda call: call.at)
+    schedule = random.choice(drills(mapping, node))
+    return Scenario(random.getrandbits(32), whole, schedule, tuple(usual), len(mapping.nodes))
 
 
 def random_schedule(mapping: ProtocolMapping, random: Random, seconds: float, every: float) -> Schedule:
@@ -61,9 +73,12 @@ Events = list[tuple[float, Fault]]
 
 
 def lone_crash(mapping: ProtocolMapping, random: Random, now: float) -> Events:
-    """A node crashes and is soon back."""
-    node = random.choice(mapping.nodes)
-    return [(now, Crash(node, random.random() < 0.5)), (now + random.uniform(0.01, 1.5), Restart(node))]
+    """A node crashes, or finds its disk full, and is soon back."""
+    node, how = random.choice(mapping.nodes), random.random()
+    return [
+        (now, FullDisk(node) if how < 0.2 else Crash(node, how < 0.5)),
+        (now + random.uniform(0.01, 1.5), Restart(node)),
+    ]
 
 
 def everyone_crashes(mapping: ProtocolMapping, random: Random, now: float) -> Events:

@@ -61,7 +61,7 @@ class _Cluster:
         self.mapping, self.folder = mapping, folder
         self.plan = cluster.create(folder, mapping.protocol.name, nodes, 0, options=mapping.options, exact=True)
         every = tuple(self.plan.clients)
-        self.nodes = every[: nodes - mapping.of(nodes).liars()]
+        self.nodes = every[:3] + every[3 + mapping.of(nodes).liars() :]
         """The correct ones: clients talk to them, and they are killed."""
         self.children = {node: cluster.start(folder, node) for node in self.nodes}
         self.children |= {node: cluster.start(folder, node, LIAR) for node in every if node not in self.nodes}
@@ -74,6 +74,8 @@ class _Cluster:
         return time.monotonic() - self.began
 
     def call(self, node: str, command: Command, seconds: float = PATIENCE) -> str:
+        if not self.mapping.clustered:
+            return self.mapping.live_call(self.plan.clients)
         words = [word.decode() for word in command]
         return cluster.call(self.plan.clients[node], self.plan.password, *words, seconds=seconds)
 
@@ -189,6 +191,7 @@ def live(
     told: Callable[[str], None] = lambda line: None,
 ) -> Lived:
     """Clients and faults for so many seconds, then calm, then judgement."""
+    mapping = mapping.of(nodes)
     with running(mapping, folder, seed, nodes) as found:
         randoms = [Random(seed * 1000 + number) for number in range(clients)]
         pool = ThreadPoolExecutor(clients)
@@ -206,7 +209,8 @@ def live(
             ask(found, client, node, command)
     told("judging what the clients saw, and the traces")
     judge(mapping, found.result)
-    follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes})
+    if mapping.clustered:
+        follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes})
     return found.result
 
 

@@ -57,7 +57,7 @@ def exhaustively(mapping: ProtocolMapping, seconds: float) -> str | None:
 
 WAYS: dict[str, Way] = {
     "walks": by(campaign.walking),
-    "simulation": by(campaign.simulating),
+    "simulation": by(campaign.simulating, campaign.drilling),
     "exhaustive": exhaustively,
 }
 
@@ -224,7 +224,7 @@ def judged(change: Change, find: Callable[[], ProtocolMapping], seconds: float) 
         os.write(writer, pickle.dumps(said))
         os._exit(0)
     os.close(writer)
-    limit = 3 * seconds + 20
+    limit = 4 * seconds + 20
     signal.signal(signal.SIGALRM, lambda number, frame: os.kill(child, signal.SIGKILL))
     signal.alarm(int(limit))
     with os.fdopen(reader, "rb") as pipe:
@@ -238,7 +238,7 @@ def judged(change: Change, find: Callable[[], ProtocolMapping], seconds: float) 
 def _in_child(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> str | None:
     sys.meta_path.insert(0, _Finder(change))
     try:
-        return by(campaign.walking, campaign.simulating)(find(), seconds)
+        return by(campaign.walking, campaign.drilling, campaign.simulating)(find(), seconds)
     except SpecError as problem:
         raise SystemExit(str(problem)) from problem  # the fault of the specification or the mapping, not of the change
     except Exception as problem:  # noqa: BLE001  # also a module that no longer loads is a mistake that was noticed

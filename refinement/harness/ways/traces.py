@@ -15,7 +15,7 @@ from typing import Any
 
 from impl.runtime.core.effects import Effect, Event
 from impl.runtime.trace import Tracer, unpacked
-from refinement.harness.following.refiner import Refiner, Rejection, stopped
+from refinement.harness.following.refiner import Refiner, Rejection, stopped, whole_run
 from refinement.harness.following.scenario import KEPT
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
@@ -132,11 +132,12 @@ def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any
     lines = merged(files, mapping)
     if not lines:
         raise BadTrace("the traces are empty")
-    began = lines[0].moment
+    began, steps = lines[0].moment, []
     for line in lines:
         found.seconds = (line.moment - began) / 1e9
         try:
             step = replay.take(line)
+            steps.append(step)
             found.steps.append((found.seconds, step))
             replay.position = replay.refiner.check(replay.position, step)
             if mapping.beyond(step.after):
@@ -149,4 +150,6 @@ def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any
             break
         found.count += 1
         found.starts += line.event is None
+    if found.rejection is None:
+        found.rejection, found.place = whole_run(mapping, steps), "the run as a whole"
     return found

@@ -15,11 +15,7 @@ from refinement.harness.mapping import Step, View
 from refinement.harness.services.gateway import replies
 from refinement.harness.services.tentative import TentativeMapping
 from refinement.harness.specification.walk import Walk
-
-
-def terms(s: State) -> tuple[int, ...]:
-    """The term of each entry."""
-    return tuple(term for (_, start), (term, end) in zip(s.oplog, s.oplog[1:]) for _ in range(start, end))
+from refinement.replica_set.terms import RaftMongo, ReplicaSet, terms
 
 
 class ReplicaSetMapping(TentativeMapping):
@@ -28,6 +24,7 @@ class ReplicaSetMapping(TentativeMapping):
     protocol, machine = code.PROTOCOL, code.MACHINE
     deep = frozenset()
     spec, role, crash, length = "replica_set_messages.pspec", "Node", "crash", "LENGTH"
+    coarse = (ReplicaSet, RaftMongo)
     sizes = {"Node": 3, "TERMS": 60, "LENGTH": 400, "crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Node": 2, "TERMS": 2, "LENGTH": 1}
     alone = code.PROTOCOL.alone

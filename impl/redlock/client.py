@@ -46,15 +46,20 @@ class Redlock(threading.local):
     def __exit__(self, *_: object) -> None:
         self.release()
 
-    def acquire(self, blocking: bool | None = None, blocking_timeout: float | None = None) -> bool:
-        """Tries until it has the lock or time is up. Pauses are random, so that rivals do not meet again."""
+    def acquire(
+        self, blocking: bool | None = None, blocking_timeout: float | None = None, token: str | None = None
+    ) -> bool:
+        """Tries until it has the lock or time is up. Pauses are random, so that rivals do not meet again.
+
+        A `token` must never have been used: a late request to delete it would take the new key.
+        """
         if self.owned():
             raise LockError("this thread holds the lock already")
         waits = self.blocking if blocking is None else blocking
         patience = self.blocking_timeout if blocking_timeout is None else blocking_timeout
         end = math.inf if patience is None else self.clock() + patience
         while True:
-            self.token = secrets.token_hex(20)
+            self.token = token or secrets.token_hex(20)
             if self._lease(self.timeout, lambda master, ms: master.set(self.name, self.token, nx=True, px=ms)):
                 return True
             self._unlock()

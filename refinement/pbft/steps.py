@@ -8,14 +8,10 @@ hold a client's operation a second time, without effect.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from functools import lru_cache
-from random import Random
 from typing import Any
 
 from impl import pbft as code
-from impl.pbft.client import believed, request
-from impl.pbft.clients import SIGNED, operation_of
 from impl.pbft.messages import (
     NULL,
     Accepted,
@@ -33,16 +29,14 @@ from impl.pbft.messages import (
 )
 from impl.pbft.state import State
 from impl.pbft.views import proposals
-from impl.runtime.core.effects import Command, Persist, Reply, Result, commands_of
+from impl.runtime.core.effects import Persist, Reply
 from impl.runtime.core.signing import digest
-from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.data.values import Map as Cells
 from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.services import histories
 from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
+from refinement.pbft import proofs
 
 ACCEPTED, PREPARED, EXECUTED = "Replica.accepted", "Replica.prepared", "Replica.executed"
 SPEAKS_FOR: Mapping[type, frozenset[str]] = {
@@ -60,7 +54,7 @@ mark = lru_cache(maxsize=1 << 12)(digest)
 """The digest of an operation."""
 
 
-class PbftMapping(histories.StoreClients, ProtocolMapping):
+class PbftSteps(ProtocolMapping):
     """The mapping."""
 
     protocol = code.PROTOCOL
@@ -69,14 +63,9 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
     small_sizes = {"Replica": 4, "Request": 1, "VIEWS": 2, "NUMBERS": 1, "byzantine": 0}
     live_sizes = {"NUMBERS": 160}
     nodes = ("n1", "n2", "n3", "n4")
-    others = (5,)
     role = "Replica"
     symmetric = False  # the primary of a view is found by its place
     hears = False
-    options = {"checkpoint": 6, "patience": 8, "status_ticks": 2, "give_up_ticks": 60}
-    calm = 8.0
-    alone = frozenset({SIGNED})
-    deep = frozenset({"views", "deposed"})
 
     def load(self) -> Abstract:
         """The specification, large enough for a campaign."""
@@ -120,6 +109,8 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
 
     def view(self, walk: Walk, node: str, state: State) -> View:
         """The view, the log, and what was executed."""
+        if node not in state.members:
+            return {}
         me, low = self.atom(node), state.low
         accepted = {n: (one.view, one.operation) for n, one in state.accepted.items()}
         prepared = {n: (one.votes[0].view, one.operation) for n, one in state.prepared.items()}
@@ -195,6 +186,10 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
 
     def follow(self, walk: Walk, step: Step) -> None:
         """Everything that a replica does is written down, in the order in which it does it."""
+        if step.after.handovers:
+            raise Beyond("the specification has one configuration")
+        if step.node not in step.after.members:
+            return
         me, s = self.atom(step.node), step.after
         for effect in step.effects:
             for record in effect.records if isinstance(effect, Persist) else ():
@@ -235,6 +230,7 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """All replicas are the same after the same numbers; evidence is against faulty ones."""
         done = step.after.replica
+        yield from proofs.demands(step) if step.before else ()
         if walk.remember(("replica", done.applied), done) != done:
             yield f"{step.node} is not what another node was after {done.applied} operations"
         if step.before is not None and done.applied < step.before.replica.applied:
@@ -252,67 +248,3 @@ class PbftMapping(histories.StoreClients, ProtocolMapping):
         """Near the end of the specification's views or numbers."""
         far = max(state.accepted, default=state.replica.applied) + 2 * state.options.checkpoint
         return state.view > self.size("VIEWS") - 3 or far > self.size("NUMBERS")
-
-    # ------------------------------------------------------------------------------------------ whole runs
-
-    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
-        """In the end the replicas work in one view, have executed the same, and those who ask are answered."""
-        yield from histories.counted(history)
-        if len({state.replica for state in states.values()}) != 1:
-            yield "the replicas still differ long after the last fault"
-        for call in history:
-            late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in states
-            if late and (call.returned is None or redis_model.unserved(call.result)):
-                yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
-
-    def workload(self, random: Random) -> Command:
-        """One counter."""
-        return (random.choice((b"INCR", b"GET")), b"counter")
-
-    def liars(self) -> int:
-        """f of 3f + 1."""
-        return (len(self.nodes) - 1) // 3
-
-    def signed(self, client: str, command: Command) -> Command:
-        """An operation of a client from outside."""
-        return request(self.signing.private(client), 1, commands_of(command))
-
-    def believed(self, answers: dict[str, tuple[Result, ...]]) -> tuple[Result, ...] | None:
-        """f + 1 equal answers."""
-        sure = [results for results in answers.values() if not redis_model.unserved(results[0])]
-        found = believed(sure, len(self.nodes))
-        return None if found is None else found[0]
-
-    def walks(self) -> tuple[Bounds, ...]:
-        """Everything in any order; few faults, so that much is executed."""
-        orders = (("change_view", 4), ("propose", 24), ("heartbeat", 30))
-        calls = (((b"INCR", b"counter"), 12), ((b"GET", b"counter"), 4))
-        soon = (("checkpoint", 2), ("patience", 3), ("status_ticks", 2), ("give_up_ticks", 12))
-        whole = Bounds(self.nodes, orders, calls, 6, 20, 20, 100, False, options=soon)
-        return whole, Bounds(self.nodes, (("change_view", 2), *orders[1:]), (), 1, 4, 4, options=soon[:1])
-
-    def worlds(self) -> dict[str, Bounds]:
-        """Three nodes, of which none may be missing; four, one of them faulty."""
-        three = self.nodes[:3]
-        said = tuple(self.contradictions())
-        faces = Bounds(self.nodes, (("change_view", 2),), faulty=self.nodes[:1], said=said)
-        return {
-            "operation": Bounds(three, (("propose", 1),), crashes=1),
-            "views": Bounds(three, (("propose", 1), ("change_view", 1))),
-            "faces": replace(faces, orders=()),
-            "deposed": faces,
-        }
-
-    def contradictions(self) -> Iterator[tuple[str, str, Any]]:
-        """A faulty primary gives the first number to one operation at n2 and n4, and to another one at n3."""
-        liar = self.nodes[0]
-        operations = [operation_of(request(self.signing.private(client), 1, ((b"INCR", b"a"),))) for client in "ab"]
-        for place, node in enumerate(self.nodes[1:]):
-            operation = operations[place % 2]
-            assert operation is not None
-            for kind in (Prepare, Commit):
-                vote = self.signing.sign(kind(liar, b"", 0, 1, mark(operation)))
-                yield liar, node, PrePrepare(operation, vote) if isinstance(vote, Prepare) else vote
-
-
-MAPPING = PbftMapping()

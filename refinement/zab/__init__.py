@@ -21,6 +21,7 @@ from pyspec.model.data.values import Value
 from refinement.harness.mapping import Step, View
 from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Walk
+from refinement.zab.epochs import Epochs
 
 ONCE = (("campaign", 1),)
 
@@ -30,6 +31,7 @@ class ZabMapping(OrderedMapping):
 
     protocol = code.PROTOCOL
     spec = "zab_core.pspec"
+    coarse = (Epochs,)
     sizes = {"Server": 3, "Value": 64, "EPOCHS": 40, "LENGTH": 60, "STEPWISE": True}
     small_sizes = {"Server": 3, "Value": 1, "EPOCHS": 1, "LENGTH": 1, "STEPWISE": True}
     live_sizes = {"LENGTH": 200}
@@ -44,6 +46,7 @@ class ZabMapping(OrderedMapping):
     )
     elsewhere = {"elect": "promises come one by one", "write_epoch": "an epoch is written with its history"}
     hurried = {"window": 3}
+    options = {**OrderedMapping.options, **hurried}
     deep = frozenset({"elections", "small"})
 
     def __init__(self) -> None:
@@ -134,6 +137,9 @@ class ZabMapping(OrderedMapping):
             for place, entry in s.tail.items():
                 if broadcast[place - 1].value != self.command(entry):
                     yield f"{step.node} has something else in place {place} than the leader of epoch {s.epoch}"
+        for node, upto in s.acked.items():
+            if (told := walk.get("acked", (self.atom(node), s.epoch))) is None or upto > told:
+                yield f"{step.node} believes that {node} has acknowledged {upto} of epoch {s.epoch}, not {told}"
         znodes = s.copy.replica.value.second
         owned = {path: node.owner for path, node in znodes.nodes.items() if node.owner}
         if owned != {path: number for number, session in znodes.sessions.items() for path in session.nodes}:

@@ -1,0 +1,126 @@
+"""Whole runs of impl/pbft as behaviours of specs/pbft.pspec and specs/pbft_checkpoints.pspec.
+
+Their replicas are the correct ones. Each configuration is a behaviour of its own, counted from its start.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from impl.pbft.messages import NULL, Accepted, Committed, Prepared, Stable, ViewChange
+from impl.pbft.state import State
+from impl.runtime.core.effects import Persist, Rewrite
+from impl.runtime.core.signing import digest
+from pyspec.model.data.values import Map
+from refinement.harness.mapping import Step
+from refinement.harness.mapping.coarse import VALUES, CoarseMapping
+from refinement.harness.specification.walk import Walk
+
+VIEWS, NUMBERS = 14, 60
+
+
+def written(step: Step) -> Iterator[Any]:
+    """What a step has done, by its records; of a disk that is written anew, the stable checkpoint."""
+    for effect in step.effects:
+        if isinstance(effect, Persist | Rewrite):
+            yield from effect.records if isinstance(effect, Persist) else effect.records[:1]
+
+
+class Configurations(CoarseMapping):
+    """A subclass says how a configuration begins, and what a record is."""
+
+    role = "Replica"
+
+    def follow(self, steps: list[Step]) -> None:
+        """Each configuration, until it ends or leaves the specification's sizes."""
+        found: dict[int, list[Step]] = {}
+        for step in steps:
+            if step.before and not step.lost and step.node in step.before.members:
+                found.setdefault(step.before.first_view, []).append(step)
+        for during in found.values():
+            s: State = during[0].before
+            self.nodes = tuple(node for node in s.members if node not in self.faulty)
+            self.first, self.liars = s, len(s.members) - len(self.nodes)
+            self.quorum = 2 * len(s.members) // 3 + 1
+            self.configuration(during)
+
+    def records(self, steps: list[Step]) -> Iterator[tuple[Step, Any, int, int]]:
+        """What was written, with its view and number in the specification."""
+        for step in self.through(steps):
+            for record in written(step):
+                vote = (getattr(record, "votes", ()) or (record.proof if type(record) is Stable else (record,)))[0]
+                view, number = getattr(vote, "view", 0) - self.first.first_view, getattr(vote, "number", 0)
+                if view >= VIEWS or number - self.first.start > NUMBERS:
+                    return
+                yield step, record, view, number - self.first.start
+
+    def configuration(self, steps: list[Step]) -> None:
+        """Take the moves of one configuration."""
+        raise NotImplementedError
+
+    def reach(self, node: str, view: int) -> None:
+        """A replica has left the views before one."""
+        while self.walk.get("view", self.atom(node)) < view:
+            self.walk.take("view_change", self.atom(node))
+
+
+class Numbers(Configurations):
+    """The specification has one number: there is a behaviour for each."""
+
+    spec = "pbft.pspec"
+
+    def configuration(self, steps: list[Step]) -> None:
+        """The three phases."""
+        s, views, walks = self.first, dict[str, int](), dict[int, Walk]()
+        sizes = {"N": len(s.members), "Q": self.quorum, "FAULTY": self.liars, "VIEWS": VIEWS, "Value": VALUES}
+        lies = Map((view, s.primary_of(s.first_view + view) in self.faulty) for view in range(VIEWS))
+        for step, record, view, number in self.records(steps):
+            if isinstance(record, ViewChange):
+                views[step.node] = view
+            elif isinstance(record, Accepted | Prepared | Committed):
+                self.begin(sizes, primary_lies=lies)
+                self.walk, value = walks.setdefault(number, self.walk), self.value(digest(record.operation))
+                for node, left in views.items():
+                    self.reach(node, left)
+                if value not in self.walk.get("pre_prepared", view):
+                    self.walk.take("pre_prepare", view, value)
+                action = {Accepted: "accept_pre_prepare", Prepared: "prepare", Committed: "execute"}[type(record)]
+                self.walk.take(action, self.atom(step.node), view, value)
+
+
+class Checkpoints(Configurations):
+    """All numbers, between the watermarks. A certificate comes about when enough correct replicas have voted."""
+
+    spec = "pbft_checkpoints.pspec"
+
+    def configuration(self, steps: list[Step]) -> None:
+        """Certificates, executions, checkpoints, view changes."""
+        s, votes, order = self.first, Counter[Any](), dict[int, tuple[int, Any]]()
+        sizes = {
+            "F": self.liars,
+            "Q": self.quorum,
+            "VIEWS": VIEWS,
+            "NUMBERS": NUMBERS,
+            "Value": VALUES,
+            "DELAYED": True,
+        }
+        self.begin({**sizes, "WINDOW": 2 * s.options.checkpoint})
+        for step, record, view, number in self.records(steps):
+            me, operation = self.atom(step.node), getattr(record, "operation", NULL)
+            value = None if operation == NULL else self.value(digest(operation))
+            if isinstance(record, ViewChange):
+                self.reach(step.node, view)
+                self.same("the low watermark", self.walk.get("low", me), max(0, record.low - s.start))
+            elif isinstance(record, Accepted):
+                votes[view, number, value] += 1
+                if votes[view, number, value] + self.liars == self.quorum:
+                    self.walk.take("prepare", view, number, value)
+            elif isinstance(record, Prepared):
+                self.walk.take("commit", me, view, number)
+            elif isinstance(record, Committed):
+                order.setdefault(number, (view, value))
+            elif isinstance(record, Stable) and number != self.walk.get("low", me):
+                self.walk.take("checkpoint", me, tuple(order[n][1] for n in range(1, number + 1)))
+            while (n := len(self.walk.get("executed", me)) + 1) in order and s.start + n <= step.after.replica.applied:
+                self.walk.take("execute", me, order[n][0], n)
+                self.same(f"number {n}", self.walk.get("executed", me)[-1], order[n][1])

@@ -1,0 +1,64 @@
+"""Whole runs of impl/pbft as behaviours of specs/pbft_replacement.pspec, which has one number and no views.
+
+The number is that of the evidence, in the view that has committed it first. A checkpoint there is a handover.
+"""
+
+from typing import Any
+
+from impl.pbft.messages import Accepted, Checkpoint, Committed, Prepared
+from impl.runtime.core.effects import Send
+from impl.runtime.core.signing import digest
+from refinement.harness.mapping import Step
+from refinement.harness.mapping.coarse import CoarseMapping
+from refinement.pbft.configurations import written
+
+
+class Handover(CoarseMapping):
+    """The mapping, for the first replacement of a run."""
+
+    spec, role = "pbft_replacement.pspec", "Replica"
+
+    def follow(self, steps: list[Step]) -> None:
+        """Votes for the evidence, the handovers, the next configuration."""
+        steps = [step for step in steps if step.before and not step.lost and not step.before.handovers]
+        self.step = stop = next((step for step in steps if step.after.replica.replaced), None)
+        if stop is None:
+            return
+        records = (record for step in steps for record in written(step) if isinstance(record, Committed))
+        decided = next(one.votes[0] for one in records if one.votes[0].number == stop.after.replica.applied)
+        place, number = (decided.view, decided.number), decided.number
+        self.accuse(stop.before.members, stop.after.replica.replaced[0])
+        evidence, other, stopped = self.value(0), self.value(1), set[str]()
+        for step in self.through(steps):
+            me = self.atom(step.node)
+            for one in written(step):
+                if isinstance(one, Accepted) and (one.view, one.number) == place:
+                    self.walk.take("sign_prepare", me, evidence if digest(one.operation) == decided.digest else other)
+                elif isinstance(one, Prepared) and (one.votes[0].view, one.votes[0].number) == place:
+                    self.walk.take("sign_commit", me, evidence)
+            said = [effect.message for effect in step.effects if isinstance(effect, Send)]
+            if step.node not in stopped and any(type(m) is Checkpoint and m.number == number for m in said):
+                stopped.add(step.node)
+                self.walk.take("decide", evidence)
+                self.walk.take("hand_over", me)
+            if step.after.handovers:
+                self.succeed(step.after, evidence if step.after.replica.applied == number else other)
+
+    def accuse(self, members: tuple[str, ...], culprit: str) -> None:
+        """Faulty replicas have signed everything."""
+        old, faulty = (frozenset(map(self.atom, nodes)) for nodes in (members, self.faulty & {*members}))
+        self.begin({"F": (len(members) - 1) // 3, "FAULTY": len(faulty), "Value": 2}, members=old, faulty=faulty)
+        for liar in faulty:
+            for phase in ("prepare", "commit", "handover"):
+                for value in (self.value(0), self.value(1)):
+                    self.walk.take("lie", liar, self.walk.abstract.atom("Phase", phase), value)
+        self.walk.take("accuse", self.atom(culprit))
+
+    def succeed(self, s: Any, value: Any) -> None:
+        """A node begins the next configuration."""
+        if not self.walk.get("successors"):
+            spare = self.atom(s.roster.nodes[len(s.members)])
+            self.walk.take("begin", frozenset(self.atom(vote.by) for vote in s.stable.proof), spare)
+            self.walk.take("decide_new", value)
+        self.same("the members", self.walk.get("successors"), frozenset(map(self.atom, s.members)))
+        self.same("what is handed over", self.walk.get("decided_new"), value)

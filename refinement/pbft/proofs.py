@@ -1,0 +1,70 @@
+"""What a replica of PBFT believes has its proof, by a check of the mapping's own.
+
+A lie that is believed does harm only after several rare things more; that it was believed shows at once.
+"""
+
+import hashlib
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from impl.pbft.messages import Committed, NewView, Prepared, Stable, ViewChange, Vote
+from impl.pbft.state import State
+from impl.runtime.core.effects import Receive
+from impl.runtime.core.signing import digest
+from refinement.harness.mapping import Step
+from refinement.pbft.configurations import written
+
+
+def demands(step: Step) -> Iterator[str]:
+    """What is wrong with what a step has written down, or keeps of others."""
+    old, s = step.before, step.after
+    fresh = [change for node, change in s.changes.items() if change is not old.changes.get(node)]
+    for record in (*written(step), *fresh):
+        if not proved(s, record):
+            yield f"{s.me} believes without proof: {record}"
+    if s.low < old.low:
+        yield f"the low watermark of {s.me} goes back from {old.low} to {s.low}"
+    if any(one.number <= s.replica.last(client) for client, one in s.waiting.items()):
+        yield f"{s.me} waits for an operation that it has executed"
+    message = step.event.message if isinstance(step.event, Receive) else None
+    if isinstance(message, ViewChange) and old.voting:
+        yield from followed(old, s)
+    elif isinstance(message, Vote) and old.voting and message.number > old.low and s.keys.genuine(message):
+        known = old.votes.get((type(message).__name__, message.number, message.by))
+        if known and known.view == message.view and known.digest != message.digest and message.by not in s.evidence:
+            yield f"{s.me} has two votes of {message.by} that contradict each other, and keeps no evidence"
+
+
+def followed(old: State, s: State) -> Iterator[str]:
+    """A replica follows f + 1 others into a later view, and no fewer."""
+    ahead = sorted(change.view for node, change in s.changes.items() if node != s.me and change.view > old.view)
+    wanted = ahead[0] if 3 * len(ahead) >= len(s.members) else old.view
+    if s.view != wanted and s.changes is not old.changes:
+        yield f"{s.me} is in view {s.view}, not {wanted}: it was in {old.view}, and others have gone on to {ahead}"
+
+
+def signed(s: State, statements: Sequence[Any]) -> bool:
+    """Whether more than two thirds of the replicas have each signed one."""
+    signers = {one.by for one in statements if one.by in s.members and s.keys.genuine(one)}
+    return 3 * len(signers) > 2 * len(s.members)
+
+
+def certify(s: State, votes: Sequence[Vote], mark: bytes | None = None) -> bool:
+    """Whether votes are a certificate, for this digest."""
+    said = {(vote.view, vote.number, vote.digest) for vote in votes}
+    return signed(s, votes) and len(said) == 1 and mark in (None, votes[0].digest)
+
+
+def proved(s: State, record: Any) -> bool:
+    """Whether a record has the signatures that it needs."""
+    if isinstance(record, Prepared | Committed):
+        return certify(s, record.votes, digest(record.operation))
+    if isinstance(record, Stable):
+        return certify(s, record.proof, hashlib.sha256(record.data).digest() if record.data else None)
+    if isinstance(record, ViewChange):
+        earlier = all(proved(s, one) and one.votes[0].view < record.view for one in record.prepared)
+        return earlier and s.keys.genuine(record) and (record.low == s.start or certify(s, record.proof))
+    if isinstance(record, NewView):
+        asked = signed(s, record.changes) and all(one.view == record.view and proved(s, one) for one in record.changes)
+        return asked and s.keys.genuine(record) and record.by == s.members[record.view % len(s.members)]
+    return True

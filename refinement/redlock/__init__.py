@@ -1,0 +1,130 @@
+"""How impl/redlock/client.py, in its `world`, reads as specs/redlock.pspec; and real clients of real masters."""
+
+import contextlib
+import time
+from collections.abc import Iterator, Mapping
+from itertools import pairwise
+from typing import Any
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from impl.redlock.client import Redlock
+from impl.runtime.core.effects import Note, Nudge
+from impl.runtime.processes.plan import parse_address
+from impl.runtime.simulator.world import Bounds
+from pyspec.model.data.values import Atom, Rec
+from refinement.harness.mapping import ProtocolMapping, Step, View
+from refinement.harness.specification.walk import Walk
+from refinement.redlock.world import CLIENTS, DRIFT, MASTERS, TTL, WORLD, State
+
+CLIENT = tuple(Atom("Client", place, f"Client{place + 1}") for place in range(CLIENTS))
+MASTER = tuple(Atom("Master", place, f"Master{place + 1}") for place in range(MASTERS))
+
+
+class RedlockMapping(ProtocolMapping):
+    """The mapping."""
+
+    protocol, spec, nodes, clustered = WORLD, "redlock.pspec", ("n1",), False
+    sizes = {"Master": MASTERS, "TTL": TTL, "DRIFT": DRIFT, "END": 1000}
+    small_sizes = {"Master": 2, "END": 2}
+    history = ("started", "got", "valid_until")
+    elsewhere = {"jump": "a flaw"}
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """The time, and the keys of the masters."""
+        keys = {n: Rec("Lease", ("owner", "until"), (CLIENT[key.client], key.until)) for n, key in state.keys.items()}
+        return {("now",): state.now, **{("key", master): keys.get(master.index) for master in MASTER}}
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """The orders of the world."""
+        assert isinstance(step.event, Nudge)
+        order, *number = step.event.order.split()
+        if order in ("tick", "crash"):
+            walk.take(order, *[MASTER[int(text)] for text in number])
+        elif order not in ("cut", "heal"):
+            self.called(walk, step, CLIENT[int(number[0])])
+
+    def called(self, walk: Walk, step: Step, me: Atom) -> None:
+        """What the masters did for a client, and what it makes of that."""
+        before, after, end = step.before.clients[me.index], step.after.clients[me.index], step.after.now + TTL - DRIFT
+        notes: dict[str, set[Atom]] = {}
+        for note in (effect for effect in step.effects if isinstance(effect, Note)):
+            notes.setdefault(note.name, set()).update(MASTER[place] for _, place in note.fields)
+        if after.answers and not before.answers:
+            self.give_up(walk, me)
+        if asked := notes.get("granted") or notes.get("unheard"):
+            (at,), heard = asked, "granted" in notes
+            walk.take("request", me, at, where=lambda s: (s.key[at].until, at in s.got[me]) == (end, heard))
+        if "acquired" in notes:
+            walk.take("decide", me)
+        if "reacquire" in notes:
+            got, now = frozenset(notes.get("renewed", ())), step.after.now
+            outcome = (got, now, {end})
+            walk.take(
+                "extend", me, where=lambda s: (s.got[me], s.started[me], {s.key[m].until for m in got}) == outcome
+            )
+        if after.token is None and not after.answers:
+            self.give_up(walk, me)
+        for master in notes.get("deleted", ()):
+            walk.take("delete", me, master)
+
+    def give_up(self, walk: Walk, me: Atom) -> None:
+        """Keys are deleted one by one."""
+        if walk.get("started", me) is not None:
+            walk.take("give_up", me, where=lambda after: after.key == walk.get("key"))
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """A client believes no more than it may, takes what it can have, and leaves no key that it could delete."""
+        s, names = step.after, {effect.name for effect in step.effects if isinstance(effect, Note)}
+        for me, old, new in zip(CLIENT, (step.before or s).clients, s.clients, strict=True):
+            if new.valid_until > max(walk.get("valid_until", me) or 0, s.now):
+                yield f"{me} takes the lock for its own until {new.valid_until}, not {walk.get('valid_until', me)}"
+            if new == old or new.answers:
+                continue
+            granted = sum(answer is True for answer, _ in old.answers) + ("granted" in names)
+            if "failed" in names and 2 * granted > MASTERS and s.now < old.began + TTL - DRIFT:
+                yield f"{me} does not take the lock, which a majority has granted in time"
+            if "release" in names and old.valid_until <= s.now:
+                yield f"{me} is not told that its lease had ended"
+            left = [n for n, key in s.keys.items() if key.token == f"{me.index}.{new.attempts - 1}" and n not in s.cut]
+            if left and new.valid_until <= s.now:
+                yield f"{me} leaves its key at the masters {left}"
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Mostly requests. The specification has one crash."""
+        own = {"request": 200, "lose": 8, "reacquire": 30, "release": 15}
+        orders = [(f"{order} {client}", count) for order, count in own.items() for client in range(CLIENTS)]
+        faults = (("tick", 40), ("cut 0", 5), ("cut 3", 5), ("heal", 20), ("crash 1", 1))
+        return Bounds(self.nodes, (*orders, *faults)), Bounds(self.nodes, (*orders[::CLIENTS], *faults))
+
+    def worlds(self) -> dict[str, Bounds]:
+        """Two clients and a crash; one whose answer is lost, and that extends and releases."""
+        alone = (("request 0", 4), ("lose 0", 1), ("reacquire 0", 2), ("release 0", 1), ("cut 0", 1), ("heal", 1))
+        rivals = (("request 0", 4), ("request 1", 4), ("crash 1", 1))
+        return {
+            name: Bounds(self.nodes, (*orders, ("tick", TTL)))
+            for name, orders in (("rivals", rivals), ("lease", alone))
+        }
+
+    def live_call(self, addresses: Mapping[str, str]) -> str:
+        """Try for the lock: from when to when it was held."""
+        options: dict[str, Any] = {"socket_timeout": 0.1, "retry": Retry(NoBackoff(), 0)}
+        with contextlib.ExitStack() as stack:
+            masters = [stack.enter_context(redis.Redis(*parse_address(one), **options)) for one in addresses.values()]
+            lock, held = Redlock(masters, "job", 0.5, blocking=False), ""
+            with contextlib.suppress(redis.exceptions.LockError), lock:
+                begin = time.monotonic()
+                time.sleep(0.05)
+                held = f"{begin} {min(time.monotonic(), lock.valid_until)}" if begin < lock.valid_until else ""
+        return held
+
+    def live_problems(self, history: list[Any]) -> list[str]:
+        """Mutual exclusion."""
+        held = sorted(tuple(map(float, seen.result.split())) for seen in history if seen.result)
+        both = [f"two clients hold the lock for {a[1] - b[0]:.3f} s" for a, b in pairwise(held) if b[0] < a[1]]
+        return both[:1] if held else ["nobody has got the lock"]
+
+
+MAPPING = RedlockMapping()

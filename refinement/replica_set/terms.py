@@ -1,0 +1,87 @@
+"""Whole runs of impl/replica_set.py as behaviours of specs/replica_set.pspec and specs/raft_mongo.pspec, term by term.
+
+Terms without a primary are left out. Within its term the oplog of a primary only grows: what a secondary has from it,
+however late, is there for the secondary of the specification to look at.
+"""
+
+from collections.abc import Iterator
+from itertools import pairwise
+
+from impl.replica_set import PRIMARY, State
+from pyspec.model.data.values import Rec
+from refinement.harness.mapping import Step
+from refinement.harness.mapping.coarse import CoarseMapping
+from refinement.harness.specification.abstract import Beyond
+
+TERMS, LENGTH = 100, 400
+
+
+def terms(s: State) -> tuple[int, ...]:
+    """The term of each entry."""
+    return tuple(term for (_, start), (term, end) in pairwise(s.oplog) for _ in range(start, end))
+
+
+def surviving(steps: list[Step]) -> Iterator[Step]:
+    """The steps whose term and oplog have reached the disk."""
+    durable = {}
+    for step in steps:
+        if not step.lost:
+            durable[step.node] = (step.after.term, step.after.oplog)
+        if step.before and durable.get(step.node) == (step.after.term, step.after.oplog):
+            yield step
+
+
+class RaftMongo(CoarseMapping):
+    """Elections and oplogs."""
+
+    spec, role = "raft_mongo.pspec", "Node"
+    sizes = {"FIRST": 0, "LAST": TERMS, "LENGTH": LENGTH}
+
+    def follow(self, steps: list[Step]) -> None:
+        """Each term begins with its election."""
+        self.begin(self.sizes)
+        kept = sorted(surviving(steps), key=lambda step: step.after.term)
+        self.ranks, self.primary = dict[int, int](), self.nodes[0]
+        for step in self.through(kept):
+            before, s = step.before, step.after
+            if s.end >= LENGTH or len(self.ranks) >= TERMS:
+                raise Beyond("the terms or the oplog of the specification end")
+            if s.role == PRIMARY and before.role != PRIMARY:
+                self.primary, self.ranks[s.term] = s.me, self.ranks.get(s.term, len(self.ranks) + 1)
+                self.elect(s)
+            if (s.oplog, s.executed) != (before.oplog, before.executed):
+                self.replicate(s, tuple(self.ranks.get(term, 0) for term in terms(s)))
+
+    def elect(self, s: State) -> None:
+        """By magic."""
+        self.walk.take("become_primary", self.atom(s.me))
+
+    def replicate(self, s: State, oplog: tuple[int, ...]) -> None:
+        """Roll back, and write or pull."""
+        me, source = self.atom(s.me), self.atom(self.primary)
+        while (known := self.field(s.me, "oplog")) != oplog[: len(known)]:
+            self.walk.take("roll_back_oplog", me, source)
+        for _ in oplog[len(known) :]:
+            self.walk.take("client_write", me) if s.role == PRIMARY else self.walk.take("append_oplog", me, source)
+        self.same(f"the oplog of {s.me}", self.field(s.me, "oplog"), oplog)
+
+
+class ReplicaSet(RaftMongo):
+    """With voters, a term for each node, and the commit point."""
+
+    spec = "replica_set.pspec"
+    sizes = {"TERMS": TERMS, "LENGTH": LENGTH, "CHAINING": False}
+
+    def elect(self, s: State) -> None:
+        """By those who have voted; the others hear of the term."""
+        me, voters = self.atom(s.me), s.votes | {s.me}
+        self.walk.take("become_primary", me, frozenset(map(self.atom, voters)))
+        for node in sorted({*self.nodes} - voters):
+            self.walk.take("heartbeat_term", self.atom(node), me)
+
+    def replicate(self, s: State, oplog: tuple[int, ...]) -> None:
+        """What a node executes was committed by a primary."""
+        super().replicate(s, oplog)
+        if s.executed > max((point["index"] for point in self.walk.get("committed")), default=0):
+            point = Rec("Point", ("term", "index"), (oplog[s.executed - 1], s.executed))
+            self.walk.take("advance_commit_point", self.atom(s.me), where=lambda after: point in after.committed)

@@ -1,0 +1,96 @@
+"""Whole runs of impl/zab as behaviours of specs/zab.pspec, epoch by epoch.
+
+Epochs without a leader are left out. A quorum elects at once, all that will follow join at once, and a message of the
+specification arrives when its receiver has taken what it says, by whichever messages.
+"""
+
+from collections import defaultdict
+
+from impl.runtime.core.effects import Receive
+from refinement.harness.mapping import Step
+from refinement.harness.mapping.coarse import VALUES, CoarseMapping
+from refinement.harness.specification.abstract import Beyond
+from refinement.harness.specification.walk import Refused
+
+EPOCHS, LENGTH = 100, 400
+
+
+class Epochs(CoarseMapping):
+    """The mapping."""
+
+    spec, role = "zab.pspec", "Server"
+
+    def follow(self, steps: list[Step]) -> None:
+        """What a leader has sent counts even if its own disk has lost it."""
+        self.begin({"Value": VALUES, "EPOCHS": EPOCHS, "LENGTH": LENGTH, "capacity network": 3 * LENGTH})
+        epochs = defaultdict[int, list[Step]](list)
+        for step in steps:
+            if step.after.epoch and (not step.lost or (step.after.leads and step.after.epoch in epochs)):
+                epochs[step.after.epoch].append(step)
+        for _, during in sorted(epochs.items())[:EPOCHS]:
+            self.epoch(during)
+
+    def epoch(self, steps: list[Step]) -> None:
+        """From the election to the end of all sessions."""
+        self.step = first = steps[0]
+        if not (first.after.leads and isinstance(first.event, Receive)):
+            raise Refused(f"{first.node} has the history of epoch {first.after.epoch}, which has no leader", [])
+        leader, quorum = first.node, {*first.before.followers, first.event.sender, first.node}
+        self.walk.take("elect", self.atom(leader), frozenset(map(self.atom, quorum)))
+        for node in sorted({step.node for step in steps} - quorum):
+            self.walk.take("join", self.atom(node), self.atom(leader))
+        for step in self.through(steps):
+            if step.node != leader:
+                self.follower(step, leader)
+            elif step.after.leads:
+                self.leader(step)
+            self.compare(step)
+        kept = next(step.after.length for step in reversed(steps) if step.node == leader)
+        if kept < len(self.field(leader, "history")):
+            self.walk.take("lose_unsynced", self.atom(leader), kept)
+        for node in self.nodes:
+            if self.field(node, "leader") is not None:
+                self.walk.take("timeout", self.atom(node))
+
+    def leader(self, step: Step) -> None:
+        """The acknowledgements by which something is committed, and new transactions."""
+        s, me = step.after, step.node
+        if s.length >= LENGTH:
+            raise Beyond("the history of the specification ends")
+        heard = {node: min(upto, s.chosen) for node, upto in sorted(s.acked.items()) if node != me and s.chosen >= 0}
+        for node in heard:
+            if self.atom(node) not in self.field(me, "synced"):
+                self.deliver(node, me)
+        for node, upto in heard.items():
+            while self.field(me, "acked")[self.atom(node)] < upto:
+                self.deliver(node, me)
+        if heard:
+            self.same(f"what {me} has committed", self.field(me, "commit"), s.executed)
+        for place in range(step.before.length + 1, s.length + 1):
+            self.walk.take("request", self.atom(me), self.value(s.tail[place]))
+
+    def follower(self, step: Step, leader: str) -> None:
+        """Synchronization, and proposals."""
+        me = step.node
+        if self.field(me, "current_epoch") < self.field(me, "accepted_epoch"):
+            self.deliver(leader, me)
+            self.walk.take("finish_sync", self.atom(me))
+        while len(self.field(me, "history")) < step.after.length:
+            self.deliver(leader, me)
+        self.same(f"the length of the history of {me}", len(self.field(me, "history")), step.after.length)
+
+    def deliver(self, sender: str, to: str) -> None:
+        """The next message of a link."""
+        link = self.atom(sender), self.atom(to)
+        queue = self.walk.get(self.walk.abstract.links["Propose"], link)
+        if not queue:
+            raise Refused(f"{to} has more from {sender} than was sent", [])
+        self.walk.take(f"on_{queue[0]._name}", *reversed(link))
+
+    def compare(self, step: Step) -> None:
+        """The history is that of the specification; what is executed is decided."""
+        s, history = step.after, self.field(step.node, "history")
+        if step.before is None or s.tail is not step.before.tail:
+            tail = tuple(self.value(entry) for _, entry in sorted(s.tail.items()))
+            self.same(f"the history of {s.me}", tuple(one.value for one in history[s.executed : s.length]), tail)
+            self.same(f"what {s.me} has executed", self.walk.get("decided")[: s.executed], history[: s.executed])

@@ -1,0 +1,19 @@
+"""Known mistakes in the Redlock client."""
+
+from impl.redlock.client import Redlock
+from tests.impl.mutants import edited
+
+MUTANTS = (
+    edited("half_is_enough", Redlock, "_lease", "granted >", "granted >="),
+    edited("late_start", Redlock, "_lease", "started +", "self.clock() +"),
+    edited("ignores_drift", Redlock, "_lease", " * (1 - self.drift)", ""),
+    edited("extends_what_has_ended", Redlock, "_lease", " and self.clock() < before", ""),
+    edited("seconds_for_milliseconds", Redlock, "_lease", " * 1000", ""),
+    edited("too_late_is_acquired", Redlock, "_lease", "self.owned()", "self.valid_until > 0"),
+    edited("counts_lost_answers", Redlock, "_count", "continue", "agreed += 1"),
+    edited("counts_refusals", Redlock, "_count", "bool(ask(master))", "bool([ask(master)])"),
+    edited("leaves_its_keys", Redlock, "acquire", "self._unlock()", "self.token = None"),
+    edited("believes_after_release", Redlock, "_unlock", "-math.inf", "self.valid_until"),
+    edited("overwrites_keys", Redlock, "acquire", "nx=True", "nx=False"),
+    edited("keeps_quiet", Redlock, "release", "not owned", "False"),
+)
