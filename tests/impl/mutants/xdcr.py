@@ -3,7 +3,7 @@
 from typing import Any
 
 from impl.xdcr import POLICIES, Document, Documents, Replication
-from tests.impl.mutants import Mutant, replaced
+from tests.impl.mutants import Mutant, edited, replaced
 from tests.impl.mutants.joined import SERVICE
 
 
@@ -63,5 +63,10 @@ MUTANTS = (
     Mutant("uncounted", "updates are not counted", replaced(Documents, "written", uncounted)),
     Mutant("old_tombstone", "a tombstone is no newer than what it deletes", replaced(Documents, "removed", untouched)),
     Mutant("other_policy", "the other policy decides", replaced(Replication, "kind_of", other)),
+    edited("purges_unasked", Replication, "purge", "s.reached >= {*s.members[1:]}", "s.reached"),
+    edited("hears_old_mutations", Replication, "on_mutations", "m.phase >= purge.phase - 1", "True"),
+    edited("purges_newer_documents", Replication, "restore", "s.held(key) == tombstone", "True"),
+    edited("forgets_the_floor", Documents, "written", "self.floor", "(0, 0)"),
+    edited("forgets_the_phase", Replication, "records", "s.purge, *Joined.records(self, s)", "Joined.records(self, s)"),
     *SERVICE,
 )

@@ -5,12 +5,11 @@ The time that has passed since a cluster's last update is `wait`. A body is a nu
 
 from __future__ import annotations
 
-from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from impl.runtime.core.effects import Request
-from impl.runtime.services.joined import Change, State
-from impl.runtime.simulator.world import Bounds
+from impl.runtime.services.joined import State
 from impl.xdcr import POLICIES, PROTOCOL, Document
 from pyspec.model.data.values import Atom, Rec
 from refinement.harness.mapping import Step, View
@@ -18,15 +17,24 @@ from refinement.harness.services.strings import StringsMapping
 from refinement.harness.specification.walk import Refused, Walk
 
 
+def has_revision(site: Atom, revision: int, state: Any) -> bool:
+    """Whether the document of a cluster has a revision, in a state of the specification."""
+    return bool(state.Site_doc[site].rev == revision)
+
+
 class DocumentMapping(StringsMapping):
     """The mapping."""
 
     protocol, kind = PROTOCOL, POLICIES["revision"]
     spec, sort = "xdcr.pspec", "Cluster"
-    sizes = {"Cluster": 6, "MAX": 1 << 27, "SKEW": 1 << 27, "capacity set": 1 << 14}
+    sizes = {"Cluster": 6, "MAX": 1 << 27, "SKIP": 2000, "SKEW": 1 << 27, "capacity set": 1 << 14}
     small_sizes = {"Cluster": 2, "MAX": 1}
     start = {"ties": Atom("Ties", 1, "broken"), "policy": Atom("Policy", 0, "by_revision")}
-    elsewhere = {**StringsMapping.elsewhere, "tick": "time passes by `wait`", "purge": "a flaw"}
+    elsewhere = {
+        **StringsMapping.elsewhere,
+        "tick": "time passes by `wait`",
+        "purge": "a flaw: a right purge is no step",
+    }
     symmetric = False
     free = frozenset({"policy", "Site.seen", "Site.deleted_here", "Site.now"})
     costly = frozenset({"cas_follows_clocks"})  # in simulations clocks are set back
@@ -48,13 +56,20 @@ class DocumentMapping(StringsMapping):
         origin = self.site(key, actor)
         return Rec("Doc", fields, (revision, self.time(walk, cas), value is None, origin, number))
 
+    def held(self, walk: Walk, state: State, key: bytes) -> Document | None:
+        """The document that a cluster stands for."""
+        raise NotImplementedError
+
     def view(self, walk: Walk, node: str, state: State) -> View:
         """What each cluster holds."""
-        return {("Site.doc", self.site(key, node)): self.document(walk, key, state.held(key)) for key in self.keys}
+        return {
+            ("Site.doc", self.site(key, node)): self.document(walk, key, self.held(walk, state, key))
+            for key in self.keys
+        }
 
     def says(self, walk: Walk, node: str, to: str, message: Any) -> tuple[Rec, ...]:
         """Documents; a fingerprint says nothing."""
-        return tuple(self.mutation(walk, *item) for item in message.items) if isinstance(message, Change) else ()
+        return tuple(self.mutation(walk, *item) for item in message.items) if isinstance(message, self.changing) else ()
 
     def mutation(self, walk: Walk, key: bytes, held: Document) -> Rec:
         """A document on its way."""
@@ -71,7 +86,7 @@ class DocumentMapping(StringsMapping):
         for key, (revision, cas, actor, value) in self.persisted(step) if isinstance(step.event, Request) else ():
             site = self.site(key, step.node)
             self.show(walk, site, self.time(walk, cas))
-            walk.take("delete" if value is None else "update", site)
+            walk.take("delete" if value is None else "update", site, where=partial(has_revision, site, revision))
             walk.facts = walk.facts.set((key, revision, cas, actor), (walk.get("Site.updates", site), value))
         for key, held in self.arrived(step):
             if self.site(key, held[2]) != self.site(key, step.node):
@@ -97,23 +112,3 @@ class DocumentMapping(StringsMapping):
         """What decides between two documents."""
         numbers = (doc.rev, doc.cas) if step.after.options.policy == "revision" else (doc.cas, doc.rev)
         return *numbers, doc.deleted, doc.origin.index
-
-    def walks(self) -> tuple[Bounds, ...]:
-        """With both policies."""
-        (first,) = super().walks()
-        return tuple(replace(first, options=(*first.options, ("policy", policy))) for policy in POLICIES)
-
-    def worlds(self) -> dict[str, Bounds]:
-        """With both policies."""
-        found = super().worlds()
-        return {**found, "timestamps": replace(found["changes"], options=(("shards", 1), ("policy", "timestamp")))}
-
-
-class ByTime(DocumentMapping):
-    """The other policy."""
-
-    kind = POLICIES["timestamp"]
-    options = {**DocumentMapping.options, "policy": "timestamp"}
-
-
-MAPPING, BY_TIME = DocumentMapping(), ByTime()

@@ -1,0 +1,108 @@
+"""impl/xdcr.py beside specs/xdcr.pspec. `documents` has the steps; here is the purge, which is none of them.
+
+The specification keeps every tombstone: a cluster that has purged one must go on exactly as if it had not.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from impl.runtime.services.joined import Change, Item
+from impl.runtime.simulator.world import Bounds
+from impl.xdcr import POLICIES, Document, Mutations, Purge, State
+from refinement.harness.mapping import Step, View
+from refinement.harness.specification.walk import Walk
+from refinement.xdcr.documents import DocumentMapping
+
+
+class PurgingMapping(DocumentMapping):
+    """The mapping."""
+
+    options = {**DocumentMapping.options, "purge_ticks": 4}
+    changing = (Change, Mutations)
+
+    def held(self, walk: Walk, state: Any, key: bytes) -> Document | None:
+        """Where there is nothing, the last tombstone that was purged."""
+        purged = (walk.facts.get(("purged", phase, key)) for phase in range(state.purge.phase, 0, -1))
+        return state.held(key) or next(filter(None, purged), None)
+
+    def arrived(self, step: Step) -> tuple[Item, ...]:
+        """Tombstones come with a purge, too. Mutations of an old phase are lost."""
+        message = getattr(step.event, "message", None)
+        if step.after.purge != step.before.purge:
+            return tuple(step.after.purge.tombstones)
+        old = getattr(message, "phase", 0) < step.before.purge.phase - 1
+        return () if old else super().arrived(step)
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """Remember what is purged."""
+        super().follow(walk, step)
+        purge = step.after.purge
+        for key, tombstone in purge.tombstones if purge != step.before.purge and purge.phase % 2 == 0 else ():
+            walk.facts = walk.facts.set(("purged", purge.phase, key), tombstone)
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Only a tombstone is purged that every cluster has, or something newer (specs/tombstones.pspec)."""
+        yield from super().demands(walk, step)
+        if step.before is None:
+            return
+        phase = step.after.purge.phase
+        walk.remember(("phase", step.node, phase), True)
+        if phase > 1 and (
+            late := [node for node in step.after.members if ("phase", node, phase - 1) not in walk.facts]
+        ):
+            yield f"{step.node} is in phase {phase}, but {late} have not been in the one before"
+        for key, tombstone in step.after.purge.tombstones if phase % 2 == 0 else ():
+            if step.after.held(key) == tombstone:
+                yield f"{step.node} has {tombstone} of {key!r}, which is purged"
+        for key, held in step.before.items():
+            if step.after.held(key) is None:
+                gone = self.order(step, self.document(walk, key, held))
+                behind = [n for n in self.nodes if self.order(step, walk.get("Site.doc", self.site(key, n))) < gone]
+                if behind or held[3] is not None:
+                    yield f"{step.node} purges {held} of {key!r}; behind it are {behind}"
+
+    def kept(self, node: str, state: State) -> View:
+        """The phase."""
+        return {("purge",): state.purge}
+
+    def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
+        """Who tells a phase has it, and its tombstones, on the disk."""
+        return self.stable | {"purge"} if isinstance(message, Purge) else super().durable(node, to, message)
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """Clusters hold the same but for tombstones; if all are up, none of those is as old as the last fault."""
+        if len({frozenset(item for item in s.items() if item[1][3] is not None) for s in states.values()}) > 1:
+            yield "the clusters still differ long after the last fault"
+        late = [call.command for call in history if call.invoked > (seconds - self.calm / 2) * 1_000_000]
+        deleting = any(command[0] in (b"DEL", b"GETDEL", b"FLUSHALL") for command in late)
+        left = any(held[3] is None for s in states.values() for _, held in s.items())
+        if left and not deleting and len(states) == len(self.nodes):
+            yield "tombstones are not purged"
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """With both policies; and two clusters, whose purges are over soon."""
+        (first,) = super().walks()
+        first = replace(first, orders=(*first.orders, ("purge", 60)))
+        calls = ((self.changes[0], 12), (self.changes[2], 100))
+        pair = replace(
+            first, calls=calls, nodes=self.nodes[:2], orders=first.orders[-1:], crashes=1, losses=0, instant=True
+        )
+        return (*[replace(first, options=(*first.options, ("policy", policy))) for policy in POLICIES], pair)
+
+    def worlds(self) -> dict[str, Bounds]:
+        """With both policies; and a purge between two clusters."""
+        changes = super().worlds()["changes"]
+        timestamps = replace(changes, options=(*changes.options, ("policy", "timestamp")))
+        purge = replace(changes, nodes=self.nodes[:2], orders=(("purge", 2),), crashes=1)
+        return {**super().worlds(), "timestamps": timestamps, "purge": purge}
+
+
+class ByTime(PurgingMapping):
+    """The other policy."""
+
+    kind = POLICIES["timestamp"]
+    options = {**PurgingMapping.options, "policy": "timestamp"}
+
+
+MAPPING, BY_TIME = PurgingMapping(), ByTime()
