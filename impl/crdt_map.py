@@ -6,6 +6,7 @@ all increments that stand beside it. See specs/crdt_map.pspec; Baquero, Almeida,
 counters and a solution (2016).
 """
 
+from bisect import bisect_left
 from random import Random
 from typing import Any, NamedTuple
 
@@ -65,7 +66,7 @@ def integer(text: bytes) -> int | None:
 
 def absent(rows: Rows) -> bool:
     """Whether all updates of a field are undone."""
-    return all(row.updates == row.undone for row in rows)
+    return not [row for row in rows if row.updates != row.undone]
 
 
 def value(rows: Rows) -> bytes | None:
@@ -78,7 +79,7 @@ def value(rows: Rows) -> bytes | None:
     return text if start is None or not added else b"%d" % (start + added)
 
 
-def written(rows: Rows, actor: str, field: bytes, text: bytes, now: int) -> list[Row]:
+def written(rows: Rows, actor: str, field: bytes, text: bytes, now: int) -> list[tuple[Any, ...]]:
     """Undo what has been seen of a field, and make one more update of it."""
     found, updates, added, stamp = [], 0, 0, max(now, 1)
     for row in rows:
@@ -86,8 +87,8 @@ def written(rows: Rows, actor: str, field: bytes, text: bytes, now: int) -> list
         if row.actor == actor:
             updates, added = row.updates, row.added
         else:
-            found.append(cleared(row))
-    return [*found, Row(field, actor, updates + 1, added, updates + 1, stamp, text, updates, added)]
+            found.append(tuple(cleared(row)))
+    return [*found, (field, actor, updates + 1, added, updates + 1, stamp, text, updates, added)]
 
 
 class Maps(Keyed):
@@ -111,19 +112,22 @@ class Maps(Keyed):
 
     def join(self, a: Held, b: Held) -> Held:
         """Row by row."""
-        for field, rows in b.items():
-            known = {row.actor: row for row in a.get(field, ())}
-            for row in rows:
-                known[row.actor] = joined(known.get(row.actor, row), row)
-            a = a.set(field, tuple(sorted(known.values())))
-        return a
+        return self.merge(a, self.dump(b))
+
+    def merge(self, held: Held, data: tuple[tuple[Any, ...], ...]) -> Held:
+        """Each row is joined with that of its actor, or gets its place."""
+        for row in map(Row._make, data):
+            rows = held.get(row.field, ())
+            at = bisect_left(rows, row[:2])
+            if at < len(rows) and rows[at].actor == row.actor:
+                held = held.set(row.field, (*rows[:at], joined(rows[at], row), *rows[at + 1 :]))
+            else:
+                held = held.set(row.field, (*rows[:at], row, *rows[at:]))
+        return held
 
     def load(self, data: tuple[tuple[Any, ...], ...]) -> Held:
         """Rows by their fields."""
-        found: dict[bytes, Rows] = {}
-        for row in sorted(data):
-            found[row[0]] = (*found.get(row[0], ()), Row(*row))
-        return Map(found)
+        return self.merge(Map(), data)
 
     def dump(self, held: Held) -> tuple[tuple[Any, ...], ...]:
         """All rows, in order."""
@@ -150,10 +154,10 @@ class Maps(Keyed):
             gone = [field for field in dict.fromkeys(words) if value(known.get(field, ())) is not None]
             return len(gone), tuple([tuple(cleared(row)) for field in gone for row in known[field]]) or None
         fresh, rows = 0, []
-        for field, text in dict(zip(words[::2], words[1::2])).items():
+        for field, text in (words,) if len(words) == 2 else dict(zip(words[::2], words[1::2])).items():
             fresh += absent(old := known.get(field, ()))
             rows += written(old, actor, field, text, now)
-        return OK if name == b"HMSET" else fresh, tuple(map(tuple, rows))
+        return OK if name == b"HMSET" else fresh, tuple(rows)
 
     def increment(self, rows: Rows, actor: str, words: list[bytes]) -> tuple[Result, Any]:
         """Add to a field."""
@@ -178,12 +182,9 @@ class Maps(Keyed):
 
     def check(self, command: Command) -> str | None:
         """HSET wants pairs."""
-        odd = command[0] in (b"HSET", b"HMSET") and len(command) % 2
-        return (
-            f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
-            if odd
-            else super().check(command)
-        )
+        if len(command) % 2 and command[0] in (b"HSET", b"HMSET"):
+            return f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
+        return Keyed.check(self, command)
 
     def valid(self, data: Any) -> bool:
         """Whether data from a peer is the rows of a map."""

@@ -2,11 +2,12 @@
 
 from collections.abc import Callable
 
-from impl.crdt_set.orset import EMPTY, Delta, add, remove
+from impl.crdt_set.messages import Piece, piece_of
+from impl.crdt_set.orset import EMPTY, add, remove
 from impl.crdt_set.state import State
 from impl.runtime.core.effects import OK, Command, Failure, Result, Status
 
-Deltas = list[tuple[int, Delta]]
+Deltas = list[Piece]
 Ran = tuple[Result, Deltas]
 
 
@@ -27,12 +28,12 @@ def keys(s: State) -> list[bytes]:
 
 def _sadd(s: State, command: Command) -> Ran:
     key, fresh, deltas = command[1], 0, []
-    for member in dict.fromkeys(command[2:]):
-        old = s.shard(number := s.number_of(key, member))
-        fresh += not old.dots((key, member))
-        shard, delta = add(old, s.actor, (key, member))
+    for member in command[2:]:
+        number = s.number_of(key, member)
+        shard, dot, old = add(s.shard(number), s.actor, (key, member))
         s.put(number, shard)
-        deltas.append((number, delta))
+        fresh += not old
+        deltas.append(Piece(number, (), (*sorted(old), dot), ((key, member, (dot,)),), False))
     return fresh, deltas
 
 
@@ -44,7 +45,7 @@ def removal(s: State, key: bytes, wanted: list[bytes]) -> Ran:
         if has(s, key, member):
             shard, delta = remove(s.shard(number), (key, member))
             s.put(number, shard)
-            deltas.append((number, delta))
+            deltas.append(piece_of(number, delta))
     return len(deltas), deltas
 
 

@@ -23,8 +23,7 @@ class Sets(Gossip):
         for command in calls:
             result, deltas = commands.run(turn.s, command)
             results.append(result)
-            for number, delta in deltas:
-                pieces.append(piece_of(number, delta))
+            pieces += deltas
         self.write(turn, tuple(pieces))
         return tuple(results), tuple(pieces)
 

@@ -13,7 +13,7 @@ from impl.runtime.services.gossip import Life
 Dots = tuple[tuple[str, int], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Piece:
     """A delta of one shard in plain data: the context (runs, and dots beyond them), then key, member and dots."""
 
@@ -61,7 +61,7 @@ CODEC = Codec((Piece, *RECORDS, *MESSAGES))
 def piece_of(number: int, delta: Delta) -> Piece:
     """A delta as plain data; equal deltas give equal pieces."""
     rows = tuple([(key, member, tuple(sorted(dots))) for (key, member), dots in delta.rows])
-    upto = tuple(sorted(delta.context.upto.items())) if delta.context.upto else ()
+    upto = tuple(sorted(delta.context.upto.items()))
     return Piece(number, upto, tuple(sorted(delta.context.beyond)), rows, delta.whole)
 
 

@@ -4,6 +4,8 @@ After Bieniusa, Zawirski, Preguiça, Shapiro, Baquero, Balegas and Duarte, An Op
 (2012), in the form of delta mutations by Almeida, Shoker and Baquero (2018). An element is present while it has a dot:
 a number given by the node that added it. A context is the set of dots ever seen. Joining keeps a dot that both sides
 have, or that one side has and the other has never seen; a dot the other has seen and has no more was removed.
+
+Values are never changed. Their classes are not frozen only because that makes them three times as slow to build.
 """
 
 from dataclasses import dataclass
@@ -19,7 +21,7 @@ NO_DOTS: frozenset[Dot] = frozenset()
 EMPTY: Map[Any, Any] = Map()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Context:
     """Dots seen: for each actor all up to a number, and some beyond it."""
 
@@ -61,7 +63,7 @@ def compact(upto: Map[str, int], beyond: frozenset[Dot]) -> Context:
 NO_CONTEXT = Context()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Shard:
     """A set of elements: for each key its members, for each member its dots. `count` members in all."""
 
@@ -92,7 +94,7 @@ class Shard:
 NO_SHARD = Shard()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Delta:
     """A change, or a whole shard if `whole`: some elements with their dots, and the context these belong to."""
 
@@ -101,12 +103,12 @@ class Delta:
     whole: bool = False
 
 
-def add(shard: Shard, actor: str, element: Element) -> tuple[Shard, Delta]:
-    """Add an element: a fresh dot takes the place of those seen."""
+def add(shard: Shard, actor: str, element: Element) -> tuple[Shard, Dot, frozenset[Dot]]:
+    """Add an element: the fresh dot, and those whose place it takes. All of them are the context of the change."""
     (key, member), dot = element, shard.context.next(actor)
-    members, dots = shard.keys.get(key, EMPTY), frozenset((dot,))
-    delta = Delta(NO_CONTEXT.add(dots | members.get(member, NO_DOTS)), ((element, dots),))
-    return Shard(shard.context.add(dots), shard.keys.set(key, members.set(member, dots))), delta
+    members, context = shard.keys.get(key, EMPTY), Context(shard.context.upto.set(*dot), shard.context.beyond)
+    keys = shard.keys.set(key, members.set(member, frozenset((dot,))))
+    return Shard(context, keys), dot, members.get(member, NO_DOTS)
 
 
 def remove(shard: Shard, element: Element) -> tuple[Shard, Delta]:

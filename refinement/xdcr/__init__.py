@@ -84,9 +84,16 @@ class PurgingMapping(DocumentMapping):
         """With both policies; and two clusters, whose purges are over soon."""
         (first,) = super().walks()
         first = replace(first, orders=(*first.orders, ("purge", 60)))
-        calls = ((self.changes[0], 12), (self.changes[2], 100))
+        calls = ((self.changes[::2], 4),)
         pair = replace(
-            first, calls=calls, nodes=self.nodes[:2], orders=first.orders[-1:], crashes=1, losses=0, instant=True
+            first,
+            calls=calls,
+            nodes=self.nodes[:2],
+            orders=first.orders[-1:],
+            ticks=200,
+            crashes=1,
+            losses=0,
+            instant=True,
         )
         return (*[replace(first, options=(*first.options, ("policy", policy))) for policy in POLICIES], pair)
 

@@ -5,6 +5,7 @@ import types
 import typing
 from collections.abc import Callable
 from functools import partial
+from operator import attrgetter
 from typing import Any
 
 from impl.runtime.core.layout import Layout, Shape, defaults_of, extended, recorded
@@ -114,8 +115,10 @@ class Writer:
         self.downgrade = None if current else _downgrade(cls)
         unknown = [field for field in dataclasses.fields(cls) if field.name not in self.names]
         self.unknown = tuple([field.name for field in unknown if current and not field.metadata.get("hint")])
+        plain = current and not self.unknown and len(self.names) == least > 1
+        self.values: Callable[[Any], tuple[Any, ...]] = attrgetter(*self.names) if plain else self._values
 
-    def values(self, value: Any) -> tuple[Any, ...]:
+    def _values(self, value: Any) -> tuple[Any, ...]:
         """The fields to write. Those that came later are left out while they have their defaults."""
         for name in self.unknown:
             if getattr(value, name) != self.defaults[name]:
@@ -156,7 +159,7 @@ class Codec:
                 current = self.layout[-1][name].number == shape.number
                 self._readers[shape.number] = Reader(cls, shape, least, current)
                 writers[cls] = Writer(cls, shape, least, current)
-            self._writers.append(partial(self._extension, writers))
+            self._writers.append(self._extension(writers))
         self._own = {cls: field_checks(cls) for cls in classes}
         self._foreign = {cls: field_checks(cls, FOREIGN) for cls in classes}
 
@@ -165,13 +168,16 @@ class Codec:
         """The version of the layout: what peers agree on."""
         return len(self.layout)
 
-    def _extension(self, writers: dict[type, Writer], value: Any) -> Any:
-        writer = writers.get(type(value))
-        if writer is None:
-            if type(value) in self._own:
-                raise TooNew(type(value).__name__)
-            raise TypeError(f"{type(value).__name__} is not one of the codec's types")
-        return extension(writer.number, pack(writer.values(value), partial(self._extension, writers)))
+    def _extension(self, writers: dict[type, Writer]) -> Callable[[Any], Any]:
+        def write(value: Any) -> Any:
+            writer = writers.get(type(value))
+            if writer is None:
+                if type(value) in self._own:
+                    raise TooNew(type(value).__name__)
+                raise TypeError(f"{type(value).__name__} is not one of the codec's types")
+            return extension(writer.number, pack(writer.values(value), write))
+
+        return write
 
     def encode(self, value: Any, version: int | None = None) -> bytes:
         """The bytes of a value built from the listed classes, tuples, ints, bools, strings, bytes and None.

@@ -12,12 +12,12 @@ class Unreadable(Exception):
 
 def extension(code: int, data: bytes) -> Any:
     """A value of a type of our own, inside packed data."""
-    return msgpack.ExtType(code, data)
+    return tuple.__new__(msgpack.ExtType, (code, data))  # the constructor checks, and takes longer than packing
 
 
 def pack(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     """The bytes of a value; `default` turns what is not plain data into an `extension`."""
-    packed: bytes = msgpack.packb(value, default=default)
+    packed: bytes = msgpack.Packer(default=default).pack(value)
     return packed
 
 

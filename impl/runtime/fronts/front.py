@@ -118,7 +118,7 @@ class Connection(asyncio.Protocol):
 
     def _admit(self, commands: list[Command]) -> None:
         """Let commands wait for their turn, unless they are an HTTP request: then nothing of it is carried out."""
-        if any(command[0].upper() in local.ATTACKS for command in commands):
+        if any(name.upper() in local.ATTACKS for name in {command[0] for command in commands}):
             self.end()
             self.abort()
         else:

@@ -85,8 +85,12 @@ class Parser:
             end = at + 1 + 2 * count
             if end >= len(lines) or lines[at + 1 : end : 2] != heads[at + 2 : end : 2]:
                 break
-            self._arguments, at = lines[at + 2 : end : 2], end
-            self._finish(commands)
+            words, at = lines[at + 2 : end : 2], end
+            if words[0].isupper():
+                commands.append(tuple(words))
+            else:
+                self._arguments = words
+                self._finish(commands)
         return sum(map(len, lines[:at])) + 2 * at
 
     def _finish(self, commands: list[Command]) -> None:

@@ -46,6 +46,10 @@ class DataType:
         """Plain data as a replica holds it, where it has another form."""
         return data
 
+    def merge(self, held: Any, data: Any) -> Any:
+        """What a replica holds, joined with plain data."""
+        return self.join(held, self.load(data))
+
     def dump(self, held: Any) -> Any:
         """What a replica holds as plain data; equal values give equal data."""
         return held
@@ -157,7 +161,7 @@ class Joined(Gossip):
         for key, more in items:
             shard = s.shards.get(number := s.shard(key), NONE)
             held = shard.get(key)
-            known = kind.load(more) if held is None else kind.join(held, kind.load(more))
+            known = kind.load(more) if held is None else kind.merge(held, more)
             if known != held:
                 fresh.append((key, more))
                 s.put(number, shard.set(key, known))
@@ -168,14 +172,17 @@ class Joined(Gossip):
     ) -> tuple[tuple[Result, ...], tuple[Item, ...]]:
         """The results of commands on what is known here, and what they change, which is written down."""
         results, changes = [], list[Item]()
-        kind, actor = self.kind_of(turn.s), turn.s.actor
+        s, kind, actor = turn.s, self.kind_of(turn.s), turn.s.actor
         for command in commands:
             parts, together = self.kind.parts(command, turn.s.items)
             found = []
             for part in parts:
-                result, more = kind.run(turn.s.held(part[1]), actor, part, wall)
+                shard = s.shards.get(number := s.shard(key := part[1]), NONE)
+                result, more = kind.run(held := shard.get(key), actor, part, wall)
                 found.append(result)
-                changes += () if more is None else self.join(turn.s, ((part[1], more),))
+                if more is not None:
+                    s.put(number, shard.set(key, kind.load(more) if held is None else kind.merge(held, more)))
+                    changes.append((key, more))
             results.append(together(found))
         self.write(turn, tuple(changes))
         return tuple(results), tuple(changes)

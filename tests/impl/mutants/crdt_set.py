@@ -5,7 +5,7 @@ from typing import Any
 
 from impl.crdt_set import commands, core, messages, orset
 from impl.crdt_set.core import Sets
-from impl.crdt_set.orset import NO_CONTEXT, NO_DOTS, Context, Delta, Shard
+from impl.crdt_set.orset import NO_DOTS, Context, Delta, Shard
 from impl.crdt_set.state import State
 from impl.runtime.core.effects import Reply, Send
 from tests.impl.mutants import Mutant, replaced
@@ -41,10 +41,10 @@ def remove_all_seen(shard: Shard, element: Any) -> tuple[Shard, Delta]:
     return orset.join(shard, delta), delta
 
 
-def add_once(shard: Shard, actor: str, element: Any) -> tuple[Shard, Delta]:
+def add_once(shard: Shard, actor: str, element: Any) -> Any:
     """Adding what is there gives no fresh dot."""
     if shard.dots(element):
-        return shard, Delta(NO_CONTEXT, ())
+        return shard, min(shard.dots(element)), shard.dots(element)
     return ORIGINAL_ADD(shard, actor, element)
 
 
@@ -63,7 +63,7 @@ def everyone(s: State) -> str:
 def keep_at_the_end(self: Sets, turn: Any, calls: Any, wall: int) -> Any:
     """What commands change is taken over when all have run."""
     ran = [commands.run(replace(turn.s), command) for command in calls]
-    pieces = tuple(messages.piece_of(*one) for _, deltas in ran for one in deltas)
+    pieces = tuple(one for _, deltas in ran for one in deltas)
     self.take(turn, pieces)
     return tuple(result for result, _ in ran), pieces
 
