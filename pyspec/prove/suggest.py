@@ -25,10 +25,9 @@ from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
-from pyspec.prove.conditions import free
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.counterexamples.induction import Cti
-from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting
+from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting, varied
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
 from pyspec.prove.lemmas.induct import START, Induction, after, before, with_start
 from pyspec.prove.lemmas.vocabulary import Depth, has_hints
@@ -103,9 +102,10 @@ class _Search:
     def run(self) -> Suggestions:
         """Rounds until nothing is left, nothing helps, or time is up."""
         first, sizes = starting(self.spec, (), 2), starting(self.spec, ())
-        if first is None or sizes is None or not self._induce(first := self._varied(first)):
+        if first is None or sizes is None or not self._induce(first := varied(first, self.spec, 2)):
             return self._end("nothing", (), "the specification has no instance to sample states from")
-        self.larger = [one for one in map(self._varied, (sizes, *larger(sizes, self.spec, ()))) if one != first]
+        sizes = varied(sizes, self.spec)
+        self.larger = [one for one in (sizes, *larger(sizes, self.spec, ())) if one != first]
         sampled = self.larger[: 1 if len(self.spec.sorts) > 2 else 2]
         for some in dict.fromkeys((first, *singles(first, self.spec), *sampled)):
             self.knowledge.sample(some, SAMPLE_SHARE * self.options.seconds)
@@ -126,10 +126,6 @@ class _Search:
                 self.told(f"nothing excludes {before(left[0])!r}, from which {left[0].target.prop} is violated")
                 self._widen(*stages.pop(0))
         return self._end("partial", found[:1], f"time is up; {self._reached(found)}")
-
-    def _varied(self, sizes: Sizes) -> Sizes:
-        """A lemma must hold for all constants that the assumptions allow."""
-        return replace(sizes, free=bool(free.names(self.spec)))
 
     def _reached(self, found: Sequence[Cti]) -> str:
         """How far the search came."""
@@ -167,9 +163,8 @@ class _Search:
     def _leave_out_false(self) -> None:
         """Leaves out the lemmas that some reachable state of the explored model violates."""
         claims = tuple(replace(prop, kind="invariant") for prop in self.lemmas.values())
-        made = instance(
-            replace(self.spec, properties=claims, refines=()), replace(self.inductions[0].sizes, free=False), ()
-        )
+        sizes = starting(self.spec, (), 2)
+        made = None if sizes is None else instance(replace(self.spec, properties=claims, refines=()), sizes, ())
         left = self.began + self.options.seconds - time.monotonic()
         if made is not None and claims and left > 0:
             false = {result.name for result in self.explore(made, left).properties if result.verdict == "violated"}

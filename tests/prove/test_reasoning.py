@@ -131,3 +131,18 @@ def test_a_counterexample_that_overflows_a_capacity_is_passed_over():
         "    either: seen = {1, 2}\n    or: seen = {1}\n    open = false\ninvariant quiet: seen == {}\nmodel ci\n"
     )
     assert lemma_table.searched(text, 3)[1].status in ("inductive", "nothing")
+
+
+def test_a_counterexample_may_need_more_elements_than_the_constants_of_the_model_list():
+    text = (
+        "protocol p\nsort Node\nconst NEXT: map[Node, Node]\nvar seen: set[Node] = {}\n"
+        "action see(n: Node): seen += {NEXT[n]}\ninvariant few: all x, y, z in seen: x == y or y == z or x == z\n"
+        "model ci: Node = {a, b}, NEXT = {a: b, b: a}\n"
+    )
+    assert engine.prove(load_text(text), options=engine.Options(threads=1, use_cache=False)).verdict == "refuted"
+
+
+@pytest.mark.parametrize(("claim", "true"), [("first(S) <= x and x <= last(S)", True), ("first(S) < last(S)", False)])
+def test_the_ends_of_an_ordered_sort(claim, true):
+    text = f"protocol p\nordered sort S\nvar x: S in S\naction go(y: S): x = y\ninvariant claim: {claim}\n"
+    assert proved(text) == true

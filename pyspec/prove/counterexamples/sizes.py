@@ -158,7 +158,18 @@ def flipped(sizes: Sizes) -> list[Sizes]:
 
 def with_constants(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
     """The small sizes and these, with constants that are looked for, where there are any."""
-    return [replace(one, free=True) for one in (*fewest(sizes, spec), sizes)] if free.names(spec) else []
+    if not free.names(spec):
+        return []
+    given = [replace(one, free=True) for one in (*fewest(sizes, spec), sizes)]
+    return list(dict.fromkeys((*given, varied(sizes, spec, FEW), varied(sizes, spec))))
+
+
+def varied(sizes: Sizes, spec: core.Spec, least: int = 3) -> Sizes:
+    """With constants that are looked for, if any. Then a sort can grow even if the model's constants list it."""
+    if not free.names(spec):
+        return sizes
+    wanted = Sizes(tuple((n, max(least, v) if n in spec.sorts else v) for n, v in sizes.values), free=True)
+    return fitted(spec, wanted, replace(sizes, free=True), ())
 
 
 def larger(sizes: Sizes, spec: core.Spec, flaws: tuple[str, ...]) -> list[Sizes]:
@@ -167,6 +178,6 @@ def larger(sizes: Sizes, spec: core.Spec, flaws: tuple[str, ...]) -> list[Sizes]
     def kept(name: str, value: int) -> bool:
         return name in spec.sorts or name == "crashes" or isinstance(value, bool)
 
-    ints = Sizes(tuple((n, v if kept(n, v) else v + 1) for n, v in sizes.values))
-    both = Sizes(tuple((n, min(v + 1, max(v, LARGEST)) if n in spec.sorts else v) for n, v in ints.values))
+    ints = Sizes(tuple((n, v if kept(n, v) else v + 1) for n, v in sizes.values), sizes.free)
+    both = Sizes(tuple((n, min(v + 1, max(v, LARGEST)) if n in spec.sorts else v) for n, v in ints.values), sizes.free)
     return [step for step in dict.fromkeys((ints, fitted(spec, both, ints, flaws))) if step != sizes]

@@ -40,6 +40,17 @@ def guards(spec: core.Spec) -> list[Predicate]:
     return _predicates([*found, *(weaker for one in found for weaker in _possible(spec, one))])
 
 
+def landmarks(spec: core.Spec) -> list[Predicate]:
+    """What guards say of elements and a constant one, such as that the origin of a ring is between two nodes."""
+    conditions = (one for action in spec.actions for cond in _conditions(action) for one in expressions(cond))
+    atoms = (one for one in conditions if isinstance(one, core.Call) or getattr(one, "op", "") == "set.in")
+    return _predicates([one for one in atoms if one.type == BOOL and any(map(_is_landmark, expressions(one)))])
+
+
+def _is_landmark(expr: core.Expr) -> bool:
+    return isinstance(expr, core.Const) and isinstance(expr.type, ty.Sort)
+
+
 def projections(spec: core.Spec) -> list[Predicate]:
     """That a relation has a row with these values in some of its columns."""
     return _predicates([
@@ -140,6 +151,8 @@ def _counts(expr: core.Expr) -> bool:
 def _possible(spec: core.Spec, found: core.Expr) -> Iterator[core.Expr]:
     """`exists q: all n in q: done(n)` with `or` a guard of an action that does it."""
     if not (isinstance(found, core.Quant) and isinstance(each := found.body, core.Quant) and each.kind == "all"):
+        return
+    if found.kind != "exists":
         return
     read = {one.name for one in expressions(each.body) if isinstance(one, core.StateVar)}
     known = _free(each.body)

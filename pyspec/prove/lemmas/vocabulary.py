@@ -95,7 +95,11 @@ HINTED = (Depth.HINTS, Depth.SOME)
 def templates(spec: core.Spec, count: int, depth: Depth = Depth.ALL) -> Iterator[Template]:
     """Every template of a specification with so many variables."""
     types = _quantified(spec)
-    own = [] if has_hints(spec) else [*mined.guards(spec), *mined.pending(spec), *mined.projections(spec)]
+    own = (
+        []
+        if has_hints(spec)
+        else [*mined.landmarks(spec), *mined.guards(spec), *mined.pending(spec), *mined.projections(spec)]
+    )
     own += mined.joins(spec) if depth is Depth.JOINS else []
     for chosen in itertools.combinations_with_replacement(range(len(types)), count):
         kinds = [types[one] for one in chosen]
@@ -187,6 +191,7 @@ class _Atoms:
         self.spec, self.depth, self.hinted = spec, depth, has_hints(spec)
         self.locals = [core.Local(kind, name) for name, kind in variables]
         self.numbers: list[core.Expr] = []
+        self.rings = _rings(spec)
         self.majorities = any(
             isinstance(node, core.Op) and node.op == "set.majority"
             for action in spec.actions
@@ -237,7 +242,7 @@ class _Atoms:
         terms = [*self.locals, *(term for base in self._bases() for term in self._terms(base))]
         self.numbers = [term for term in terms if isinstance(term.type, ty.Int | ty.Range)]
         for term in terms:
-            yield from ((atom, 3 if _of_everything(atom) else 1) for atom in self.say(term))
+            yield from ((atom, 3 if _of_everything(atom) or _repeats(atom) else 1) for atom in self.say(term))
         yield from ((atom, 1) for atom in self._comparisons(terms))
 
     def _bases(self) -> list[core.Expr]:
@@ -284,7 +289,7 @@ class _Atoms:
                 yield op("eq", a, b)
             elif isinstance(a.type, ty.Sort) and a.type == b.type:
                 yield op("eq", a, b)
-                if a.type.ordered:
+                if a.type.ordered and a.type not in self.rings:
                     yield from (op("lt", a, b), op("lt", b, a))
 
     def of_enum(self, term: core.Expr) -> Iterator[core.Expr]:
@@ -411,9 +416,23 @@ def predicates(spec: core.Spec) -> Iterator[tuple[Variables, int, Callable[[Mapp
             yield function.params, 2, partial(_called, function)
 
 
+def _rings(spec: core.Spec) -> set[ty.Type]:
+    """The types whose order serves only to say that one element is between two others."""
+    between = [one for one in spec.functions if len(one.params) == 3 and len({of for _, of in one.params}) == 1]
+    rest = (*spec.actions, *spec.properties, *(one for one in spec.functions if one not in between)) if between else ()
+    operations = (one for part in rest for one in expressions(part) if isinstance(one, core.Op))
+    compared = {one.args[0].type for one in operations if one.op in ("lt", "le", "gt", "ge")}
+    return {one.params[0][1] for one in between} - compared
+
+
 def _of_everything(atom: core.Expr) -> bool:
     """Whether an atom says that a set holds a whole sort: true too often where sorts are small."""
     return isinstance(atom, core.Op) and any(isinstance(arg, core.Domain) for arg in atom.args)
+
+
+def _repeats(atom: core.Expr) -> bool:
+    """Whether an atom is about a row that has a variable twice: lemmas on such rows are mostly special cases."""
+    return any(isinstance(one, core.TupleExpr) and len({*one.items}) < len(one.items) for one in expressions(atom))
 
 
 def _of_one_map(a: core.Expr, b: core.Expr) -> bool:
