@@ -22,7 +22,6 @@ from pyspec.prove.conditions.faults import never_crash, without_crashes
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
-    CONFIGURED,
     LIKELY,
     PATIENT,
     QUICK,
@@ -32,6 +31,7 @@ from pyspec.prove.conditions.solve import (
     Attempt,
     Outcome,
     Task,
+    configured,
     solve_all,
     solver_version,
 )
@@ -127,7 +127,7 @@ class _Proof:
         self.complete = True  # whether all obligations were made
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
         if self.problem.encoder.u.configurations:
-            self.quick = (QUICK[0], *CONFIGURED, *QUICK[1:])
+            self.quick = configured(len(self.problem.parts))
         self.ways: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
         self.place: Place | None = None
         self.nearby: Nearby | None = None

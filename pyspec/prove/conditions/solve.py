@@ -48,8 +48,17 @@ QUICK = (
     Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
     Attempt("flat", 0.015, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
 )
-#: Where majorities are taken of configurations: these come right after the first attempt.
-CONFIGURED = (Attempt("members at once", 0.05, Selection(costly=False), ground=True, members=True),)
+#: Where majorities are taken of configurations, these come first. Few obligations need the costly laws of them, and
+#: those often nothing else.
+CONFIGURED = (
+    Attempt("plain laws at once", 0.002, Selection(costly=False)),
+    Attempt("patterns at once", 0.004, Selection(costly=False, flat=True), (("smt.mbqi", False),)),
+    Attempt("the laws alone", 0.004, Selection(share=0.0)),
+    Attempt("plain laws", 0.01, Selection(costly=False)),
+)
+MEMBERS = Attempt("members at once", 0.05, Selection(costly=False), ground=True, members=True)
+#: Instances by hand of more conjuncts than this take longer to make than the other quick attempts.
+FEW_PARTS = 12
 #: At the sizes of a model, where quantifiers are written out: some need no invariant, and are lost among them; all
 #: hypotheses decide most of the others, either way, many of them in a moment.
 WRITTEN_OUT = (
@@ -118,6 +127,13 @@ class Outcome:
     by: str = ""
     core: tuple[str, ...] = ()
     cached: bool = False
+
+
+def configured(parts: int) -> tuple[Attempt, ...]:
+    """The quick attempts where majorities are taken of configurations, with so many conjuncts of invariants."""
+    early = 1 if parts <= FEW_PARTS else len(CONFIGURED) + len(QUICK)
+    attempts = (*CONFIGURED, *QUICK)
+    return (*attempts[:early], MEMBERS, *attempts[early:])
 
 
 def solve(task: Task) -> Outcome:

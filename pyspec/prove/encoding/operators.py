@@ -110,7 +110,13 @@ def _majority(e: Encoder, expr: core.Op, env: Env) -> Truth:
 
 
 def _extreme(greatest: bool) -> Callable[..., Val]:
-    return lambda e, expr, env: choose(e, expr.args[0], env, e.value(expr.args[0], env), lambda x: True, greatest)
+    def extreme(e: Encoder, expr: core.Op, env: Env) -> Val:
+        (among,) = expr.args
+        if not e.finite and isinstance(among, core.Domain) and isinstance(among.of, ty.Sort) and among.of.ordered:
+            return order.end(e.u, among.of, greatest)
+        return choose(e, among, env, e.value(among, env), lambda x: True, greatest)
+
+    return extreme
 
 
 # ------------------------------------------------------------------------------------------------- integers

@@ -83,6 +83,18 @@ def until(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
     return at_most(a, b)
 
 
+def end(u: Universe, of: ty.Sort, greatest: bool) -> Term:
+    """The first or the last element of a sort, for any size: one constant, wherever it is named."""
+    name = "last" if greatest else "first"
+    found = u.apply(f"{name}:{of.name}", (), of)
+
+    def bounds(x: Val) -> Truth:
+        return until(u, of, x, found) if greatest else until(u, of, found, x)
+
+    u.axiom(f"{name} of {of.name}", f"{of.name} has a {name} element", lambda: u.quantify("all", of, bounds))
+    return found
+
+
 def _only_compared(u: Universe, of: ty.Type) -> bool:
     return isinstance(of, ty.Sort) and not u.finite and of.name not in u.counted
 
