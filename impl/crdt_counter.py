@@ -47,7 +47,8 @@ class Counters(DataType):
         up, down = up + max(amount, 0), down - min(amount, 0)
         if max(up, down) >= LIMIT:
             return Failure("ERR increment or decrement would overflow"), None
-        return value(held) + amount, ((actor, up, down),)
+        row = (actor, up, down)
+        return value(held) + amount, None if row in (held or ()) else (row,)
 
     def valid(self, data: Any) -> bool:
         """Whether data from a peer is a counter."""
