@@ -439,6 +439,7 @@ class MultiPaxos(Ordered):
         s = turn.s
         if s.role == LEADER and s.others:
             turn.send(max(s.others, key=lambda node: (s.heard.get(node, 0), node)), Resign(s.ballot))
+            self.give_up(turn)
 
     def on_resign(self, turn: Turn[State], sender: str, m: Resign) -> None:
         """The leader wants us to take over."""

@@ -281,6 +281,7 @@ class Zab(Ordered):
         s = turn.s
         if s.leads and s.others:
             turn.send(max(s.others, key=lambda node: (s.acked.get(node, -1), node)), Resign(s.epoch))
+            self.look(turn)
 
     def on_resign(self, turn: Turn[State], sender: str, m: Resign) -> None:
         """The leader wants us to take over."""

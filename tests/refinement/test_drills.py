@@ -1,11 +1,16 @@
 """With one fault at most, mistakes show that retries and elections would hide."""
 
+from random import Random
+
 import pytest
 
 from impl.replica_set import ReplicaSet
 from impl.runtime.schedule import FullDisk, Restart
 from impl.runtime.simulator import Simulation
 from refinement.__main__ import find, protocols
+from refinement.harness.following import scenario
+from refinement.harness.following.drills import FAULT, HEALED, drills
+from refinement.harness.following.scenario import Call, Scenario
 from tests.impl.mutants import edited
 from tests.refinement import hold
 
@@ -38,3 +43,13 @@ def test_a_node_whose_disk_is_full_acknowledges_nothing_and_comes_back():
         calls.append(run.call(1, "n1", (b"INCR", b"a")))
         run.run(1)
     assert [call.result for call in calls] in ([1, None, 2], [1, None, 3])
+
+
+@pytest.mark.parametrize("protocol", ["multi_paxos", "zab"])
+def test_calls_right_after_the_order_to_resign_do_not_spoil_the_handover(protocol):
+    mapping, random = find(protocol), Random(1)
+    for node in mapping.nodes:
+        calls = tuple(Call(FAULT + client / 10_000, client, node, mapping.call(random)) for client in range(1, 8))
+        assert (
+            scenario.run(mapping, Scenario(1, HEALED + mapping.calm, drills(mapping, node)[1], calls)).rejection is None
+        )
