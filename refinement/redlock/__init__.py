@@ -81,11 +81,22 @@ class RedlockMapping(ProtocolMapping):
         for me, old, new in zip(CLIENT, (step.before or s).clients, s.clients, strict=True):
             if new.valid_until > max(walk.get("valid_until", me) or 0, s.now):
                 yield f"{me} takes the lock for its own until {new.valid_until}, not {walk.get('valid_until', me)}"
+            order = getattr(step.event, "order", "")
+            if order == f"release {me.index}" and new.valid_until > s.now:
+                yield f"{me} keeps the lock that it has released"
+            kept = [n for n, key in (step.before or s).keys.items() if key.token == old.token and n not in s.cut]
+            if (
+                order == f"reacquire {me.index}"
+                and 2 * len(kept) > MASTERS
+                and old.valid_until > s.now >= new.valid_until
+            ):
+                yield f"{me} does not extend a lease that a majority still has"
             if new == old or new.answers:
                 continue
             granted = sum(answer is True for answer, _ in old.answers) + ("granted" in names)
-            if "failed" in names and 2 * granted > MASTERS and s.now < old.began + TTL - DRIFT:
-                yield f"{me} does not take the lock, which a majority has granted in time"
+            unasked = MASTERS - len(old.answers) - 1
+            if "failed" in names and 2 * (granted + unasked) > MASTERS and (unasked or s.now < old.began + TTL - DRIFT):
+                yield f"{me} does not take the lock, which a majority has granted in time, or may yet"
             if "release" in names and old.valid_until <= s.now:
                 yield f"{me} is not told that its lease had ended"
             left = [n for n, key in s.keys.items() if key.token == f"{me.index}.{new.attempts - 1}" and n not in s.cut]

@@ -15,5 +15,8 @@ MUTANTS = (
     edited("leaves_its_keys", Redlock, "acquire", "self._unlock()", "self.token = None"),
     edited("believes_after_release", Redlock, "_unlock", "-math.inf", "self.valid_until"),
     edited("overwrites_keys", Redlock, "acquire", "nx=True", "nx=False"),
+    edited("asks_nobody", Redlock, "_count", "bool(ask(master))", "0"),
+    edited("never_lets_go", Redlock, "release", "self._unlock()", "pass"),
+    edited("extends_without_its_token", Redlock, "extend", 'self.token or ""', '""'),
     edited("keeps_quiet", Redlock, "release", "not owned", "False"),
 )
