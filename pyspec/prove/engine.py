@@ -18,10 +18,11 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.coverage import not_covered
-from pyspec.prove.conditions.faults import never_crash, without_crashes
+from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    GUIDED,
     LIKELY,
     PATIENT,
     QUICK,
@@ -73,7 +74,8 @@ def prove(
     result = _Proof(without_crashes(spec), flaws, options or Options(), None, progress).run()
     never = never_crash(spec)
     said = (f"nothing is said of crashes of {', '.join(never)}: there are none",) if never else ()
-    return replace(result, axioms=(*said, *result.axioms))
+    whole = ("every model says `disconnects <= 0`: no connection breaks by itself",) if never_disconnect(spec) else ()
+    return replace(result, axioms=(*said, *whole, *result.axioms))
 
 
 def prove_instance(instance: Instance, options: Options | None = None, progress: Progress | None = None) -> ProofResult:
@@ -128,6 +130,8 @@ class _Proof:
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
         if self.problem.encoder.u.configurations:
             self.quick = configured(len(self.problem.parts))
+        if instance is None and any(prop.premises for prop in spec.properties):
+            self.quick = (*GUIDED, *self.quick)
         self.ways: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
         self.place: Place | None = None
         self.nearby: Nearby | None = None

@@ -190,7 +190,7 @@ def test_modules_in_a_circle(tmp_path: Path) -> None:
         ("module m(T)\nvar x: T? = none\n", "import m\n", "E0116"),
         ("module m(T)\nvar x: T? = none\n", "import m(T = bool, U = bool)\n", "E0116"),
         ("module m\nvar x: Missing? = none\n", "import m as n\n", "E0203"),
-        ("protocol m\n", "import m\n", "E0115"),
+        ("protocol m\n", "import m as n\n", "E0115"),
         ("module m\nvra x\n", "import m\n", "E0107"),
         ("", "import m\n", "E0115"),
         ("module m\n", "import n\n", "E0004"),

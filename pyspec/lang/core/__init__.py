@@ -154,6 +154,7 @@ class Property:
     params: tuple[tuple[str, Type], ...] = ()
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    premises: tuple[str, ...] = field(default=(), compare=False, repr=False)  # what a proof of it tries first
 
 
 @dataclass(frozen=True, slots=True)

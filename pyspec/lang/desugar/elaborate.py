@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import core as c
@@ -15,6 +16,7 @@ from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
     Lowered,
+    check_premises,
     lower_action,
     lower_deadlock,
     lower_function,
@@ -156,6 +158,8 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     for d in linked.decls:
         if isinstance(d, s.ModelDecl):
             out.attempt(lambda d=d: _add_model(d, out, known, models))  # type: ignore[misc]
+        elif isinstance(d, s.PropertyDecl) and d.premises:
+            out.attempt(partial(check_premises, d, linked.decls))
     flaws: list[c.Flaw] = []
     for d in linked.decls:
         if isinstance(d, s.FlawDecl):

@@ -12,6 +12,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
 from pyspec.lang.typing.infer import boolean, domain, element_type
 from pyspec.lang.typing.loops import block
@@ -282,7 +283,17 @@ def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
     if d.kind == "law":
         env.constant, env.why_constant = True, "a law"
     doc, body = property_body(d.body, env, d.span)
-    out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span))
+    premises = tuple(one.name for one in d.premises)
+    out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))
+
+
+def check_premises(d: s.PropertyDecl, decls: tuple[s.Decl, ...]) -> None:
+    """`lemma NAME from A, B`: all of them are something that induction proves."""
+    proved = ("invariant", "lemma", "step")
+    known = [one.name for one in decls if isinstance(one, s.PropertyDecl) and one.kind in proved]
+    for name, span in ((d.name, d.span), *((one.name, one.span) for one in d.premises)):
+        if name not in known:
+            raise error("E0509", f"`{name}` is no invariant, lemma or step property", span, closest(name, known))
 
 
 def _bound_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[str, t.Type], ...]:

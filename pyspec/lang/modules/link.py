@@ -134,7 +134,7 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     parts: list[tuple[s.Decl, ...]] = []
     for d in imports:
         here = closed((*_parameters_of(file), *own, *chain(*parts)))
-        parts.append(_import(d, path, files, (*above, path.resolve()), here))
+        parts.append(_import(d, path, files, (*above, path.resolve()), here, own))
     links = behind_aliases(tuple(x for d, part in zip(imports, parts, strict=True) if d.alias for x in part), own)
     own = tuple(links.apply(d) for d in own) if links.uses else own
     own, *plain = side_by_side([own, *(part for d, part in zip(imports, parts, strict=True) if not d.alias)])
@@ -168,20 +168,31 @@ def find(d: s.Import, path: Path) -> Path:
     raise error("E0004", f"there is no module {'.'.join(d.path)}", d.span, closest(d.path[-1], names))
 
 
-def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], here: Renaming) -> tuple[s.Decl, ...]:
+def _import(
+    d: s.Import, path: Path, files: Files, above: tuple[Path, ...], here: Renaming, own: tuple[s.Decl, ...]
+) -> tuple[s.Decl, ...]:
     """The declarations of a module; `here` says what the names in its arguments mean."""
     found = find(d, path)
     if found.resolve() in above:
         raise error("E0005", f"{found.name} imports itself", d.span)
     file = files.open(found, d.span)
     header, _ = _header(file)
-    if header is None or header.kind != "module":
+    if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{found.name} is not a module: it begins with `module NAME`", d.span)
     decls = _expand(file, found, files, above)
+    if header.kind != "module":
+        return _behaviour(decls, {one.name for one in own if isinstance(one, s.FlawDecl)})
     given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
     if d.alias:
         return under_alias(decls, d.alias, given)
     return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls
+
+
+def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
+    """A protocol without what it claims, and its models. Its flaws are off, but for those that are declared again."""
+    claims = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl)
+    off = Renaming(given={d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl) and d.name not in flaws})
+    return tuple(off.apply(d) for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume")
 
 
 def _arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:

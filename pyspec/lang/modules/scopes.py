@@ -75,7 +75,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.ProcedureDecl: {"name": DECLARES},
     s.RestartItem: {"word": WORD},
     s.RoleDecl: {"name": DECLARES, "sort": TYPE, "self_name": BINDS, "doc": WORD},
-    s.PropertyDecl: {"kind": WORD, "name": DECLARES},
+    s.PropertyDecl: {"kind": WORD, "name": DECLARES, "premises": OTHER},
     s.LivenessDecl: {"name": DECLARES, "shape": WORD, "doc": WORD},
     s.SettingDecl: {"kind": WORD, "name": SETTING, "words": EXPECTED},
     s.FlawDecl: {"name": DECLARES, "violates": OTHER, "model": OTHER, "doc": WORD},

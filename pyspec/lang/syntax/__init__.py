@@ -273,6 +273,7 @@ class PropertyDecl(Decl):
     name: str
     params: tuple[ParamDecl, ...]
     body: Suite
+    premises: tuple[Name, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

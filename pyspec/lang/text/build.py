@@ -255,7 +255,7 @@ def _role(byzantine: bool) -> Rule:
 
 
 def _property(sp: Span, c: Items) -> s.Decl:
-    return s.PropertyDecl(c[0], c[1].name, (), c[2], span=sp)
+    return s.PropertyDecl(c[0], c[1].name, (), c[-1], tuple(c[2:-1]), span=sp)
 
 
 def _law(kind: str) -> Rule:

@@ -15,7 +15,7 @@ from pyspec.lang.typing.arguments import arguments
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.lang.typing.functions import result_of
 from pyspec.lang.typing.infer import Want, check, infer, needs_context, op, value_of
-from pyspec.lang.typing.messaging import messages_in_network
+from pyspec.lang.typing.messaging import find_message, messages_in_network, queue_of
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.reading import role_field
 from pyspec.lang.typing.types_as_sets import type_as_set
@@ -120,6 +120,10 @@ _ATTR: dict[type, Callable[..., c.Expr]] = {
 def _index(e: s.Index, env: Env, want: Want) -> c.Expr:
     if isinstance(e.item, s.Name) and e.item.name in ("map", "set", "seq", "bag"):
         return type_as_set(e, env)
+    if isinstance(e.item, s.Attr) and qualified(e.item.item, env) == "network":
+        message = find_message(e.item.name, env, e.item.span)
+        if message.network == "fifo":
+            return queue_of(message, e.keys, env, e.span)
     item = infer(e.item, env)
     key = e.keys[0] if len(e.keys) == 1 else s.TupleDisplay(e.keys, span=e.keys[0].span.to(e.keys[-1].span))
     if isinstance(item.type, t.Map):

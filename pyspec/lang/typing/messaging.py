@@ -35,7 +35,13 @@ def find_message(name: str, env: Env, span: Span) -> Message:
 def pool(message: Message, env: Env, span: Span) -> c.Expr:
     """The variable that holds the messages of one type."""
     if message.network == "fifo":
-        raise error("E0403", f"{message.record.name} travels in fifo channels, which cannot be read as a set", span)
+        name = message.record.name
+        hint = f"`network.{name}[sender, receiver]` is one queue"
+        raise error("E0403", f"{name} travels in fifo channels, which cannot be read as a set", span, hint)
+    return _holder(message, env, span)
+
+
+def _holder(message: Message, env: Env, span: Span) -> c.Expr:
     if env.constant or not message.var:  # without a variable yet: this is an initial value
         raise error("E0207", f"the network is part of the state; {env.why_constant} must be constant", span)
     return c.StateVar(value_type(env.names.vars[message.var].type), message.var, span=span)
@@ -77,6 +83,24 @@ def messages_in_network(name: str, env: Env, span: Span) -> c.Expr:
     if byzantine is None:
         return holder
     return _op("set.union", t.Set(message.record), span, holder, _forged(message, byzantine, env, span))
+
+
+def queue_of(message: Message, ends: tuple[s.Expr, ...], env: Env, span: Span) -> c.Expr:
+    """`network.M[sender, receiver]`: a fifo queue from its head on, with `none` where a message is of another type."""
+    record, maybe = message.record, t.Option(message.record)
+    if len(ends) != 2:
+        raise error("E0403", f"a queue has two ends: `network.{record.name}[sender, receiver]`", span)
+    _holder(message, env, span)
+    assert message.channel is not None
+    sender = check(ends[0], env, _sort(message, "from"), "the sender")
+    to = check(ends[1], env, _sort(message, "to"), "the receiver")
+    item = c.Local(message.channel, env.fresh("queued"), span=span)
+    values = tuple(c.CaseField(value_type(of), item, record.name, name, span=span) for name, of in message.payload)
+    found = _op("some", maybe, span, _record(message, values, sender, to, span))
+    body = c.IfExpr(
+        maybe, c.IsCase(BOOL, item, record.name, span=span), found, c.Lit(maybe, None, span=span), span=span
+    )
+    return c.SeqComp(t.Seq(maybe), c.Gen(item.name, channel_at(message, sender, to, span)[0]), None, body, span=span)
 
 
 def _forged(message: Message, byzantine: str, env: Env, span: Span) -> c.Expr:

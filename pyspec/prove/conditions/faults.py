@@ -18,11 +18,24 @@ def never_crash(spec: core.Spec) -> tuple[str, ...]:
     return tuple(role for role in roles if role is not None and not _is_prepared(spec, role))
 
 
+def never_disconnect(spec: core.Spec) -> bool:
+    """Whether every model says `disconnects <= 0`."""
+    return bool(spec.models) and all(
+        any(
+            (one.kind, one.name) == ("budget", "disconnects") and getattr(one.value, "value", None) == 0
+            for one in model.settings
+        )
+        for model in spec.models
+    )
+
+
 def without_crashes(spec: core.Spec) -> core.Spec:
-    """The specification in which these roles do not crash."""
+    """The specification in which these roles do not crash, and connections do not break if its models say so."""
     never = never_crash(spec)
-    kept = (action for action in spec.actions if not (_is_crash(action) and action.role in never))
-    return replace(spec, actions=tuple(kept)) if never else spec
+    kept = [action for action in spec.actions if not (_is_crash(action) and action.role in never)]
+    if never_disconnect(spec):
+        kept = [action for action in kept if not (action.kind == "fault" and action.name.startswith("disconnect"))]
+    return replace(spec, actions=tuple(kept)) if len(kept) < len(spec.actions) else spec
 
 
 def _is_crash(action: core.Action) -> bool:
@@ -38,4 +51,4 @@ def _is_prepared(spec: core.Spec, role: str) -> bool:
     return granted or stays or returns
 
 
-__all__ = ["never_crash", "without_crashes"]
+__all__ = ["never_crash", "never_disconnect", "without_crashes"]

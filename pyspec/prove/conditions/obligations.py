@@ -140,11 +140,14 @@ class Obligations:
 
     def near(self, obligation: Obligation) -> tuple[str, ...]:
         """The labels of all conjuncts, those that stand next to the obligation's first: its own, those before, those
-        after."""
+        after. If its property names premises, only its own and theirs."""
         parts = sorted((*self.parts, *self.step_parts), key=lambda part: self._places[part.prop.name])
         if obligation.part is None:
             return tuple(part.label for part in parts)
-        here = self._places[obligation.part.prop.name]
+        prop = obligation.part.prop
+        here = self._places[prop.name]
+        if prop.premises:
+            parts = [part for part in parts if part.prop.name in (prop.name, *prop.premises)]
 
         def distance(part: Part) -> tuple[int, int]:
             place = self._places[part.prop.name]
@@ -374,7 +377,14 @@ class Obligations:
         for part in self.step_parts:
             if only in (None, part.label, part.prop.name):
                 known = self._both_sides(run, given) if part.prop.kind == "refines" else given
+                known = [*known, *self._earlier(part.prop, also)]
                 yield from self._goal("step", name, part, known, partial(self._claim, part, steps))
+
+    def _earlier(self, prop: core.Property, steps: Given) -> Given:
+        """Of step properties those that another names and that stand before it: so none rests on itself."""
+        named = (one for one in self.step_parts if one.prop.name in prop.premises)
+        labels = {one.label for one in named if self._places[one.prop.name] < self._places[prop.name]}
+        return [one for one in steps if one[0] in labels]
 
     def _both_sides(self, run: Run, given: Given) -> Given:
         """The hypotheses of a refinement: nothing rests on it, so it may rest on all that is known of both states."""

@@ -56,6 +56,16 @@ CONFIGURED = (
     Attempt("the laws alone", 0.004, Selection(share=0.0)),
     Attempt("plain laws", 0.01, Selection(costly=False)),
 )
+#: Where properties name their premises (`lemma a from b, c`), these come first.
+_NAMED = Selection(costly=False)
+GUIDED = (
+    Attempt("itself", 0.002, Selection(neighbours=1)),
+    Attempt("premises, folded", 0.004, Selection(meanings="none")),
+    Attempt("premises", 0.01, _NAMED),
+    Attempt("premises by models", 0.02, _NAMED, (("smt.ematching", False),)),
+    Attempt("premises, folded, longer", 0.04, Selection(meanings="none")),
+    Attempt("premises, flat", 0.04, Selection(costly=False, flat=True)),
+)
 MEMBERS = Attempt("members at once", 0.05, Selection(costly=False), ground=True, members=True)
 #: Instances by hand of more conjuncts than this take longer to make than the other quick attempts.
 FEW_PARTS = 12
@@ -77,6 +87,7 @@ LIKELY = (
     Attempt("instances", 0.03, ground=True),
     Attempt("near", 0.03, Selection(0.5, "goal")),
     Attempt("all", 0.04),
+    Attempt("by models", 0.02, params=(("smt.ematching", False),)),
 )
 SELECTIVE = (
     Attempt("closest", 0.02, Selection(1.0, "goal")),

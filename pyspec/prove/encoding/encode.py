@@ -26,7 +26,7 @@ from pyspec.prove.encoding.structure import (
     literal_seq,
     literal_set,
     lookup,
-    within,
+    over_items,
 )
 from pyspec.prove.encoding.universe import Universe, kind_name
 from pyspec.prove.encoding.unsupported import too_large, unsupported
@@ -192,14 +192,14 @@ def _comp_picker(e: Encoder, expr: core.SetComp, env: Env) -> Callable[[str], tu
 
 def _each(e: Encoder, domain: Val, kind: str, body: Callable[[Val], Truth]) -> Truth:
     if isinstance(domain, SeqVal):
-        return within(e.u, kind, domain, lambda i: body(domain.at(i)))
+        return over_items(e.u, domain, kind, body)
     truth: Truth = domain.each(kind, body)
     return truth
 
 
 def _member(e: Encoder, domain: Val, x: Val) -> Truth:
     if isinstance(domain, SeqVal):
-        return within(e.u, "exists", domain, lambda i: equal(e.u, domain.at(i), x))
+        return over_items(e.u, domain, "exists", lambda item: equal(e.u, item, x))
     truth: Truth = domain.contains(x)
     return truth
 
@@ -234,8 +234,14 @@ def _seq_comp(e: Encoder, expr: core.SeqComp, env: Env) -> SeqVal:
     source, of = e.value(expr.gen.domain, env), item_type(expr.gen.domain, env.types)
     if (cond := expr.cond) is not None:
         source = _filtered(e, expr, source, lambda x: e.truth(cond, env.bind(expr.gen.var, x, of)))
-    at = lambda i: e.value(expr.body, env.bind(expr.gen.var, source.at(i), of))  # noqa: E731
-    return SeqVal(expr.type.item, source.length, at, most=source.most)
+
+    def made(item: Val) -> Val:
+        return e.value(expr.body, env.bind(expr.gen.var, item, of))
+
+    def some(body: Callable[[Val], Truth]) -> Truth:
+        return over_items(e.u, source, "exists", lambda item: body(made(item)))
+
+    return SeqVal(expr.type.item, source.length, lambda i: made(source.at(i)), most=source.most, some=some)
 
 
 def _filtered(e: Encoder, expr: core.SeqComp, source: SeqVal, test: Callable[[Val], Truth]) -> SeqVal:

@@ -15,7 +15,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.instances.bounds import Names, item_type, narrowed
 from pyspec.prove.encoding.defined import defined
 from pyspec.prove.encoding.encode import Encoder, Env, position, with_item
-from pyspec.prove.encoding.logic import Truth, conj, implies, ite, neg
+from pyspec.prove.encoding.logic import Term, Truth, conj, implies, ite, neg
 from pyspec.prove.encoding.loops import loop
 from pyspec.prove.encoding.structure import choice, equal, fits, put, uncapped
 from pyspec.prove.encoding.values import SeqVal, Val
@@ -123,10 +123,20 @@ def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
     cond = e.truth(s.cond, run.env)
     if isinstance(cond, bool):
         return block(e, s.then if cond else s.other, run)
+    cond = _named(e, cond)
     yes, no = block(e, s.then, run.when(cond)), block(e, s.other, run.when(neg(cond)))
     if len(yes) == 1 and len(no) == 1:
         return [merged(e, cond, run, yes[0], no[0])]
     return [*yes, *no]
+
+
+def _named(e: Encoder, cond: Term) -> Truth:
+    """A condition with a quantifier gets a name: else it stands in every term that the branches write."""
+    if e.finite or e.u.bound or not any(word in cond.sexpr() for word in ("(forall ", "(exists ")):
+        return cond
+    name = e.u.element(ty.Bool(), "if")
+    e.u.fact(name == cond)
+    return name
 
 
 def merged(e: Encoder, cond: Truth, before: Run, yes: Run, no: Run) -> Run:

@@ -16,6 +16,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.bounds import item_type
 from pyspec.model.instances.walk import nodes
+from pyspec.prove.encoding.appends import as_one_append
 from pyspec.prove.encoding.encode import Encoder
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies
 from pyspec.prove.encoding.reading import reads
@@ -36,6 +37,8 @@ HINT = "write one assignment with a comprehension (`m = {k: ... for k in K}`), o
 
 def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
     """The runs of a loop."""
+    if not e.finite and (appended := as_one_append(s, e.functions)) is not None:
+        return block(e, (appended,), run)
     domain = e.value(s.domain, run.env)
     if not isinstance(domain, SeqVal) and domain.items is not None and len(domain.items) <= 1:
         return (

@@ -58,7 +58,10 @@ class Opaque:
             and bool(kinds)
             and isinstance(function.result, ty.Bool)
             and all(is_flat(of) and len(self.encoder.u.shapes(of)) == 1 for of in kinds)
-            and any(isinstance(node, core.Quant) for node in nodes(function.body))
+            and any(
+                isinstance(node, core.Quant) or getattr(node, "op", "") == "set.majority"
+                for node in nodes(function.body)
+            )
             and bool(self._read_by(function))
         )
 

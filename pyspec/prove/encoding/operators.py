@@ -14,7 +14,17 @@ from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.encode import Encoder, Env, choose
 from pyspec.prove.encoding.halves import more_than_half, subset
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
-from pyspec.prove.encoding.structure import choice, common, each_key, equal, joined_item, literal_set, put, within
+from pyspec.prove.encoding.structure import (
+    choice,
+    common,
+    each_key,
+    equal,
+    joined_item,
+    literal_set,
+    over_items,
+    put,
+    within,
+)
 from pyspec.prove.encoding.unsupported import unsupported
 from pyspec.prove.encoding.values import BagVal, MapVal, Opt, SeqVal, SetVal, Val
 
@@ -231,12 +241,20 @@ def _concat(e: Encoder, expr: core.Op, a: SeqVal, b: SeqVal) -> SeqVal:
         return a
     most = None if a.most is None or b.most is None else a.most + b.most
     at = lambda i: choice(e.u, i < a.length, a.at(i), b.at(sub(i, a.length)))  # noqa: E731
-    return SeqVal(a.item, add(a.length, b.length), at, most=most)
+
+    def some(body: Callable[[Val], Truth]) -> Truth:
+        return disj(over_items(e.u, part, "exists", body) for part in (a, b))
+
+    return SeqVal(a.item, add(a.length, b.length), at, most=most, some=some)
 
 
 def _slice(e: Encoder, expr: core.Op, a: SeqVal, low: Term, high: Term) -> SeqVal:
     length = high if isinstance(low, int) and low == 0 else sub(high, low)
-    return SeqVal(a.item, ite(high <= low, 0, length), lambda i: a.at(add(i, low)), most=a.most)
+
+    def some(body: Callable[[Val], Truth]) -> Truth:
+        return e.u.quantify("exists", ty.Int(), lambda i: conj((i >= low, i < high, body(a.at(i)))))
+
+    return SeqVal(a.item, ite(high <= low, 0, length), lambda i: a.at(add(i, low)), most=a.most, some=some)
 
 
 def _prefix(e: Encoder, expr: core.Op, a: SeqVal, b: SeqVal) -> Truth:
@@ -248,10 +266,10 @@ def sequence_items(e: Encoder, a: SeqVal) -> SetVal:
     """The set of the items of a sequence."""
 
     def contains(x: Val) -> Truth:
-        return within(e.u, "exists", a, lambda i: equal(e.u, a.at(i), x))
+        return over_items(e.u, a, "exists", lambda item: equal(e.u, item, x))
 
     def each(kind: str, body: Callable[[Val], Truth]) -> Truth:
-        return within(e.u, kind, a, lambda i: body(a.at(i)))
+        return over_items(e.u, a, kind, body)
 
     def pick(hint: str) -> tuple[Val, Truth]:
         at = e.u.element(ty.Int(), f"position of {hint}")
@@ -281,7 +299,11 @@ def _range_seq(e: Encoder, expr: core.Op, env: Env) -> SeqVal:
     low, high = (e.value(part, env) for part in expr.args)
     least, greatest = (bounds(part, env.types) for part in expr.args)
     most = None if least is None or greatest is None else max(0, greatest[1] - least[0] + 1)
-    return SeqVal(ty.Int(), ite(high < low, 0, add(sub(high, low), 1)), lambda i: add(i, low), most=most)
+
+    def some(body: Callable[[Val], Truth]) -> Truth:
+        return e.u.quantify("exists", ty.Int(), lambda i: conj((i >= low, i <= high, body(i))))
+
+    return SeqVal(ty.Int(), ite(high < low, 0, add(sub(high, low), 1)), lambda i: add(i, low), most=most, some=some)
 
 
 def _bag_in(e: Encoder, expr: core.Op, x: Val, a: BagVal) -> Truth:

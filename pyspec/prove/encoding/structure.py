@@ -108,6 +108,13 @@ def within(u: Universe, kind: str, a: SeqVal, body: Callable[[Term], Truth]) -> 
     return u.quantify(kind, ty.Int(), lambda i: u.guarded(kind, conj((i >= 0, i < length)), lambda: body(i)))
 
 
+def over_items(u: Universe, a: SeqVal, kind: str, body: Callable[[Val], Truth]) -> Truth:
+    """A quantifier over the items of a sequence."""
+    if a.some and kind == "exists" and not u.finite:  # the solver does not guess a place that has moved by one
+        return a.some(body)
+    return within(u, kind, a, lambda i: body(a.at(i)))
+
+
 # ------------------------------------------------------------------------------------------------ choice
 
 
@@ -172,7 +179,12 @@ def _choose_map(u: Universe, cond: Truth, a: MapVal, b: MapVal) -> MapVal:
 
 def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
     most = None if a.most is None or b.most is None else max(a.most, b.most)
-    return SeqVal(a.item, ite(cond, a.length, b.length), lambda at: choice(u, cond, a.at(at), b.at(at)), most=most)
+
+    def some(body: Callable[[Val], Truth]) -> Truth:
+        return disj(conj((test, over_items(u, one, "exists", body))) for test, one in ((cond, a), (neg(cond), b)))
+
+    at = lambda i: choice(u, cond, a.at(i), b.at(i))  # noqa: E731
+    return SeqVal(a.item, ite(cond, a.length, b.length), at, most=most, some=some)
 
 
 def _choose_bag(u: Universe, cond: Truth, a: BagVal, b: BagVal) -> BagVal:

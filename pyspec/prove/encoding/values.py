@@ -72,13 +72,15 @@ class MapVal:
 
 @dataclass(frozen=True, slots=True)
 class SeqVal:
-    """A sequence; `at` is arbitrary outside 0..length-1. `most`: no value of its type is longer (finite setting)."""
+    """A sequence; `at` is arbitrary outside 0..length-1. `most`: no value of its type is longer (finite setting).
+    `some`: whether an item satisfies a condition, said of the sequences that it was made of."""
 
     item: ty.Type
     length: Term
     at: Callable[[Term], Val]
     ident: Term = None
     most: int | None = None
+    some: Callable[[Callable[[Val], Truth]], Truth] | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,55 @@
+"""`for k in a..b: send M(k) to nodes` over fifo channels: a loop that only appends is one longer append."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.instances.walk import nodes
+from pyspec.prove.encoding.reading import reads
+
+
+def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> core.Stmt | None:
+    """A statement that does the same without the loop; None if the loop is of another kind.
+
+    An inner loop over receivers stays, and is refused later unless each of them has a queue of its own.
+    """
+    domain = loop.domain
+    if not (isinstance(domain, core.Op) and domain.op in ("range", "range.seq") and len(loop.body) == 1):
+        return None
+    outer = loop.body[0]
+    inner = outer if isinstance(outer, core.For) and isinstance(outer.domain.type, ty.Set) else None
+    append = inner.body[0] if inner and len(inner.body) == 1 else outer
+    if not isinstance(append, core.Assign) or (parts := _appended(append)) is None:
+        return None
+    keys, queue, item = parts
+    fixed = [*keys, inner.domain] if inner else keys
+    if any(append.var in reads(expr, functions) for expr in (*fixed, item, domain)):
+        return None
+    if any(_names(expr, loop.var) for expr in fixed) or (
+        inner and (inner.var == loop.var or _names(domain, inner.var))
+    ):
+        return None
+    numbers = replace(domain, op="range.seq", type=ty.Seq(domain.args[0].type))
+    items = core.SeqComp(queue.type, core.Gen(loop.var, numbers), None, item, span=loop.span)
+    longer = replace(append, value=core.Op(queue.type, "seq.concat", (queue, items), span=loop.span))
+    any_at_all = core.Op(ty.Bool(), "le", domain.args, span=loop.span)
+    return core.If(any_at_all, (replace(inner, body=(longer,)) if inner else longer,), (), span=loop.span)
+
+
+def _appended(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Expr] | None:
+    """Of `v += [item]` or `v[key] += [item]`: the keys, the sequence and the item."""
+    match assign.value:
+        case core.Op(op="seq.concat", args=(queue, core.SeqLit(items=(item,)))):
+            match queue:
+                case core.StateVar(name=assign.var) if not assign.path:
+                    return [], queue, item
+                case core.Op(op="map.at", args=(core.StateVar(name=assign.var), key)):
+                    return ([key], queue, item) if assign.path == (core.IndexStep(key),) else None
+    return None
+
+
+def _names(expr: core.Expr, local: str) -> bool:
+    return any(isinstance(node, core.Local) and node.name == local for node in nodes(expr))
