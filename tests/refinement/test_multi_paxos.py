@@ -34,7 +34,7 @@ def test_simulated_clusters_take_steps_of_the_specification() -> None:
         ("silent_promise", "message", "sends Promise"),
         ("ignores_votes", "step", "does not send Accept"),
         ("recovers_last_slot", "step", "does not send Accept"),
-        ("minority_quorum", "step", "execute"),
+        ("minority_quorum", "step", "become_leader"),
         ("learns_own_vote", "step", "what was not decided"),
         ("leads_unwritten", "step", "become_leader"),
         ("snapshot_drops_votes", "recovery", "does not give back its state"),

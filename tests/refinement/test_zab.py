@@ -56,7 +56,7 @@ def test_a_small_world_has_every_property() -> None:
         ("proposes_too_soon", "step", "request"),
         ("keeps_own_history", "step", "store"),
         ("takes_over_gap", "demand", "something else in place"),
-        ("commits_own_history", "step", "deliver"),
+        ("commits_own_history", "step", "the states differ"),
         ("snapshot_drops_tail", "recovery", "does not give back its state"),
         ("installs_snapshot_alone", "step", "store"),
     ],
