@@ -208,14 +208,25 @@ def guided(protocol: str, seconds: float, seed: int, as_json: bool, save: Path |
 @SEED
 @JSON
 @click.option("--nodes", type=click.IntRange(3, 7), help="How many.  [default: 3, or what the protocol needs]")
-def live(protocol: str, seconds: float, seed: int, as_json: bool, nodes: int | None) -> None:
+@click.option(
+    "--judge-seconds", type=click.FloatRange(1), help="For following the traces.  [default: as --seconds, 20 at least]"
+)
+def live(
+    protocol: str, seconds: float, seed: int, as_json: bool, nodes: int | None, judge_seconds: float | None
+) -> None:
     """Real processes on this machine, killed, paused and partitioned; what their clients saw, and their traces."""
     from refinement.harness.ways import live as lives
 
     mapping = find(protocol)
     with tempfile.TemporaryDirectory(prefix="refinement-") as folder:
         result = lives.live(
-            mapping, Path(folder), seconds, seed, nodes or mapping.protocol.nodes, told=partial(click.echo, err=True)
+            mapping,
+            Path(folder),
+            seconds,
+            seed,
+            nodes or mapping.protocol.nodes,
+            told=partial(click.echo, err=True),
+            judging=judge_seconds or max(seconds, 20.0),
         )
     if as_json:
         click.echo(json.dumps(lives.to_data(result), indent=2))

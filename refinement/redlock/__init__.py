@@ -111,13 +111,13 @@ class RedlockMapping(ProtocolMapping):
         return Bounds(self.nodes, (*orders, *faults)), Bounds(self.nodes, (*orders[::CLIENTS], *faults))
 
     def worlds(self) -> dict[str, Bounds]:
-        """Two clients and a crash; one whose answer is lost, and that extends and releases."""
-        alone = (("request 0", 4), ("lose 0", 1), ("reacquire 0", 2), ("release 0", 1), ("cut 0", 1), ("heal", 1))
-        rivals = (("request 0", 4), ("request 1", 4), ("crash 1", 1))
-        return {
-            name: Bounds(self.nodes, (*orders, ("tick", TTL)))
-            for name, orders in (("rivals", rivals), ("lease", alone))
+        """Two clients and a crash; one whose answer is lost; one that extends and releases while time passes."""
+        orders = {
+            "rivals": (("request 0", 4), ("request 1", 4), ("crash 1", 1), ("tick", 1)),
+            "losses": (("request 0", 4), ("lose 0", 1), ("release 0", 1), ("cut 0", 1), ("heal", 1)),
+            "lease": (("request 0", 4), ("reacquire 0", 1), ("release 0", 1), ("tick", TTL)),
         }
+        return {name: Bounds(self.nodes, some) for name, some in orders.items()}
 
     def live_call(self, addresses: Mapping[str, str]) -> str:
         """Try for the lock: from when to when it was held."""

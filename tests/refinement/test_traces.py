@@ -43,7 +43,7 @@ def damaged(lived: Path, folder: Path, change: Callable[[Lines], int]) -> tuple[
     """The traces with the one of n1 changed; what is said of them, and the place that was changed."""
     shutil.copytree(lived, folder)
     path = folder / "n1.jsonl"
-    lines = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
+    lines = [json.loads(line) for line in path.read_bytes().splitlines()]
     number = change(lines)
     path.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
     return judged(folder), f"n1.jsonl:{number + 1}"
@@ -53,7 +53,7 @@ def test_what_processes_did_is_what_the_specification_allows(life: tuple[live.Li
     result, folder = life
     assert not result.problems, result.problems
     assert "kill" in {name for name, _, _ in result.faults}
-    lines = sum(len(path.read_text(encoding="utf-8").splitlines()) for path in folder.glob("*.jsonl"))
+    lines = sum(len(path.read_bytes().splitlines()) for path in folder.glob("*.jsonl"))
     # one of the three was killed and came back
     assert f"{lines} steps of 4 lives of processes followed in traces" in result.evidence
 
@@ -87,7 +87,7 @@ def test_a_disk_that_gives_back_an_older_state_is_rejected(lived: Path, tmp_path
     protocol = find("raft").protocol
     shutil.copytree(lived, tmp_path / "other")
     for path in sorted((tmp_path / "other").glob("*.jsonl")):
-        lines = [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
+        lines = [json.loads(line) for line in path.read_bytes().splitlines()]
         for number, line in enumerate(lines):
             if line["event"] != "boot" or not number:
                 continue
@@ -102,7 +102,7 @@ def test_a_disk_that_gives_back_an_older_state_is_rejected(lived: Path, tmp_path
 
 
 def test_a_line_that_a_kill_has_cut_is_passed_over(lived: Path, tmp_path: Path) -> None:
-    lines = {path.name: path.read_text(encoding="utf-8").splitlines() for path in lived.glob("*.jsonl")}
+    lines = {path.name: path.read_bytes().splitlines() for path in lived.glob("*.jsonl")}
     last = json.loads(lines["n1.jsonl"][99])["moment"]
     begun = {name: [line for line in of if json.loads(line)["moment"] <= last] for name, of in lines.items()}
     for name, of in begun.items():
@@ -135,3 +135,14 @@ def test_a_mistake_in_the_core_shows_in_the_traces(tmp_path: Path) -> None:
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=180)
     assert done.returncode == 1, done.stdout + done.stderr
     assert "WRONG: " in done.stdout and "impl/raft/replication.py" in done.stdout
+
+
+def test_only_a_line_feed_ends_a_line_and_a_kill_may_tear_a_character(lived: Path, tmp_path: Path) -> None:
+    first = json.loads((lived / "n1.jsonl").read_bytes().splitlines()[0]) | {"text": "a\x85b\u2028c"}
+    (tmp_path / "n1.jsonl").write_bytes(json.dumps(first, ensure_ascii=False).encode() + b'\n{"text":"\xc2')
+    assert [line.said for line in traces.read(tmp_path / "n1.jsonl", find("raft"))] == [first]
+
+
+def test_judging_ends_with_its_time_and_says_so(lived: Path) -> None:
+    found = traces.judge(find("raft").living(3), sorted(lived.glob("*.jsonl")), find("raft").options, seconds=0)
+    assert (found.count, found.cut) == (0, "the time for judging is up")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 import traceback
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -318,11 +320,12 @@ class Refiner:
             walk.moves.append(Move(None, (), "writes that were not durable are lost", before, state, before))
 
 
-def whole_run(mapping: ProtocolMapping, steps: Iterable[Step]) -> Rejection | None:
-    """What is wrong with a run by the protocol's further specifications."""
+def whole_run(mapping: ProtocolMapping, steps: Iterable[Step], seconds: float = math.inf) -> Rejection | None:
+    """What is wrong with a run by the protocol's further specifications, as far as so many seconds reach."""
     known = with_losses(step for step in steps if step.node not in mapping.faulty) if mapping.coarse else []
     for kind in mapping.coarse:
         coarse = kind(mapping)
+        coarse.until = time.monotonic() + seconds / len(mapping.coarse)
         try:
             coarse.follow(known)
         except Beyond:

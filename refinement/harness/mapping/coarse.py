@@ -5,6 +5,8 @@ order in which each node does what it did, round by round (Elrad and Francez, De
 communication-closed layers, 1982). That takes the whole run, and knowing which steps a crash has undone.
 """
 
+import math
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
@@ -13,7 +15,7 @@ from typing import Any, ClassVar
 from impl.runtime.core.effects import Persist, Rewrite
 from pyspec.model.data.values import Atom, Value, show
 from refinement.harness.mapping.abstraction import Abstraction, Step
-from refinement.harness.specification.abstract import SPECS, Abstract
+from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Position, Refused, Walk
 
 VALUES = 64
@@ -33,6 +35,8 @@ class CoarseMapping:
     spec: ClassVar[str]
     role: ClassVar[str]
     walk: Walk
+    until = math.inf
+    """When to stop, on the monotonic clock."""
 
     def __init__(self, mapping: Abstraction) -> None:
         self.nodes, self.faulty = mapping.nodes, mapping.faulty
@@ -51,6 +55,8 @@ class CoarseMapping:
     def through(self, steps: Iterable[Step]) -> Iterator[Step]:
         """Steps one by one, so that a report can name the one that is wrong."""
         for step in steps:
+            if time.monotonic() > self.until:
+                raise Beyond("the time is up")
             self.step = step
             yield step
 

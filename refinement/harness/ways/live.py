@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import signal
 import threading
 import time
@@ -189,8 +190,9 @@ def live(
     nodes: int = 3,
     clients: int = 4,
     told: Callable[[str], None] = lambda line: None,
+    judging: float = math.inf,
 ) -> Lived:
-    """Clients and faults for so many seconds, then calm, then judgement."""
+    """Clients and faults for so many seconds, then calm, then judgement; traces are followed for `judging` seconds."""
     mapping = mapping.of(nodes)
     with running(mapping, folder, seed, nodes) as found:
         randoms = [Random(seed * 1000 + number) for number in range(clients)]
@@ -210,18 +212,23 @@ def live(
     told("judging what the clients saw, and the traces")
     judge(mapping, found.result)
     if mapping.clustered:
-        follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes})
+        follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes}, judging)
     return found.result
 
 
 def follow(
-    mapping: ProtocolMapping, folder: Path, nodes: int, result: Lived, faulty: frozenset[str] = frozenset()
+    mapping: ProtocolMapping,
+    folder: Path,
+    nodes: int,
+    result: Lived,
+    faulty: frozenset[str] = frozenset(),
+    seconds: float = math.inf,
 ) -> None:
     """What the correct processes did, by their traces: every step must be one of the specification."""
     large = mapping.living(nodes, faulty, Signers(folder / "certs"))
     try:
         files = [path for path in sorted((folder / "traces").glob("*.jsonl")) if path.stem not in faulty]
-        traced = traces.judge(large, files, mapping.options)
+        traced = traces.judge(large, files, mapping.options, seconds)
     except traces.BadTrace as problem:
         result.problems.append(str(problem))
         return

@@ -7,6 +7,8 @@ trace, must be what the core does, and what the core does must be a step of the 
 from __future__ import annotations
 
 import json
+import math
+import time
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -58,13 +60,13 @@ class Traced:
 
 def read(path: Path, mapping: ProtocolMapping) -> Iterator[Line]:
     """The lines of a node's trace. One that a killed process has not finished is passed over: nothing follows it."""
-    texts = path.read_text(encoding="utf-8").splitlines()
+    texts = path.read_bytes().splitlines()
     for number, text in enumerate(texts, 1):
         place = f"{path.name}:{number}"
         try:
             said = json.loads(text)
         except ValueError as problem:
-            if number == len(texts) or '"event":"boot"' in texts[number]:
+            if number == len(texts) or b'"event":"boot"' in texts[number]:
                 continue
             raise BadTrace(f"{place} cannot be read: {problem}") from problem
         try:
@@ -126,8 +128,10 @@ class _Replay:
             raise Rejection("trace", f"{step.node} did something else than the core does", tuple(lines), step=step)
 
 
-def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any]) -> Traced:
-    """Hold the traces of a run against the specification, up to the first step that is wrong."""
+def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any], seconds: float = math.inf) -> Traced:
+    """Hold the traces of a run against the specification, up to the first step that is wrong, or for so many
+    `seconds`; the run as a whole gets half as many."""
+    until = time.monotonic() + seconds
     found, replay = Traced(), _Replay(mapping, options)
     lines = merged(files, mapping)
     if not lines:
@@ -136,6 +140,8 @@ def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any
     for line in lines:
         found.seconds = (line.moment - began) / 1e9
         try:
+            if time.monotonic() > until:
+                raise Beyond("the time for judging is up")
             step = replay.take(line)
             steps.append(step)
             found.steps.append((found.seconds, step))
@@ -151,5 +157,5 @@ def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any
         found.count += 1
         found.starts += line.event is None
     if found.rejection is None:
-        found.rejection, found.place = whole_run(mapping, steps), "the run as a whole"
+        found.rejection, found.place = whole_run(mapping, steps, seconds / 2), "the run as a whole"
     return found
