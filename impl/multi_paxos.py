@@ -166,7 +166,7 @@ class MultiPaxos(Ordered):
         s = turn.s
         if m.ballot <= s.promised:
             turn.send(sender, Refused(s.promised))
-        elif m.urgent or s.orderer is None or s.quiet >= s.options.election_ticks:
+        elif m.urgent or s.role == CANDIDATE or s.orderer is None or s.quiet >= s.options.election_ticks:
             self.promise(turn, m.ballot)
 
     def promise(self, turn: Turn[State], ballot: Ballot) -> None:
