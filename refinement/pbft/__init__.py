@@ -39,6 +39,10 @@ class PbftMapping(histories.StoreClients, PbftSteps):
         spares = 2 if count == 6 else 0
         return super().resized(count - spares) | {"options": {**self.options, "spares": spares}}
 
+    def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
+        """A spare may never have got a seat."""
+        return super().live_questions(history, nodes[: len(nodes) - self.options.get("spares", 0)])
+
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end the replicas work in one view, have executed the same, and those who ask are answered."""
         yield from histories.counted(history)

@@ -25,6 +25,11 @@ for name in ("OpenSSL", "jks"):  # with which kazoo makes certificates for the J
 harness = importlib.import_module("kazoo.testing.harness")
 
 
+def pytest_configure(config) -> None:
+    """Kazoo's tests expect warnings to be warnings, not errors as ours do."""
+    config.addinivalue_line("filterwarnings", "default")
+
+
 class Server:
     """One node, as kazoo's tests handle a server."""
 

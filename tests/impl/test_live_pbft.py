@@ -10,7 +10,9 @@ import redis
 
 from impl.pbft.client import Client, Undecided
 from impl.runtime.processes import cluster
+from refinement.__main__ import find
 from refinement.harness.ways.live import LIAR
+from refinement.harness.ways.live import live as lived
 from tests.impl.live import Live, running, until
 
 
@@ -95,3 +97,8 @@ def test_a_process_that_contradicts_itself_is_replaced_and_another_one_may_fail(
         client.close()
         assert answers == list(range(1, len(answers) + 1))
         assert cluster.status(tmp_path)["n3"]["members"] == ["n5", "n2", "n3", "n4"]
+
+
+@pytest.mark.slow
+def test_a_cluster_with_spares_and_a_liar_comes_through_faults(tmp_path: Path) -> None:
+    assert lived(find("pbft"), tmp_path, 8.0, 1, nodes=6).problems == []

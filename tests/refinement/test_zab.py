@@ -73,8 +73,8 @@ def test_a_mistake_is_rejected_by_walks(name: str, kind: str, title: str) -> Non
 def test_acknowledgements_of_an_earlier_epoch_must_not_count() -> None:
     """It takes a leader that is elected again while one of them is still on its way: rare, but this seed has it."""
     with BY_NAME["counts_old_acks"].planted():
-        rejection = hold.walks(MAPPING, range(9, 10))
-    assert rejection is not None and "request" in rejection.title
+        rejection = hold.walks(MAPPING, range(2, 3))
+    assert rejection is not None and "has acknowledged" in rejection.title
 
 
 def test_walks_see_every_action_of_the_specification() -> None:

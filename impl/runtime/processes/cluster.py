@@ -267,12 +267,12 @@ def wait_answer(folder: Path, name: str, seconds: float | None = None) -> bool:
     return False
 
 
-def wait_ready(folder: Path, seconds: float | None = None) -> bool:
-    """Wait until every node answers and knows where to send requests, if its protocol has leaders."""
+def wait_ready(folder: Path, seconds: float | None = None, but: int = 0) -> bool:
+    """Wait until every node answers and, if its protocol has leaders, all `but` so many know where to send requests."""
     limit = time.monotonic() + (patience(folder) if seconds is None else seconds)
     while time.monotonic() < limit:
         views = status(folder).values()
-        if all("node" in view and view.get("leader", "") is not None for view in views):
+        if all("node" in view for view in views) and sum(view.get("leader", "") is None for view in views) <= but:
             return True
         time.sleep(0.05)
     return False

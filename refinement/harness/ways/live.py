@@ -151,7 +151,8 @@ class _Cluster:
         limit = time.monotonic() + 20.0
         while not self.healed() and time.monotonic() < limit:
             time.sleep(0.1)
-        if not cluster.wait_ready(self.folder, 20.0):
+        # where nodes may lie, as many cannot make the others change their leader, and wait alone for the next
+        if not cluster.wait_ready(self.folder, 20.0, but=self.mapping.liars()):
             self.result.problems.append("the cluster does not serve after all faults have ended")
 
     def healed(self) -> bool:
