@@ -102,7 +102,7 @@ def test_a_disk_that_gives_back_an_older_state_is_rejected(lived: Path, tmp_path
 
 
 def test_a_line_that_a_kill_has_cut_is_passed_over(lived: Path, tmp_path: Path) -> None:
-    lines = {path.name: path.read_bytes().splitlines() for path in lived.glob("*.jsonl")}
+    lines = {path.name: [line.decode() for line in path.read_bytes().splitlines()] for path in lived.glob("*.jsonl")}
     last = json.loads(lines["n1.jsonl"][99])["moment"]
     begun = {name: [line for line in of if json.loads(line)["moment"] <= last] for name, of in lines.items()}
     for name, of in begun.items():
