@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import sys
-import tempfile
-from contextlib import suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from pathlib import Path
 
 from lark import Lark
@@ -25,17 +23,12 @@ _TERMINALS = {"name": "NAME", "int": "INT", "string": "STRING"}
 
 
 def _cache_file() -> str | bool:
-    """Where the parser's tables are kept: in a checkout with the byte code, else in the cache, since an installed
-    package is to leave no file behind. They are rebuilt when the grammar changes."""
+    """Where the parser's tables are kept. They are rebuilt when the grammar changes."""
     from pyspec import __version__
-    from pyspec.base.cache import cache_dir
+    from pyspec.base.cache import folder_for_module
 
-    here = Path(__file__)
-    checkout = (here.parents[3] / "requirements.lock").exists()
-    for folder in (partial(here.with_name, "__pycache__"), cache_dir) if checkout else (cache_dir,):
-        with suppress(OSError, RuntimeError), tempfile.TemporaryFile(dir=folder()):
-            return str(folder() / f"grammar-{__version__}-{sys.implementation.cache_tag}.lark")
-    return False
+    folder = folder_for_module(__file__)
+    return str(folder / f"grammar-{__version__}-{sys.implementation.cache_tag}.lark") if folder else False
 
 
 @lru_cache(maxsize=1)

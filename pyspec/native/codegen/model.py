@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyspec.base.source import Span
 from pyspec.lang import core
@@ -50,6 +50,14 @@ class Generated:
     deadlock: core.Property | None
     symmetry: tuple[str, ...]
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
+    foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
+
+    def seen_by(self, variant: Instance) -> Generated:
+        """The same for one of the instances that were compiled as one."""
+        own = variant.spec.properties
+        foreign = tuple(p for p in self.properties if p not in own)
+        deadlock = next((p for p in own if p.kind == "deadlock_free"), None)
+        return replace(self, foreign=foreign, deadlock=deadlock, lively=tuple(p for p in self.lively if p.prop in own))
 
 
 class Model:
@@ -206,7 +214,7 @@ class Model:
         with em.body("n") as lines:
             em.line("S *n = &cx->nxt; memset(n, 0, sizeof *n);")
             visit(0)
-        self.function("static void model_initial(Cx *cx)", em.kept(lines))
+        self.function("void model_initial(Cx *cx)", em.kept(lines))
 
     def _accept(self) -> None:
         em = self.em

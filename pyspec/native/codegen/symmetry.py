@@ -22,15 +22,16 @@ from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
 MOST_TABLED = 1 << 15  # entries of a table
+MOST_SORTS = 32  # runtime/symmetry.h
 MOST_PERMS = 24  # with tables of what each does
 
 
 class Symmetry:
-    """Writes `canonical` for the sorts that may be permuted."""
+    """Writes what `canonical` needs for the sorts that may be permuted."""
 
     def __init__(self, em: Em, layout: Layout, sorts: list[t.Sort]) -> None:
         self.em, self.layout = em, layout
-        self.sorts = [s for s in sorts if len(s.elements or ()) > 1]
+        self.sorts = [s for s in sorts if len(s.elements or ()) > 1][:MOST_SORTS]
         self.names = tuple(s.name for s in self.sorts)
         self.functions: list[str] = []
         self.tables: list[str] = []  # statements that fill tables of signatures when the library is loaded
@@ -46,31 +47,32 @@ class Symmetry:
             return []
         em = self.em
         mine = [v for v in em.vars.values() if self.holds(v.dom)]
-        with em.capture() as permute:
-            em.line("*out = *in;")
-            for var in mine:
-                em.line(f"out->{var.member} = {self.call('perm', var.dom, f'in->{var.member}')};")
-        own, sign = ["register U h = 0;"], ["register U h = 0;"]
+        permute = [f"out.{var.member} = {self.call('perm', var.dom, f's->{var.member}')};" for var in mine]
+        permute = ["S out = *s;", *permute, "return model_pack(&out, w);"]
+        held: list[list[str]] = [[] for _ in self.sorts]
+        sign = ["register U h = 0;"]
         for var in mine:
             dom, cell = var.dom, f"s->{var.member}"
             if isinstance(dom, d.DMap) and (number := self.sort_number(dom.key)) is not None:
-                item = self.call("sig", dom.item, f"{cell}.e[e]")
-                own.append(f"if (k == {number}) h = h * 0x9e3779b97f4a7c15ULL + {item};")
+                held[number].append(f"h = h * 0x9e3779b97f4a7c15ULL + {self.call('sig', dom.item, f'{cell}.e[e]')};")
                 if not self.holds(dom.item):
                     continue
             sign.append(f"h = stir(h, {self.call('sig', dom, cell)});")
-        sizes = ", ".join(str(len(s.elements or ())) for s in self.sorts)
+        sizes, own = [str(len(s.elements or ())) for s in self.sorts], []
+        for number, size in enumerate(sizes):
+            own += [f"for (register U e = 0; e < {size}; e++) {{", f"enum {{ c, k = {number} }}; register U h = 0;"]
+            own += [*held[number], "to->of[k][e] = h; }"]
         return [
             f"#define N_SORTS {len(self.sorts)}",
-            f"static const int SORT_SIZE[N_SORTS] = {{{sizes}}};",
             f"#define N_PERMS {self.perms}",
-            '#include "permutations.h"',
-            *self.functions,
-            *_function("static void permute(const S *in, S *out, const Perm *p)", permute),
-            *_function("static U own_signature(const S *s, int k, U e, const Classes *c)", [*own, "return h;"]),
-            *_function("static U signature(const S *s, int k, U e, const Classes *c)", [*sign, "return h;"]),
-            *_function("__attribute__((constructor)) static void make_tables(void)", self.tables),
             '#include "symmetry.h"',
+            *self.functions,
+            *_function("static unsigned pack_permuted(const S *s, const Perm *p, U *w)", permute),
+            *_function("static void own_signatures(register const S *s, Classes *to)", own),
+            *_function("static U signature(const S *s, int k, U e, const Classes *c)", [*sign, "return h;"]),
+            f"static const Symmetry SYMMETRY = {{N_SORTS, N_PERMS, W_MAX, {{{', '.join(sizes)}}},",
+            "    pack_permuted, own_signatures, signature};",
+            *_function("__attribute__((constructor)) static void make_tables(void)", self.tables),
         ]
 
     # ------------------------------------------------------------------------------------- domains
@@ -140,7 +142,7 @@ class Symmetry:
         ):
             return
         self.functions.append(f"static uint16_t table_{name}[N_PERMS][{dom.card}];")
-        self.tables.append(f"fill_images(table_{name}[0], {dom.card}, {name});")
+        self.tables.append(f"fill_images(&SYMMETRY, table_{name}[0], {dom.card}, {name});")
         self._tabled.add(name)
 
     def table_of_signatures(self, dom: Dom, name: str) -> None:
@@ -149,7 +151,7 @@ class Symmetry:
         if dom.rep == "struct" or not dom.dense or not 0 < (dom.card or 0) * most * len(self.sorts) <= MOST_TABLED:
             return
         self.functions.append(f"static U table_{name}[N_SORTS][{most}][{dom.card}];")
-        self.tables.append(f"fill_signatures(table_{name}[0][0], {most}, {dom.card}, {name});")
+        self.tables.append(f"fill_signatures(&SYMMETRY, table_{name}[0][0], {most}, {dom.card}, {name});")
         self._tabled.add(name)
 
 

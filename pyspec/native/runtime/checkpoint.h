@@ -7,10 +7,13 @@
 #include "search.h"
 
 #ifndef SAVED /* most searches are not, and need not wait for all this to be compiled */
-static void checkpoint(Search *g) { spill_fault(g, ENOSYS); }
-#define resume(g) ENOSYS
+void checkpoint(Search *g) { spill_fault(g, ENOSYS); }
+int resume(Search *g) { return ENOSYS; }
 #else
+#include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define CHECKPOINT_MAGIC 0x7079737065633033ULL
 
@@ -82,7 +85,7 @@ static void write_entries(Search *g, Stream *s) {
     stream_write(s, buffer, n * sizeof(U));
 }
 
-static void checkpoint(Search *g) {
+void checkpoint(Search *g) {
     char path[1100], part[1100];
     snprintf(path, sizeof path, "%s/checkpoint", g->o.checkpoint);
     snprintf(part, sizeof part, "%s/checkpoint.part", g->o.checkpoint);
@@ -159,7 +162,7 @@ static void read_header(Search *g, const Header *h) {
 enum { NOT_SAVED = -1, OTHER_MODEL = -2, DAMAGED = -3 };
 
 /* 0, one of these, or an errno. */
-static int resume(Search *g) {
+int resume(Search *g) {
     char path[1100];
     snprintf(path, sizeof path, "%s/checkpoint", g->o.checkpoint);
     Stream s = {.fd = open(path, O_RDONLY | O_CLOEXEC)};

@@ -1,6 +1,9 @@
-/* What a thread of the search carries (Cx) and what all share (Search). */
+/* What a thread of the search carries (Cx) and what all share (Search).
+ *
+ * Both end with the members whose size depends on the model, which the code in common/ does not see. */
 #ifndef PYSPEC_CX_H
 #define PYSPEC_CX_H
+#include <pthread.h>
 #include "table.h"
 #include "log.h"
 #include "memo.h"
@@ -20,6 +23,7 @@ enum { CHECKING, EXPANDING, STARTING }; /* phases of process() */
 enum { RUNNING, S_DONE, S_TIME, S_STATES, S_MEMORY, S_INTERRUPT, S_FAULT, S_ROOM };
 enum { WANT_ROOM = 1, WANT_CHECKPOINT = 2, WANT_START = 4, WANT_PAUSE = 8 };
 
+#ifdef W_MAX
 typedef struct {
     U fp, parent;
     unsigned n;
@@ -35,6 +39,7 @@ typedef struct {
     U at, level;
     U w[W_MAX];
 } Finding;
+#endif
 
 typedef struct {
     int64_t threads, symmetry, keep_going, stop_when_decided;
@@ -49,12 +54,12 @@ typedef struct { int fd; U n, sum; } Run; /* a sorted file of fingerprints */
 
 typedef struct Search {
     Options o;
-    uint8_t wanted[PROPERTIES];
     Table table;
     Log log;
     Chunks now, next;
     U now_taken, verified_chunks; /* chunks handed out; chunks of `next` known to hold no state of a run */
-    Cx *cx;
+    Cx *cx; /* one for each thread */
+    U cx_bytes, chunk_words;
     pthread_t *thread;
     pthread_mutex_t lock;
     pthread_cond_t turn, finished;
@@ -63,12 +68,6 @@ typedef struct Search {
     int want, stop, done, fault, running; /* stop: a S_ reason; fault: an errno */
     int started, stop_saved;              /* the initial states are found; a S_ reason to stop once a checkpoint is written */
     int paused;                           /* all threads have ended between two chunks; search_go_on() starts others */
-    U level, pending, distinct, generated, depth, outside; /* pending: new states of the level being built */
-    U fired[AT_LEAST_1(N_ACTIONS)];
-    uint8_t cover[AT_LEAST_1(N_COVER)];
-    Finding found[PROPERTIES];
-    int bad_state, bad_step; /* this round: a finding that ends the search, by phase */
-    U undecided;
     Run *run;
     U runs;
     uint8_t *old; /* spilling: a bit per slot, set when the fingerprint is already in a run */
@@ -76,6 +75,15 @@ typedef struct Search {
     Table closed;                       /* stubborn.h: the levels so far */
     U reduced;                          /* ... and their states of which not all steps were taken */
     struct Ranks *ranks;                /* ranks.h */
+    U level, pending, distinct, generated, depth, outside; /* pending: new states of the level being built */
+    int bad_state, bad_step; /* this round: a finding that ends the search, by phase */
+    U undecided;
+#ifdef W_MAX
+    U fired[AT_LEAST_1(N_ACTIONS)];
+    uint8_t cover[AT_LEAST_1(N_COVER)];
+    Finding found[PROPERTIES];
+    uint8_t wanted[PROPERTIES];
+#endif
 } Search;
 
 /* Successors of one state for Python: action, words, packed state, words, packed representative; see TAP_STRIDE. */
@@ -83,26 +91,28 @@ typedef struct { U *to, room, n; void (*offered)(Cx *); /* takes them instead */
 #define TAP_STRIDE (3 + 2 * W_MAX)
 
 struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor the pair that is fetched together */
-    S cur, nxt;
-    const U *cw; /* the packed state being expanded, its words, its log position */
-    unsigned cn;
-    U pos;
-    const U *nw; /* nxt packed, while properties look at it */
+    U pos; /* of cur in the log */
     int phase, item, failed; /* item: property or action being evaluated */
-    U padded[W_MAX + 1];
-    U successors;
-    U depth;
     U generated, fresh, inserted, expanded;
-    U fired[AT_LEAST_1(N_ACTIONS)];
-    uint8_t cover[AT_LEAST_1(N_COVER)];
     unsigned bn, on;
     int error_kind, error_span;
     jmp_buf *back; /* where an evaluation error goes on */
-    U pick[MOST_PICKS], known; /* re-execution: the choices of this run */
     Search *g;
+    U stamps, stamp[2]; /* of cur, and of nxt while properties look at it */
+    U *in, *out; /* a chunk of the log each */
+#ifdef W_MAX
+    S cur, nxt;
+    const U *cw; /* the packed state being expanded, and its words */
+    unsigned cn;
+    const U *nw; /* nxt packed, while properties look at it */
+    U padded[W_MAX + 1];
+    U successors;
+    U depth;
+    U fired[AT_LEAST_1(N_ACTIONS)];
+    uint8_t cover[AT_LEAST_1(N_COVER)];
+    U pick[MOST_PICKS], known; /* re-execution: the choices of this run */
     Entry b[BATCH];
-    U out[OUT_WORDS];
-    U in[OUT_WORDS];
+    U chunks[2][OUT_WORDS];
     int broken; /* a step property failed on this step */
     Memo memo[AT_LEAST_1(N_MEMOS)];
     Tap *tap; /* exploring: takes each successor instead of the search */
@@ -111,8 +121,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     U label[MOST_LABELS]; /* exploring: what a step of a fair action counts for */
     uint8_t strong[MOST_LABELS];
     int labels;
-    U stamps, stamp[2]; /* of cur, and of nxt while properties look at it */
-    Handed handed[1 << HANDED_LOG2];
+    U handed[(W_MAX + 2) << HANDED_LOG2];
     U changed[2]; /* variables in which cur differs from last, and nxt from cur */
     S last;       /* the state that this thread checked before cur */
     U last_words[W_MAX];
@@ -122,12 +131,44 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     U transition, skipped[T_WORDS];
     int probing, passed[N_TRANSITIONS];
 #endif
+#endif
 };
 
+/* What common/ has for a model. */
+Search *search_open(const Options *o, size_t bytes, Cx *cx);
+void search_close(Search *g);
+API int search_log(Search *g, U at, U n, U *to);
+void stop_saved(Search *g, int reason);
+void rendezvous(Cx *cx, int boundary, int end);
+void spill_fault(Search *g, int e);
+void make_room(Search *g);
+void write_out(Cx *cx);
+int take_chunk(Cx *cx, Chunk *c);
+void check_last_level(Search *g);
+void next_level(Search *g);
+void first_level(Cx *cx);
+
+/* What a model has for common/. */
+void model_initial(Cx *cx);
+U model_fingerprint(Cx *cx, const U *w, unsigned n);
+void process_chunk(Cx *cx, Chunk c, int expand);
+void drain(Cx *cx);
+int failed(Cx *cx);
+void collect(Cx *cx, int keep);
+void discard_steps(Search *g);
+void close_level(Search *g);
+void checkpoint(Search *g);
+int resume(Search *g);
+
+#ifdef W_MAX
 /* n of them, zeroed; or NULL. */
 static Cx *cx_new(size_t n) {
     Cx *cx = aligned_alloc(_Alignof(Cx), n * sizeof(Cx));
     if (cx) memset(cx, 0, n * sizeof(Cx));
+    for (Cx *one = cx; cx && one < cx + n; one++) {
+        one->in = one->chunks[0];
+        one->out = one->chunks[1];
+    }
     return cx;
 }
 
@@ -137,7 +178,6 @@ static COLD __attribute__((noreturn)) void fail(Cx *cx, int kind, int span) {
     longjmp(*cx->back, 1);
 }
 
-static void drain(Cx *cx);
 static void outside(Cx *cx);
 static void tapped(Cx *cx);
 static int within(Cx *cx);
@@ -150,7 +190,6 @@ static COLD void found_step(Cx *cx, int property);             /* ... by the ste
 /* the generated model */
 static void model_unpack(const U *w, S *s);
 static unsigned model_pack(const S *s, U *w);
-static void model_initial(Cx *cx);
 static void model_expand(Cx *cx);
 static void model_check(Cx *cx, const S *s);
 static int model_terminal(Cx *cx, const S *s);
@@ -165,7 +204,8 @@ static U model_changed(const S *a, const U *x, const S *b, const U *y) UNUSED;
 FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transition = transition); }
 #endif
 
-FN int wanted(const Cx *cx, int property) { return cx->g->wanted[property]; }
-FN int undecided(const Cx *cx, int property) { return cx->g->wanted[property] && !cx->g->found[property].set; }
+#define wanted(cx, property) ((cx)->g->wanted[property])
+#define undecided(cx, property) (wanted(cx, property) && !(cx)->g->found[property].set)
+#endif
 
 #endif

@@ -14,36 +14,22 @@ typedef struct {
     int log2, off;
 } Memo;
 
-static void memo_resize(Memo *m, int log2) {
-    free(m->entry);
-    m->entry = calloc(m->stride << log2, sizeof(U));
-    m->log2 = log2;
-    m->off = !m->entry;
-}
-
-static void memo_open(Memo *m, int stride) {
-    m->stride = (U)stride;
-    memo_resize(m, 8);
-}
-
-static COLD void memo_judge(Memo *m) {
-    if (m->hits < MEMO_TRIAL - MEMO_TRIAL / 16 && m->stride * sizeof(U) << (m->log2 + 1) <= MEMO_BYTES) memo_resize(m, m->log2 + 1);
-    else if (m->hits < MEMO_TRIAL / 3) m->off = MEMO_PAUSE;
-    m->tries = m->hits = 0;
-}
+/* common/memo.c */
+void memo_open(Memo *m, int stride);
+COLD void memo_judge(Memo *m);
 
 /* Whether the key is known; *entry is its place, unless the table is off. Keys have a bit set that no empty entry has. */
-FN int memo_has(Memo *m, register const U *key, register int words, U **entry) {
+SMALL int memo_has(Memo *m, const U *key, int words, U **entry) {
     if (UNLIKELY(m->tries == MEMO_TRIAL)) memo_judge(m);
     if (UNLIKELY(m->off)) {
         m->off -= m->entry != NULL;
         return 0;
     }
-    register U h = 0;
-    for (register int i = 0; i < words; i++) h = ((h << 23 | h >> 41) ^ key[i]) * 0xbf58476d1ce4e5b9ULL;
-    register U *at = *entry = m->entry + (h >> (64 - m->log2)) * m->stride;
+    U h = 0;
+    for (int i = 0; i < words; i++) h = ((h << 23 | h >> 41) ^ key[i]) * 0xbf58476d1ce4e5b9ULL;
+    U *at = *entry = m->entry + (h >> (64 - m->log2)) * m->stride;
     m->tries++;
-    for (register int i = 0; i < words; i++)
+    for (int i = 0; i < words; i++)
         if (at[i] != key[i]) return 0;
     m->hits++;
     return 1;

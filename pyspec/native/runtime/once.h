@@ -12,15 +12,15 @@
 #define PRIMED(reads) (s != &cx->cur && (!cx->stamp[1] || cx->changed[1] & (reads)))
 #define STAMP(f) (primed ? cx->stamp[1] : cx->stamp[0] ? cx->calls.f##_since : 0)
 
-typedef struct { U stamp, n, w[W_MAX]; } Handed;
+typedef struct { U stamp, n, w[]; } Handed;
 
 /* Whether this very successor was handed over before. Words are compared in full, so a hit is certain. */
-FN int repeated(Handed *table, U stamp, register const U *w, register U n) {
-    register U h = 0;
-    for (register U i = 0; i < n; i++) h = (h ^ w[i]) * 0x9e3779b97f4a7c15ULL;
-    register Handed *e = table + (h >> (64 - HANDED_LOG2));
-    register U differs = (e->stamp ^ stamp) | (e->n ^ n);
-    for (register U i = 0; i < n; i++) {
+SMALL int repeated(U *table, U most, U stamp, const U *w, U n) {
+    U h = 0;
+    for (U i = 0; i < n; i++) h = (h ^ w[i]) * 0x9e3779b97f4a7c15ULL;
+    Handed *e = (Handed *)(table + (h >> (64 - HANDED_LOG2)) * (most + 2));
+    U differs = (e->stamp ^ stamp) | (e->n ^ n);
+    for (U i = 0; i < n; i++) {
         differs |= e->w[i] ^ w[i];
         e->w[i] = w[i];
     }

@@ -4,6 +4,7 @@
  * A wide state has two independent fingerprints in the table, and is new unless both are there. */
 #ifndef PYSPEC_RANKS_H
 #define PYSPEC_RANKS_H
+#include <unistd.h>
 
 #define RECENT ((U)1 << 18) /* states that were sent of late, and are not sent again */
 
@@ -116,9 +117,9 @@ API void rank_next_level(Search *g, int last) {
 
 /* ------------------------------------------------------------------------------- saved between two levels */
 
-/* The counters and findings stand together in Search, from `level` to `undecided`. */
+/* The counters and findings stand together in Search, from `level` to `found`. */
 API char *rank_counters(Search *g, U *bytes) {
-    *bytes = (U)((char *)(&g->undecided + 1) - (char *)&g->level);
+    *bytes = (U)((char *)(g->found + PROPERTIES) - (char *)&g->level);
     return (char *)&g->level;
 }
 

@@ -1,18 +1,14 @@
-/* Breadth-first search, one level at a time, with any number of threads.
- *
- * Round d: every state of level d is unpacked once; invariants and goals are evaluated on it, then its successors are
- * generated. A state of level d that violates an invariant was found when level d-1 was expanded, and there the search had
- * to stop; so the round's own successors are then discarded. Counts therefore do not depend on threads or timing. */
+/* The model's part of the search (common/levels.c): one state is checked and expanded, and what is found is kept. */
 #ifndef PYSPEC_SEARCH_H
 #define PYSPEC_SEARCH_H
-#include "spill.h"
+#include "cx.h"
 
 /* The kinds of search differ in these four. */
 #ifdef N_TRANSITIONS
 #include "stubborn.h"
 #else
 #define choose_transitions(cx)
-#define close_level(g)
+void close_level(Search *g) {}
 #endif
 #ifdef RANKS
 static int is_new(Cx *cx, const Entry *e);
@@ -122,27 +118,12 @@ static int check_steps(Cx *cx, void (*steps)(Cx *, const S *, const S *)) {
 
 /* ------------------------------------------------------------------------------------------------- one state */
 
-static void write_out(Cx *cx) {
-    Search *g = cx->g;
-    if (!cx->on) return;
-    U at = log_reserve(&g->log, cx->on);
-    pthread_mutex_lock(&g->lock);
-    int e = log_in_memory(&g->log, at) ? 0 : log_file(&g->log);
-    pthread_mutex_unlock(&g->lock);
-    if (!e) e = log_write(&g->log, cx->out, at, cx->on);
-    pthread_mutex_lock(&g->lock);
-    if (!e && !chunks_add(&g->next, (Chunk){at, cx->on})) e = ENOMEM;
-    if (e) { g->fault = e; g->stop = S_FAULT; }
-    pthread_mutex_unlock(&g->lock);
-    cx->on = 0;
-}
-
 /* Look up the batch; new states go to the log. */
-static void drain(Cx *cx) {
+void drain(register Cx *cx) {
     Search *g = cx->g;
     unsigned n = cx->bn;
     for (unsigned i = 0; i < n; i++) {
-        Entry *e = &cx->b[i];
+        register Entry *e = &cx->b[i];
         if (!is_new(cx, e)) continue;
         cx->inserted++;
         cx->fresh++;
@@ -161,7 +142,7 @@ static void drain(Cx *cx) {
 }
 
 /* After an evaluation error: report it. Returns 0 when the search as a whole must fall back. */
-static COLD int failed(Cx *cx) {
+COLD int failed(Cx *cx) {
     if (cx->error_kind == E_ROOM) { cx->g->stop = S_ROOM; return 0; }
     cx->failed = 1;
     found(cx, P_ERROR, 0, NULL);
@@ -230,20 +211,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
 
 /* ------------------------------------------------------------------------------------------------ one level */
 
-static int take_chunk(Cx *cx, Chunk *c) {
-    Search *g = cx->g;
-    if (__atomic_load_n(&g->stop, __ATOMIC_RELAXED)) return 0;
-    U i = __atomic_fetch_add(&g->now_taken, 1, __ATOMIC_RELAXED);
-    if (i >= g->now.n) return 0;
-    *c = g->now.item[i];
-    int e = log_read(&g->log, cx->in, c->at, c->n);
-    if (!e) return 1;
-    g->fault = e;
-    g->stop = S_FAULT;
-    return 0;
-}
-
-static void process_chunk(Cx *cx, Chunk c, int expand) {
+void process_chunk(Cx *cx, Chunk c, int expand) {
     const int *stop = &cx->g->stop;
     for (U i = 0; i < c.n && !__atomic_load_n(stop, __ATOMIC_RELAXED);) {
         unsigned n = (unsigned)(cx->in[i] & 0xffff);
@@ -255,7 +223,7 @@ static void process_chunk(Cx *cx, Chunk c, int expand) {
 }
 
 /* Counters of one thread for this round become the search's, or nobody's. */
-static void collect(Cx *cx, int keep) {
+void collect(Cx *cx, int keep) {
     Search *g = cx->g;
     if (keep) {
         g->generated += cx->generated;
@@ -269,113 +237,22 @@ static void collect(Cx *cx, int keep) {
 }
 
 /* What was found while expanding a level that should not have been expanded. */
-static void discard_steps(Search *g) {
+void discard_steps(Search *g) {
     for (int i = 0; i < PROPERTIES; i++)
         if (g->found[i].set && g->found[i].level == g->level && g->found[i].phase == EXPANDING) g->found[i].set = 0;
 }
 
-/* The search ends with the level just built: its states are checked but not expanded. */
-static void check_last_level(Search *g) {
-    Cx *cx = &g->cx[0];
-    Chunk c;
-    while (take_chunk(cx, &c)) process_chunk(cx, c, 0);
-}
-
-static void next_level(Search *g) {
-    Chunks t = g->now;
-    g->now = g->next;
-    g->next = t;
-    g->next.n = 0;
-    g->now_taken = g->verified_chunks = 0;
-    g->level++;
-    g->depth = g->level;
-    close_level(g);
-}
-
-/* All threads stand still. Returns 1 when the search is over. */
-static int level_end(Search *g) {
-    int discard = g->bad_state;
-    for (int i = 0; i < g->o.threads; i++) collect(&g->cx[i], !discard);
-    if (discard) {
-        discard_steps(g);
-        g->pending = 0;
-        return 1;
-    }
-    spill_verify(g);
-    g->distinct += g->pending;
-    int empty = !g->pending;
-    g->pending = 0;
-    if (g->stop) return 1;
-    if (empty) return 1;
-    next_level(g);
-    int over = g->bad_step || (g->o.stop_when_decided && !g->undecided);
-    if (over) check_last_level(g);
-    return over || g->stop;
-}
-
-/* -------------------------------------------------------------------------------------------------- threads */
-
-/* The initial states: level 0. The other threads wait; they count in a rendezvous for more room. */
-static void first_level(Cx *cx) {
-    Search *g = cx->g;
-    cx->phase = STARTING;
-    cx->item = NO_ACTION;
-    cx->pos = NO_PARENT;
-    jmp_buf here;
-    cx->back = &here;
-    if (_setjmp(here)) {
-        failed(cx);
-        g->bad_step = g->done = 1;
-        cx->generated = 0; /* no state counts */
-        return;
-    }
-    model_initial(cx);
-    drain(cx);
-    write_out(cx);
-    collect(cx, 1);
-    spill_verify(g);
-    g->distinct = g->pending;
-    g->pending = 0;
-    g->now = g->next;
-    memset(&g->next, 0, sizeof g->next);
-    g->verified_chunks = 0;
-    close_level(g);
-    if (g->bad_state || g->bad_step) {
-        g->bad_state = g->bad_step = 0;
-        check_last_level(g);
-        g->bad_step = 1;
-    }
-    if (!g->now.n || g->bad_step) g->done = 1;
-}
-
-static void start_level(Cx *cx) {
-    Search *g = cx->g;
-    if (cx == g->cx) {
-        first_level(cx);
-        __atomic_fetch_or(&g->want, WANT_START, __ATOMIC_RELAXED);
-        rendezvous(cx, 0, 0);
-    } else
-        while (!g->started) rendezvous(cx, 0, 0);
-}
-
-static void *worker(void *arg) {
-    Cx *cx = arg;
-    Search *g = cx->g;
-    Chunk c;
-    if (!g->o.resume && !g->started) start_level(cx);
-    while (!g->done && !g->paused) {
-        int more = take_chunk(cx, &c);
-        if (more) {
-            process_chunk(cx, c, 1);
-            if (LIKELY(!(__atomic_load_n(&g->want, __ATOMIC_RELAXED) & (WANT_CHECKPOINT | WANT_PAUSE)))) continue;
-        }
-        drain(cx);
-        rendezvous(cx, 1, !more);
-    }
-    pthread_mutex_lock(&g->lock);
-    if (!--g->running) pthread_cond_broadcast(&g->finished);
-    pthread_mutex_unlock(&g->lock);
-    return NULL;
+U model_fingerprint(Cx *cx, const U *w, unsigned n) {
+#if HAS_VIEW
+    S s;
+    U padded[W_MAX + 1] = {0};
+    memcpy(padded, w, n * sizeof(U));
+    model_unpack(padded, &s);
+    return model_view(cx, &s);
+#else
+    (void)cx;
+    return fingerprint(w, n);
+#endif
 }
 
 #endif

@@ -76,7 +76,7 @@ static void choose_transitions(Cx *cx) {
 }
 
 /* A level is about to be expanded; the other threads wait. Without its table the search goes on unreduced. */
-static void close_level(Search *g) {
+void close_level(Search *g) {
     Table *t = &g->closed;
     U *in = g->cx->in, expanded = 0;
     if (!g->level) table_open(t, 14, (unsigned)g->o.max_slots_log2);

@@ -12,7 +12,7 @@
 #endif
 
 #if HAS_SYMMETRY
-#define representative(cx, s, w, n) ((cx)->g->o.symmetry ? canonical(s, w, n) : (n))
+#define representative(cx, s, w, n) ((cx)->g->o.symmetry ? canonical(&SYMMETRY, s, w, n) : (n))
 #else
 #define representative(cx, s, w, n) (n)
 #endif
@@ -76,7 +76,7 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
     cx->generated++;
     cx->successors++;
     cx->nw = e->w;
-    if (REUSE && (N_STEPS || HAS_SYMMETRY) && repeated(cx->handed, cx->stamp[0], e->w, n)) return;
+    if (REUSE && (N_STEPS || HAS_SYMMETRY) && repeated(cx->handed, W_MAX, cx->stamp[0], e->w, n)) return;
     if (N_STEPS) take_steps(cx);
     if (REUSE && HAS_SYMMETRY && e->w[0] == cx->cw[0] && n == cx->cn && !memcmp(e->w, cx->cw, n * sizeof(U))) cx->stamp[1] = 0;
     else admit(cx, e, n);

@@ -22,12 +22,13 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from pyspec.base.cache import cache_dir
+from pyspec.base.cache import cache_dir, folder_for_module
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
+COMMON = '#include "common/all.c"\n'
 #: Zig checks for undefined behaviour unless it is told not to.
 FLAGS = (
-    *("-std=gnu11", "-fPIC", "-shared", "-fvisibility=hidden", "-w", "-pthread"),
+    *("-std=gnu11", "-fPIC", "-fvisibility=hidden", "-w", "-pthread"),
     *("-fno-strict-aliasing", "-fno-sanitize=all", "-fno-asynchronous-unwind-tables"),
 )
 #: With gcc this gives code about as fast as -O2 does, and sooner; clang inlines too little below -O2.
@@ -69,9 +70,16 @@ def available() -> bool:
     return next(compilers(), None) is not None
 
 
+@cache
 def runtime_text() -> bytes:
-    """All headers that generated code includes."""
-    return b"".join(path.name.encode() + path.read_bytes() for path in sorted(RUNTIME.glob("*.h")))
+    """All that generated code includes, or is linked with."""
+    return b"".join(path.name.encode() + path.read_bytes() for path in sorted(RUNTIME.rglob("*.[ch]")))
+
+
+def prepare() -> None:
+    """Compile what all models share, so that the first one need not wait for it."""
+    if folder := folder_for_module(__file__):
+        any(_common(command, folder)[1] is None for command in compilers())
 
 
 def build(source: str, draft: bool = False) -> Library:
@@ -112,16 +120,31 @@ def _build(source: str, folder: Path, draft: bool) -> Library:
         known = _load(path)
         if known is not None:
             return Library(known, path, True, time.perf_counter() - began)
-        reason = _compile((*command, *told), source, path)
+        common, reason = _common(command, folder)
+        reason = reason or _compile((*command, *told, "-shared", str(common)), source, path)
         if reason is None and (made := _load(path)) is not None:
             return Library(made, path, False, time.perf_counter() - began)
         reasons.append(f"{' '.join(command)}: {reason or 'its output cannot be loaded'}")
     raise CannotBuild("; ".join(reasons) or "no C compiler was found")
 
 
+def _common(command: tuple[str, ...], spare: Path) -> tuple[Path, str | None]:
+    """The object file of what all models share, and what kept it from being made."""
+    told = (*command, *FLAGS, *_processor(), *CAREFUL, "-c")
+    name = f"common-{_key(COMMON, told)}.o"
+
+    def made(path: Path) -> tuple[Path, str | None]:
+        return path, None if _is_whole(path) else _compile(told, COMMON, path)
+
+    try:
+        return made((folder_for_module(__file__) or spare) / name)
+    except OSError:
+        return made(spare / name)
+
+
 def _key(source: str, command: tuple[str, ...]) -> str:
     digest = hashlib.blake2b(digest_size=16)
-    for part in (source.encode(), runtime_text(), "\0".join((*command, sys.platform)).encode()):
+    for part in (source.encode(), runtime_text(), "\0".join((*command, sys.platform, os.uname().machine)).encode()):
         digest.update(len(part).to_bytes(8, "little") + part)
     return digest.hexdigest()
 
@@ -151,20 +174,25 @@ def _checksum(data: bytes) -> str:
     return hashlib.blake2b(data, digest_size=16).hexdigest()
 
 
+def _is_whole(path: Path) -> bool:
+    try:
+        return _sum_file(path).read_text() == _checksum(path.read_bytes())
+    except (OSError, UnicodeDecodeError):
+        return False
+
+
 def _load(path: Path) -> ctypes.CDLL | None:
     """The library, if it is there and whole."""
     try:
-        if _sum_file(path).read_text() != _checksum(path.read_bytes()):
-            return None
-        return ctypes.CDLL(str(path))
-    except (OSError, UnicodeDecodeError):
+        return ctypes.CDLL(str(path)) if _is_whole(path) else None
+    except OSError:
         return None
 
 
 def _compile(command: tuple[str, ...], source: str, path: Path) -> str | None:
     """Compile into the cache; what went wrong, or None."""
     with tempfile.TemporaryDirectory(prefix="pyspec-", dir=path.parent) as work:
-        text, out = Path(work) / "model.c", Path(work) / "model.so"
+        text, out = Path(work) / "model.c", Path(work) / f"model{path.suffix}"
         text.write_text(source)
         try:
             run = subprocess.run(

@@ -1,7 +1,7 @@
 """The compiled text of a model: quickly at first, and with optimization once its searches turn out to last.
 
 Most searches end before an optimizing compiler would. Both libraries come from the same text, so a search that was
-begun with the one goes on with the other (`search_go_on` in runtime/api.h).
+begun with the one goes on with the other (`search_go_on` in runtime/common/api.c).
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ FAULTS = {
 }
 WEAK, BREAKS = 0, 2  # kinds of labels
 BATCH = 20_000  # states between two looks at the clock
-STATE_BYTES, EDGE_BYTES, SLOT_BYTES = 52, 6, 4  # of the graph: runtime/live.h
+STATE_BYTES, EDGE_BYTES, SLOT_BYTES = 52, 6, 4  # of the graph: runtime/graph.h
 
 
 class NoGraph(Exception):

@@ -1,21 +1,12 @@
-/* When all threads stand still: room for the table, in memory or on disk; the meeting point of the threads.
+/* When all threads stand still: room for the table, in memory or on disk.
  *
  * With a memory budget the table cannot double for ever. A full table is written to disk as a sorted run and cleared. From
  * then on "new" means only "not in the table": at the end of a level (or before the next run is written) the runs are read
  * once, in order, beside the table, which is nearly in order too, and states of the level that were in a run are dropped
  * from the log (delayed duplicate detection: Stern and Dill 1998). */
-#ifndef PYSPEC_SPILL_H
-#define PYSPEC_SPILL_H
-#include "cx.h"
-
-static int level_end(Search *g);
-static void write_out(Cx *cx);
-static void rendezvous(Cx *cx, int boundary, int end);
-static void checkpoint(Search *g);
-
 #define RUN_BUFFER 8192
 
-static void spill_fault(Search *g, int e) {
+void spill_fault(Search *g, int e) {
     if (!e) return;
     g->fault = e;
     g->stop = S_FAULT;
@@ -36,19 +27,6 @@ static void run_scan(Search *g, Run *r) {
     free(buffer);
 }
 
-FN U model_fingerprint(Cx *cx, const U *w, unsigned n) {
-#if HAS_VIEW
-    S s;
-    U padded[W_MAX + 1] = {0};
-    memcpy(padded, w, n * sizeof(U));
-    model_unpack(padded, &s);
-    return model_view(cx, &s);
-#else
-    (void)cx;
-    return fingerprint(w, n);
-#endif
-}
-
 FN int spill_is_old(const Search *g, U fp) {
     I s = table_find(&g->table, fp);
     return s >= 0 && (g->old[s >> 3] >> (s & 7) & 1);
@@ -56,8 +34,8 @@ FN int spill_is_old(const Search *g, U fp) {
 
 /* Drop the records of one chunk that were in a run; the rest moves together at the chunk's start. */
 static void chunk_filter(Search *g, Chunk *c) {
-    Cx *cx = &g->cx[0];
-    U *buffer = malloc(OUT_WORDS * sizeof(U));
+    Cx *cx = g->cx;
+    U *buffer = malloc(g->chunk_words * sizeof(U));
     if (!buffer) { spill_fault(g, ENOMEM); return; }
     spill_fault(g, log_read(&g->log, buffer, c->at, c->n));
     U kept = 0;
@@ -122,71 +100,16 @@ static void spill_table(Search *g) {
     table_clear(&g->table);
 }
 
-static void make_room(Search *g) {
+void make_room(Search *g) {
     if (g->table.count <= g->table.limit) return;
     if (g->table.log2 < g->table.max_log2) {
         if (!table_double(&g->table, (int)g->o.threads)) spill_fault(g, ENOMEM);
         return;
     }
     for (int i = 0; i < g->o.threads; i++) {
-        g->pending += g->cx[i].fresh;
-        g->cx[i].fresh = 0;
+        g->pending += cx_of(g, i)->fresh;
+        cx_of(g, i)->fresh = 0;
     }
     spill_verify(g);
     if (!g->stop) spill_table(g);
 }
-
-/* Stop, but first save what a resumed search needs, if the search is to be saved. */
-static void stop_saved(Search *g, int reason) {
-    if (g->stop) return;
-    if (!g->o.checkpoint) { __atomic_store_n(&g->stop, reason, __ATOMIC_RELAXED); return; }
-    g->stop_saved = reason;
-    __atomic_fetch_or(&g->want, WANT_CHECKPOINT, __ATOMIC_RELAXED);
-}
-
-/* What the last thread to arrive does while all the others wait. */
-static void take_turn(Search *g) {
-    int all = (int)g->o.threads;
-    if (g->want & WANT_START) { /* only when all threads have come: none may leave its waiting loop before */
-        g->want &= ~WANT_START;
-        g->started = 1;
-    }
-    if (g->want & WANT_ROOM) {
-        g->want &= ~WANT_ROOM;
-        make_room(g);
-    }
-    if ((g->want & WANT_CHECKPOINT) && g->at_boundary == all && !g->stop) {
-        __atomic_fetch_and(&g->want, ~WANT_CHECKPOINT, __ATOMIC_RELAXED);
-        checkpoint(g);
-        if (g->stop_saved && !g->stop) g->stop = g->stop_saved;
-    }
-    if ((g->want & WANT_PAUSE) && g->at_boundary == all) {
-        __atomic_fetch_and(&g->want, ~WANT_PAUSE, __ATOMIC_RELAXED);
-        g->paused = 1;
-    }
-    if (g->at_end == all && level_end(g)) g->done = 1;
-    if (g->o.max_states && g->distinct + g->pending >= g->o.max_states && !g->done) stop_saved(g, S_STATES);
-}
-
-/* Wait for all threads; the last one does what is to be done. `boundary`: between two chunks; `end`: no chunk is left. */
-static void rendezvous(Cx *cx, int boundary, int end) {
-    Search *g = cx->g;
-    write_out(cx);
-    pthread_mutex_lock(&g->lock);
-    U turn = g->turns;
-    g->arrived++;
-    g->at_boundary += boundary;
-    g->at_end += end;
-    if (g->arrived == g->o.threads) {
-        pthread_mutex_unlock(&g->lock); /* findings lock too */
-        take_turn(g);
-        pthread_mutex_lock(&g->lock);
-        g->arrived = g->at_boundary = g->at_end = 0;
-        g->turns++;
-        pthread_cond_broadcast(&g->turn);
-    } else
-        while (g->turns == turn) pthread_cond_wait(&g->turn, &g->lock);
-    pthread_mutex_unlock(&g->lock);
-}
-
-#endif

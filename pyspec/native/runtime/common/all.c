@@ -1,0 +1,20 @@
+/* What is the same for all models: compiled once, with optimization, and linked into each (search/build.py). */
+#include "../base.h"
+#include "../cx.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+FN Cx *cx_of(const Search *g, int thread) { return (Cx *)((char *)g->cx + (U)thread * g->cx_bytes); }
+
+#include "table.c"
+#include "log.c"
+#include "memo.c"
+#include "spill.c"
+#include "levels.c"
+#include "threads.c"
+#include "api.c"
+#include "symmetry.c"
+#include "cycles.c"

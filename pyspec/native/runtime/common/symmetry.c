@@ -1,0 +1,196 @@
+/* The representative of a state under permutations of sorts: see codegen/symmetry.py. */
+#include "../symmetry.h"
+
+/* The number of a permutation: the ranks in lexicographic order of its parts, combined. */
+FN int perm_rank(const Symmetry *y, const Perm *p) {
+    int all = 0;
+    for (int k = 0; k < y->sorts; k++)
+        for (int i = 0, n = y->size[k]; i < n; i++) {
+            int less = 0;
+            for (int j = i + 1; j < n; j++) less += p->to[k][j] < p->to[k][i];
+            all = all * (n - i) + less;
+        }
+    return all;
+}
+
+/* The permutation with a number. */
+static Perm perm_numbered(const Symmetry *y, int number) {
+    Perm p;
+    p.number = number;
+    for (int k = y->sorts - 1; k >= 0; k--) {
+        int n = y->size[k], digit[64], free[64];
+        for (int i = n - 1; i >= 0; i--) {
+            digit[i] = number % (n - i);
+            number /= n - i;
+        }
+        for (int i = 0; i < n; i++) free[i] = i;
+        for (int i = 0; i < n; i++) {
+            p.to[k][i] = (uint8_t)free[digit[i]];
+            for (int j = digit[i]; j + 1 < n - i; j++) free[j] = free[j + 1];
+        }
+    }
+    return p;
+}
+
+void fill_images(const Symmetry *y, uint16_t *to, U codes, U (*image)(U, const Perm *)) {
+    for (int i = 0; i < y->perms; i++) {
+        Perm p = perm_numbered(y, i);
+        for (U a = 0; a < codes; a++) *to++ = (uint16_t)image(a, &p);
+    }
+}
+
+void fill_signatures(const Symmetry *y, U *to, U most, U codes, U (*sign)(U, int, U, const Classes *)) {
+    for (int k = 0; k < y->sorts; k++)
+        for (U e = 0; e < (U)y->size[k]; e++)
+            for (U a = 0; a < codes; a++) to[((U)k * most + e) * codes + a] = sign(a, k, e, NULL);
+}
+
+typedef struct {
+    int order[MOST_SORTS][64];  /* elements by signature: order[k][position] */
+    int first[MOST_SORTS * 64]; /* runs of elements still tied: sort, first position, length */
+    int sort[MOST_SORTS * 64];
+    int length[MOST_SORTS * 64];
+    int ties;
+    U tied[MOST_SORTS];
+} Order;
+
+/* Sort the elements of each sort by class. Returns whether some have the same one: o->tied has their bits. */
+static int order_by_class(const Symmetry *y, const Classes *c, Order *o) {
+    U any = 0;
+    for (int k = 0; k < y->sorts; k++) {
+        const U *of = c->of[k];
+        int *order = o->order[k];
+        U tied = 0;
+        for (int e = 0; e < y->size[k]; e++) {
+            int i = e;
+            for (; i > 0 && of[order[i - 1]] > of[e]; i--) order[i] = order[i - 1];
+            order[i] = e;
+            if (i && of[order[i - 1]] == of[e]) tied |= (U)1 << e | (U)1 << order[i - 1];
+        }
+        any |= o->tied[k] = tied;
+    }
+    return any != 0;
+}
+
+/* Tell the tied elements apart by their signatures, in which the others are known by class or (NULL) not at all. */
+static int refine(const Symmetry *y, const S *s, const Classes *others, Classes *c, Order *o) {
+    Classes more;
+    for (int k = 0; k < y->sorts; k++)
+        for (U m = o->tied[k]; m; m &= m - 1) more.of[k][lowest(m)] = y->signature(s, k, (U)lowest(m), others);
+    for (int k = 0; k < y->sorts; k++)
+        for (U m = o->tied[k]; m; m &= m - 1) c->of[k][lowest(m)] += more.of[k][lowest(m)] >> 16;
+    return order_by_class(y, c, o);
+}
+
+static int is_identity(const Symmetry *y, const Order *o) {
+    for (int k = 0; k < y->sorts; k++)
+        for (int i = 0; i < y->size[k]; i++)
+            if (o->order[k][i] != i) return 0;
+    return 1;
+}
+
+static void perm_of(const Symmetry *y, const Order *o, Perm *p) {
+    for (int k = 0; k < y->sorts; k++)
+        for (int i = 0; i < y->size[k]; i++) p->to[k][o->order[k][i]] = (uint8_t)i;
+    if (y->perms) p->number = perm_rank(y, p);
+}
+
+static unsigned pack_permuted(const Symmetry *y, const S *s, const Order *o, U *w) {
+    Perm p;
+    perm_of(y, o, &p);
+    return y->pack(s, &p, w);
+}
+
+/* Whether exchanging elements a and b of sort k leaves the state as it is. */
+static int interchangeable(const Symmetry *y, const S *s, int k, int a, int b, const U *packed, unsigned n) {
+    Perm p;
+    U w[y->words];
+    for (int j = 0; j < y->sorts; j++)
+        for (int i = 0; i < y->size[j]; i++) p.to[j][i] = (uint8_t)i;
+    p.to[k][a] = (uint8_t)b;
+    p.to[k][b] = (uint8_t)a;
+    if (y->perms) p.number = perm_rank(y, &p);
+    return y->pack(s, &p, w) == n && !memcmp(w, packed, n * sizeof(U));
+}
+
+/* The runs of tied elements. Elements that can be exchanged get one number; returns how many runs have several. */
+static int find_ties(const Symmetry *y, const S *s, const Classes *c, Order *o, int kinds[][64], const U *packed, unsigned n) {
+    o->ties = 0;
+    for (int k = 0; k < y->sorts; k++)
+        for (int i = 0, j; i < y->size[k]; i = j) {
+            for (j = i + 1; j < y->size[k] && c->of[k][o->order[k][j]] == c->of[k][o->order[k][i]]; j++) {}
+            int kind = 0;
+            for (int x = i; x < j; x++) {
+                kinds[k][o->order[k][x]] = -1;
+                for (int z = i; z < x && kinds[k][o->order[k][x]] < 0; z++)
+                    if (interchangeable(y, s, k, o->order[k][z], o->order[k][x], packed, n))
+                        kinds[k][o->order[k][x]] = kinds[k][o->order[k][z]];
+                if (kinds[k][o->order[k][x]] < 0) kinds[k][o->order[k][x]] = kind++;
+            }
+            if (kind < 2) continue;
+            o->sort[o->ties] = k;
+            o->first[o->ties] = i;
+            o->length[o->ties++] = j - i;
+        }
+    return o->ties;
+}
+
+/* The next arrangement of the kinds of a run in lexicographic order; 0 (and the first one again) after the last. */
+static int next_arrangement(int *run, int n, const int *kind) {
+    int i = n - 2;
+    while (i >= 0 && kind[run[i]] >= kind[run[i + 1]]) i--;
+    int more = i >= 0;
+    if (more) {
+        int j = n - 1;
+        while (kind[run[j]] <= kind[run[i]]) j--;
+        int t = run[i]; run[i] = run[j]; run[j] = t;
+    }
+    for (int a = i + 1, b = n - 1; a < b; a++, b--) { int t = run[a]; run[a] = run[b]; run[b] = t; }
+    return more;
+}
+
+static void sort_by_kind(int *run, int n, const int *kind) {
+    for (int i = 1; i < n; i++) {
+        int x = run[i], j = i;
+        for (; j > 0 && kind[run[j - 1]] > kind[x]; j--) run[j] = run[j - 1];
+        run[j] = x;
+    }
+}
+
+#define MOST_ARRANGEMENTS 50000 /* beyond, some state of the orbit has to do: less is reduced, nothing is lost */
+
+/* Every arrangement of the ties is tried. */
+static unsigned least_packed(const Symmetry *y, const S *s, Order *o, int kinds[][64], U *w) {
+    U other[y->words];
+    unsigned n = 0, tried = 0;
+    for (int t = 0; t < o->ties; t++)
+        sort_by_kind(o->order[o->sort[t]] + o->first[t], o->length[t], kinds[o->sort[t]]);
+    for (int t = 0; (t < o->ties && ++tried < MOST_ARRANGEMENTS) || !n;) {
+        unsigned m = pack_permuted(y, s, o, other);
+        int less = !n;
+        if (n && m != n) less = m < n;
+        else if (n)
+            for (unsigned i = 0; i < n; i++)
+                if (other[i] != w[i]) { less = other[i] < w[i]; break; }
+        if (less) {
+            memcpy(w, other, m * sizeof(U));
+            n = m;
+        }
+        for (t = 0; t < o->ties; t++)
+            if (next_arrangement(o->order[o->sort[t]] + o->first[t], o->length[t], kinds[o->sort[t]])) break;
+        if (t == o->ties) break;
+    }
+    return n;
+}
+
+/* w holds s, packed into n words, and afterwards its representative. Each means is used only if the cheaper ones leave a tie. */
+unsigned canonical(const Symmetry *y, const S *s, U *w, unsigned n) {
+    Classes c;
+    Order o;
+    int kinds[MOST_SORTS][64];
+    y->own_signatures(s, &c);
+    if (order_by_class(y, &c, &o) && refine(y, s, NULL, &c, &o) && find_ties(y, s, &c, &o, kinds, w, n) &&
+        refine(y, s, &c, &c, &o) && find_ties(y, s, &c, &o, kinds, w, n))
+        return least_packed(y, s, &o, kinds, w);
+    return is_identity(y, &o) ? n : pack_permuted(y, s, &o, w);
+}

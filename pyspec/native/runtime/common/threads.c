@@ -1,0 +1,84 @@
+/* The threads of a search, and their meeting point. */
+
+/* Stop, but first save what a resumed search needs, if the search is to be saved. */
+void stop_saved(Search *g, int reason) {
+    if (g->stop) return;
+    if (!g->o.checkpoint) { __atomic_store_n(&g->stop, reason, __ATOMIC_RELAXED); return; }
+    g->stop_saved = reason;
+    __atomic_fetch_or(&g->want, WANT_CHECKPOINT, __ATOMIC_RELAXED);
+}
+
+/* What the last thread to arrive does while all the others wait. */
+static void take_turn(Search *g) {
+    int all = (int)g->o.threads;
+    if (g->want & WANT_START) { /* only when all threads have come: none may leave its waiting loop before */
+        g->want &= ~WANT_START;
+        g->started = 1;
+    }
+    if (g->want & WANT_ROOM) {
+        g->want &= ~WANT_ROOM;
+        make_room(g);
+    }
+    if ((g->want & WANT_CHECKPOINT) && g->at_boundary == all && !g->stop) {
+        __atomic_fetch_and(&g->want, ~WANT_CHECKPOINT, __ATOMIC_RELAXED);
+        checkpoint(g);
+        if (g->stop_saved && !g->stop) g->stop = g->stop_saved;
+    }
+    if ((g->want & WANT_PAUSE) && g->at_boundary == all) {
+        __atomic_fetch_and(&g->want, ~WANT_PAUSE, __ATOMIC_RELAXED);
+        g->paused = 1;
+    }
+    if (g->at_end == all && level_end(g)) g->done = 1;
+    if (g->o.max_states && g->distinct + g->pending >= g->o.max_states && !g->done) stop_saved(g, S_STATES);
+}
+
+/* Wait for all threads; the last one does what is to be done. `boundary`: between two chunks; `end`: no chunk is left. */
+void rendezvous(Cx *cx, int boundary, int end) {
+    Search *g = cx->g;
+    write_out(cx);
+    pthread_mutex_lock(&g->lock);
+    U turn = g->turns;
+    g->arrived++;
+    g->at_boundary += boundary;
+    g->at_end += end;
+    if (g->arrived == g->o.threads) {
+        pthread_mutex_unlock(&g->lock); /* findings lock too */
+        take_turn(g);
+        pthread_mutex_lock(&g->lock);
+        g->arrived = g->at_boundary = g->at_end = 0;
+        g->turns++;
+        pthread_cond_broadcast(&g->turn);
+    } else
+        while (g->turns == turn) pthread_cond_wait(&g->turn, &g->lock);
+    pthread_mutex_unlock(&g->lock);
+}
+
+static void start_level(Cx *cx) {
+    Search *g = cx->g;
+    if (cx == g->cx) {
+        first_level(cx);
+        __atomic_fetch_or(&g->want, WANT_START, __ATOMIC_RELAXED);
+        rendezvous(cx, 0, 0);
+    } else
+        while (!g->started) rendezvous(cx, 0, 0);
+}
+
+static void *worker(void *arg) {
+    Cx *cx = arg;
+    Search *g = cx->g;
+    Chunk c;
+    if (!g->o.resume && !g->started) start_level(cx);
+    while (!g->done && !g->paused) {
+        int more = take_chunk(cx, &c);
+        if (more) {
+            process_chunk(cx, c, 1);
+            if (LIKELY(!(__atomic_load_n(&g->want, __ATOMIC_RELAXED) & (WANT_CHECKPOINT | WANT_PAUSE)))) continue;
+        }
+        drain(cx);
+        rendezvous(cx, 1, !more);
+    }
+    pthread_mutex_lock(&g->lock);
+    if (!--g->running) pthread_cond_broadcast(&g->finished);
+    pthread_mutex_unlock(&g->lock);
+    return NULL;
+}

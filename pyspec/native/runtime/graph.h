@@ -1,0 +1,44 @@
+/* The graph that live.h builds and common/cycles.c searches. */
+#ifndef PYSPEC_GRAPH_H
+#define PYSPEC_GRAPH_H
+
+#define UNFAIR 0xffff
+#define BLOCKED 0xffffffffu
+#define LABEL_SLOTS ((U)1 << 18)
+#define LABEL_WORDS 1024
+enum { M_INITIAL = 1, M_INSIDE = 2, M_START = 4, M_FAIR = 8, M_MUST = 16, M_GOAL = 32 };
+enum { EVENTUALLY, ALWAYS_EVENTUALLY, EVENTUALLY_ALWAYS, LEADS_TO, EVENTUALLY_ALWAYS_STEPS };
+enum { WEAK, STRONG, BREAKS }; /* a label: weakly fair, strongly fair, or of steps that break a formula */
+enum { L_MEMORY = -1, L_ERROR = -2, L_UNKNOWN_STATE = -3, L_LABELS = -4, L_SPILLED = -5, L_LOG = -6 };
+
+typedef uint32_t N;
+typedef struct { N *state, n; } Pending;
+
+typedef struct Live {
+    Search *g;
+    Cx *cx;
+    N n, built;
+    int reduced; /* by partial order */
+    int fault; /* one of L_ */
+    U *at;     /* by state: position in the log */
+    N *slot;   /* by slot of the table: the state */
+    U *edge, edges, room; /* edge[s] .. edge[s + 1] - 1 are the edges of s */
+    N *target;
+    uint16_t *label;
+    U *hash; /* labels by hash, and the number of each */
+    N *name, labels;
+    uint8_t *strong;
+    uint8_t *truth[2]; /* bit s of row c: whether the c-th formula holds in s; the second ones for "leads to" */
+    size_t row;
+    uint8_t *mark;
+    N *part, *num, *low, *stack, *frame;
+    U *next;
+    N last;   /* the last part given out */
+    N breaks; /* the label that the run must take again and again, or UNFAIR */
+} Live;
+
+uint16_t live_label(Live *l, U hash, int strong);
+void live_add(Live *l, N to, uint16_t label);
+N live_breaking(Live *l, U formula);
+
+#endif
