@@ -17,7 +17,7 @@ setup:           ## make .venv with the pinned dependencies (repeats only when t
 	@sh .ci/setup
 
 check: setup     ## check every specification (models named ci...) and run every flaw; one table at the end
-	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SPECS)
+	@$(PYTHON_BIN) -m pyspec check --flaws --named-only -m 'ci*' $(SPECS)
 
 test: setup lint ## lint, types, all but the slow tests
 	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not slow and not bench$(REDIS)"

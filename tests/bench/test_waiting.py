@@ -17,7 +17,7 @@ def ran(words: str, **environment: str):
 
 def test_library(tmp_path, publish):
     for cache in ("empty cache", "unchanged"):
-        found, cpu, wall = ran("check --flaws -m ci* specs", PYSPEC_CACHE=str(tmp_path))
+        found, cpu, wall = ran("check --flaws --named-only -m ci* specs", PYSPEC_CACHE=str(tmp_path))
         flaws = sum(len(group["flaws"]) for group in found["flaws"])
         print(f"{cache:12} {len(found['results'])} models, {flaws} flaws: {wall:6.1f} s, {cpu:6.1f} CPU s")
     publish("The library")

@@ -36,3 +36,12 @@ def test_any_property_counts_where_flaws_are_searched(pyspec_command: Any) -> No
             found = flaws(pyspec_command, text, arguments)
             assert [f["verdict"] for f in found.values()] == ["not clean", "not clean"]
             assert found["hurts"]["clean"]["violated"] == ["tidy"]
+
+
+def test_named_only_leaves_out_what_no_flaw_names(pyspec_command: Any) -> None:
+    for arguments in ("flaws --named-only spec.pspec --json", "check --flaws --named-only spec.pspec --json"):
+        assert {f["verdict"] for f in flaws(pyspec_command, SPEC, arguments).values()} == {"caught"}
+        assert flaws(pyspec_command, SPEC)["hurts"]["verdict"] == "not clean"
+        broken = flaws(pyspec_command, SPEC.replace("MOST = 5", "MOST = 6"), arguments)
+        assert (broken["hurts"]["verdict"], broken["hurts"]["clean"]["violated"]) == ("not clean", ["small"])
+    assert "needs --flaws" in pyspec_command("check --named-only spec.pspec", SPEC).err

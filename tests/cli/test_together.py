@@ -60,3 +60,40 @@ def test_one_library_serves_searches_with_and_without_reduction_by_symmetry() ->
     assert (
         found(request, None, spec, group)["distinct"] == found(replace(request, symmetry=False), None, spec)["distinct"]
     )
+
+
+UNEVEN = """protocol p
+const STEP: int = 1
+var x: 0..9 = 0
+flaw jumps violates small
+flaw claims violates small
+flaw divides violates small
+flaw stays violates ends
+action jump:
+    when jumps
+    x = 9
+action divide:
+    when divides
+    x = 1 // x
+fair action up:
+    when x < 4
+    x += STEP
+invariant small: x > (1 if claims else 7) implies x < 3
+liveness ends: eventually x == (5 if stays else 4)
+model ci: STEP = 1
+model ci_two: STEP = 2
+"""
+
+
+def test_models_with_other_constants_actions_and_properties_share_a_library(tmp_path: Any) -> None:
+    (path := tmp_path / "p.pspec").write_text(UNEVEN)
+    spec, plain, group = load(str(path)), Request(str(path), use_cache=False), Together()
+    requests = [plain, replace(plain, model="ci_two"), *(replace(plain, flaws=(f.name,)) for f in spec.flaws)]
+    for one in requests:
+        group.add(*prepared(one, spec)[:2])
+    assert len(group.groups) == 1
+    for one in requests:
+        assert group.of(*prepared(one, spec)[:2])
+        shared, alone = found(one, None, spec, group), found(one, None, spec)
+        for key in ("verdict", "distinct", "generated", "properties", "actions", "warnings", "errors"):
+            assert shared[key] == alone[key], (one, key)

@@ -38,3 +38,10 @@ def test_the_same_with_and_without(name, model, flaw, monkeypatch):
 def test_a_guard_that_is_tested_early_neither_hides_nor_adds_an_error(claim, fails):
     result = check(instantiate(load_text(f"protocol p\nvar x: 0..1 = 0\ninvariant claim: {claim}\n")), fallback=False)
     assert (result.error is not None) == fails
+
+
+@pytest.mark.parametrize(("domain", "guard", "fails"), [("empty", "1 // x > 0", False), ("0..1 // x", "x > 0", True)])
+def test_nor_does_a_guard_of_an_action(domain, guard, fails):
+    text = f"protocol p\nvar x: 0..1 = 0\nvar empty: set[0..1] = {{}}\naction a(b in {domain}):\n"
+    result = check(instantiate(load_text(f"{text}    when {guard}\n    x = b\n")), fallback=False)
+    assert (result.error is not None) == fails

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -36,6 +37,7 @@ from pyspec.cli.running.runner import Request, models, run
 @click.option("--checkpoint", metavar="DIR", help="Save the search in DIR from time to time, and when it is stopped.")
 @click.option("--resume", metavar="DIR", help="Go on with the search saved in DIR, and save it there again.")
 @click.option("--flaws", "with_flaws", is_flag=True, help="Then run every declared flaw, as `pyspec flaws` does.")
+@options.named_only_option()
 @click.option("--junit", "junit_file", metavar="FILE", help="Write the outcome as JUnit XML.")
 @click.option("--sarif", "sarif_file", metavar="FILE", help="Write what is wrong as SARIF, with places in the text.")
 @click.option("--github", is_flag=True, help="Print annotations for GitHub, and append to its job summary.")
@@ -96,6 +98,8 @@ def checked(
     base = Request("", symmetry=not no_symmetry, use_cache=not no_cache, only=only or None, **asked)  # type: ignore[arg-type]
     if update_snapshot and not snapshot:
         raise click.UsageError("--update-snapshot needs --snapshot FILE")
+    if base.named_only and not with_flaws:
+        raise click.UsageError("--named-only needs --flaws")
     console = make_console()
     mine = shard.share(paths) if shard else paths
     found = searched(mine, base, as_json, dict(budgets), with_flaws)
@@ -250,7 +254,12 @@ def one_search(files: int, asked: dict[str, object]) -> None:
 def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> list[Report]:
     """The report on the flaws of one file, then those for its models. In this order one compiled text serves them all,
     and the search that flaws are compared with is that of the model: its verdict is known by then."""
-    flaws, *_ = check_flaws(path, base, quiet=True)
+    along: list[Request] = []
+    plain = replace(base, path=path, named_only=False)
+    if plain == Request(path, model=base.model, threads=base.threads) and not budgets:  # complete, and then cached
+        with suppress(SpecError, OSError):  # which the search of the models tells
+            along = [replace(plain, model=model) for model in models(path, base)]
+    flaws, *_ = check_flaws(path, base, True, along)
     reports = check_models(path, base, budgets)
     return [flaws, *(r if flaws.get("cached") or r["verdict"] == "error" else {**r, "cached": False} for r in reports)]
 
@@ -259,7 +268,7 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
     """The reports for the models of one file; mistakes in it are a report, too, so that other files get their turn."""
     progress = progress_line(quiet=quiet)
     try:
-        requests = [replace(base, path=path, model=model) for model in models(path, base)]
+        requests = [replace(base, path=path, model=model, named_only=False) for model in models(path, base)]
         if budgets:
             from pyspec.cli.running.budgets import run_within
 
@@ -279,11 +288,11 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
             progress.close()
 
 
-def check_flaws(path: str, base: Request, quiet: bool) -> list[Report]:
+def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] = ()) -> list[Report]:
     """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
     from pyspec.cli.commands.flaws import run_flaws
 
-    return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet)]
+    return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]
 
 
 def tell(console: Console, report: Report, strict: bool) -> None:

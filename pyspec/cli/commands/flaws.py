@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 )
 @options.const_option()
 @click.option("--flaw", "flaws", multiple=True, metavar="NAME", help="Only this flaw. Repeatable.")
+@options.named_only_option()
 @options.search_options()
 @click.option("--trace", is_flag=True, help="Print the counterexample of each flaw.")
 @shards.option()
@@ -77,8 +78,9 @@ def show(groups: Sequence[Report], trace: bool = False) -> None:
         console.print("no flaw is declared")
 
 
-def run_flaws(path: str, base: Request, quiet: bool) -> Report:
-    """All flaws of one specification: how each was caught. Kept in the cache as a whole, too."""
+def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] = ()) -> Report:
+    """All flaws of one specification: how each was caught. Kept in the cache as a whole, too, and so are the reports of
+    `models`, which are searched along with them."""
     from pyspec.cli.running import cache, runner
 
     name = cache.key(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
@@ -89,7 +91,7 @@ def run_flaws(path: str, base: Request, quiet: bool) -> Report:
         spec = runner.load(path)
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
         files = {**{file: cache.digest(file) for file in spec.files}, **before}
-        found = Campaign(spec, replace(base, path=path), quiet).run(chosen)
+        found = Campaign(spec, replace(base, path=path), quiet, models).run(chosen)
     except SpecError as wrong:
         return {**of_errors(wrong.diagnostics, path), "protocol": path, "flaws": []}
     code = exits.worst(_code(f["verdict"]) for f in found)
@@ -106,8 +108,9 @@ def _code(verdict: str) -> int:
 class Campaign:
     """The searches for the flaws of one specification; the searches without a flaw are shared between flaws."""
 
-    def __init__(self, spec: Spec, base: Request, quiet: bool) -> None:
-        self.spec, self.base, self.quiet = spec, base, quiet
+    def __init__(self, spec: Spec, base: Request, quiet: bool, models: Sequence[Request] = ()) -> None:
+        self.spec, self.base, self.quiet = spec, replace(base, named_only=False), quiet
+        self._named_only, self._models = base.named_only, models
         self._clean: dict[object, Report] = {}
         self._together: Together | None = None
 
@@ -118,6 +121,8 @@ class Campaign:
         instantiate(self.spec, self.base.model, dict(self.base.consts), self.base.flaws)  # are the names right?
         if self.base.engine != "python":
             self._together = self._compiled_together(flaws)
+        for request in self._models:
+            self._clean[request.model, (), (), None] = self._search(request)
         return [self.outcome(flaw) for flaw in flaws]
 
     def _compiled_together(self, flaws: Sequence[Flaw]) -> Together:
@@ -126,7 +131,9 @@ class Campaign:
         from pyspec.cli.running.together import Together
 
         together = Together()
-        for request in dict.fromkeys(one for flaw in flaws for one in reversed(self._requests(flaw))):
+        pairs = [self._requests(flaw) for flaw in flaws]
+        controls = {_key(pair[1], flaw): pair[1] for flaw, pair in reversed(list(zip(flaws, pairs, strict=True)))}
+        for request in dict.fromkeys([*self._models, *controls.values(), *(pair[0] for pair in pairs)]):
             instance, first, _ = together.prepared[request] = prepared(request, self.spec)
             together.add(instance, first)
         return together
@@ -142,10 +149,14 @@ class Campaign:
         kinds = {*(LIVENESS if flaw.overrides else ()), *(("reachable",) if self._bounded(flaw) else ())}
         left_out = self._expected(model) | {p.name for p in self.spec.properties if p.kind in kinds}
         without = tuple(sorted(left_out - set(flaw.violates)))
-        return (
-            replace(request, flaws=(flaw.name,), only=flaw.violates, keep_going=len(flaw.violates) > 1),
-            replace(request, flaws=(), only=None, without=without),
-        )
+        flawed = replace(request, flaws=(flaw.name,), only=flaw.violates, keep_going=len(flaw.violates) > 1)
+        control = replace(request, flaws=(), only=None)
+        if control in self._models and not self._expected(model):
+            return flawed, control
+        if not self._named_only:
+            return flawed, replace(control, without=without)
+        alike = (f for f in self.spec.flaws if (self.base.model or f.model, f.overrides) == (model, flaw.overrides))
+        return flawed, replace(control, only=tuple(sorted({name for f in alike for name in f.violates} - set(without))))
 
     def _bounded(self, flaw: Flaw) -> bool:
         """Whether goals may be out of reach: in a model that the flaw asks for, or within other bounds than those of
@@ -156,7 +167,9 @@ class Campaign:
         """One flaw: its search, the search without it, and what they say together."""
         with_flaw, without = self._requests(flaw)
         flawed, clean = self._search(with_flaw), self._without(without, flaw)
-        already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated"]  # any property counts
+        goals = {p.name for p in self.spec.properties if p.kind == "reachable" and self._bounded(flaw)}
+        excused = goals - set(flaw.violates)
+        already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated" and p["name"] not in excused]
         violated = {p["name"]: p["trace"] for p in flawed["properties"] if p["verdict"] == "violated"}
         traces = [t for name in flaw.violates if (t := violated.get(name))]
         return {
@@ -192,7 +205,7 @@ class Campaign:
 
     def _without(self, request: Request, flaw: Flaw) -> Report:
         """The search without a flaw, shared by the flaws that have the same bounds."""
-        asked = (request.model, flaw.overrides, request.without)
+        asked = _key(request, flaw)
         if asked not in self._clean:
             self._clean[asked] = self._search(request)
         return self._clean[asked]
@@ -202,6 +215,10 @@ class Campaign:
         from pyspec.model.instances.instance import choose_model
 
         return {one.name for one in choose_model(self.spec, model).expects if one.kind == "violated"}
+
+
+def _key(control: Request, flaw: Flaw) -> object:
+    return control.model, flaw.overrides, control.without, control.only
 
 
 def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, already: Sequence[str]) -> str:

@@ -69,7 +69,8 @@ def store(name: str, report: dict[str, object], files: dict[str, str]) -> None:
 
 
 def _prune(folder: Path) -> None:
-    records = list(folder.glob("*.json"))
-    if len(records) > KEEP:
+    names = [name for name in os.listdir(folder) if name.endswith(".json")]
+    if len(names) > KEEP:
+        records = [folder / name for name in names]
         for record in sorted(records, key=lambda r: r.stat().st_mtime)[: len(records) - KEEP + KEEP // 10]:
             record.unlink(missing_ok=True)

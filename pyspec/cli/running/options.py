@@ -105,6 +105,12 @@ def model_options(flaw_help: str = "Switch a flaw on. Repeatable.") -> Decorate:
     )
 
 
+def named_only_option() -> Decorate:
+    """--named-only."""
+    told = "Without a flaw, search its model only for the properties that flaws name, not for all."
+    return click.option("--named-only", is_flag=True, help=told)
+
+
 def property_option() -> Decorate:
     """--property: which properties to check."""
     text = "Check this property alone, with a search that ends where it is decided. Repeatable."

@@ -44,6 +44,7 @@ class Request(SearchOptions):
     bounds_of: str | None = None  # a flaw: the model changed as that flaw asks (it is not switched on by this)
     unpinned: bool = False  # no comparison with what the model expects
     soon: bool = False  # somebody waits: try without compiling first
+    named_only: bool = False  # the search without a flaw judges only what flaws name
 
     def decides(self) -> dict[str, object]:
         """What the answer depends on, besides the text of the specification."""
@@ -59,7 +60,7 @@ class Request(SearchOptions):
             "bounds_of": self.bounds_of,
             "unpinned": self.unpinned,
             "keep_going": self.keep_going,
-            **{kind: True for kind in ("partial_order", "bitstate") if getattr(self, kind)},
+            **{kind: True for kind in ("partial_order", "bitstate", "named_only") if getattr(self, kind)},
         }
 
 

@@ -1,4 +1,5 @@
-"""Searches of models that differ only in what their actions do, such as those of flaws: one library for them all."""
+"""Searches of models with the same variables, such as those of flaws: one library for them all, with the actions that
+any of them has and the properties that any of them is asked for."""
 
 from __future__ import annotations
 
@@ -7,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
-from pyspec.model.instances.variants import alike
+from pyspec.model.instances.variants import aligned, may_align
 
 if TYPE_CHECKING:
     from pyspec.cli.running.runner import Prepared, Request
@@ -21,8 +22,8 @@ Shared = tuple["Compiled", int]
 class _Group:
     """Instances that one library serves, reduced by symmetry or not; compiled when the first of them is searched."""
 
-    variants: list[Instance]
-    symmetry: bool
+    variants: list[Instance] = field(default_factory=list)
+    symmetry: bool = False
     compiled: Compiled | None = None
     failed: bool = False
 
@@ -36,42 +37,36 @@ class Together:
 
     def add(self, instance: Instance, options: SearchOptions) -> None:
         """A search that is to come."""
-        symmetry = _symmetry(instance, options)
-        for group in self.groups:
-            if alike(group.variants[0], plain := _as_variant(instance, options, group)):
-                break
-        else:
-            group, plain = _Group([], symmetry), replace(instance, flaws=())
-            self.groups.append(group)
-        group.symmetry |= symmetry
-        if plain not in group.variants:
-            group.variants.append(plain)
+        variant = _as_asked(instance, options)
+        group = next((one for one in self.groups if may_align(one.variants, variant)), None)
+        if group is None:
+            self.groups.append(group := _Group())
+        group.symmetry |= _symmetry(variant, options)
+        group.variants.append(variant)
 
     def of(self, instance: Instance, options: SearchOptions) -> Shared | None:
         """What is compiled for a search, and the number of its variant; None: it has a library of its own."""
-        if options.checkpoint or options.resume:
-            return None  # a saved search goes on with the library that it began with
+        if options.checkpoint or options.resume or options.partial_order or options.bitstate:
+            return None
+        variant = _as_asked(instance, options)
         for group in self.groups:
-            plain = _as_variant(instance, options, group)
-            if plain in group.variants and (group.symmetry or not _symmetry(instance, options)):
-                compiled = _compiled(group)
-                return (compiled, group.variants.index(plain)) if compiled else None
+            for number, one in enumerate(group.variants):
+                same = (one.flaws, one.model) == (variant.flaws, variant.model) and one == variant
+                if same and (group.symmetry or not _symmetry(variant, options)):
+                    compiled = _compiled(group)
+                    return (replace(compiled, made=compiled.made.seen_by(variant)), number) if compiled else None
         return None
 
 
-def _as_variant(instance: Instance, options: SearchOptions, group: _Group) -> Instance:
-    """An instance with the group's text for the properties that its search does not look at."""
-    pairs = zip(instance.spec.properties, group.variants[0].spec.properties, strict=True)
-    properties = tuple(
-        own if options.only is None or own.name in options.only or own.kind == "terminal" else shared
-        for own, shared in pairs
-    )
-    return replace(instance, flaws=(), spec=replace(instance.spec, properties=properties))
+def _as_asked(instance: Instance, options: SearchOptions) -> Instance:
+    """An instance without the properties that its search does not look at."""
+    only = options.only
+    kept = tuple(p for p in instance.spec.properties if only is None or p.name in only or p.kind == "terminal")
+    return replace(instance, spec=replace(instance.spec, properties=kept))
 
 
-def _symmetry(instance: Instance, options: SearchOptions) -> bool:
-    asked = (p for p in instance.spec.properties if options.only is None or p.name in options.only)
-    return options.symmetry and not any(p.kind in LIVENESS for p in asked)
+def _symmetry(variant: Instance, options: SearchOptions) -> bool:
+    return options.symmetry and not any(p.kind in LIVENESS for p in variant.spec.properties)
 
 
 def _compiled(group: _Group) -> Compiled | None:
@@ -81,7 +76,7 @@ def _compiled(group: _Group) -> Compiled | None:
 
     if group.compiled is None and not group.failed:
         try:
-            compiled = compile_variants(group.variants, None, group.symmetry)
+            compiled = compile_variants(aligned(group.variants), None, group.symmetry)
         except (CannotBuild, CannotEmit):
             compiled = None
         group.failed = compiled is None

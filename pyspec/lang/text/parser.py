@@ -140,6 +140,7 @@ def chunks(lines: list[Line]) -> list[list[Line]]:
 
 
 @lru_cache(maxsize=64)  # modules and refined protocols are read for each file that names them
+@lru_cache(maxsize=16)  # many files import the same few
 def parse(source: Source) -> syntax.File:
     """Parse one file.
 

@@ -25,25 +25,16 @@ def symmetric_sorts(
     `extra` holds the expressions of the model (limits, view).
     """
     good, notes = [], []
-    everything = [*bodies(spec), *extra]
+    sorts = {name: sort for name, sort in sorts.items() if not sort.ordered and len(sort.elements or ()) > 1}
+    telling = (core.Lit, core.Choose, core.Fold, core.For)
+    everything = [one for root in (*bodies(spec), *extra) if sorts for one in nodes(root) if isinstance(one, telling)]
     for name, sort in sorts.items():
-        if sort.ordered or len(sort.elements or ()) < 2:
-            continue
-        reason = _reason(everything, sort)
+        reason = next(filter(None, (_named(one, sort) or _order(one, name) for one in everything)), None)
         if reason is None:
             good.append(name)
         else:
             notes.append(f"sort {name} is not reduced by symmetry: {reason}")
     return tuple(good), notes
-
-
-def _reason(everything: list[object], sort: ty.Sort) -> str | None:
-    for root in everything:
-        for node in nodes(root):
-            found = _named(node, sort) or _order(node, sort.name)
-            if found is not None:
-                return found
-    return None
 
 
 def _named(node: object, sort: ty.Sort) -> str | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Sequence
+from graphlib import TopologicalSorter
 from typing import TypeVar
 
 from pyspec.lang import core
@@ -16,6 +17,8 @@ from pyspec.model.instances.instance import Instance
 
 #: A name no specification can use: the number of the variant.
 VARIANT = "(variant)"
+
+_PLAIN = (core.Domain, core.Lit, core.StateVar)
 
 Body = TypeVar("Body")
 Branch = Callable[[core.Expr, Body, Body], Body]
@@ -41,6 +44,41 @@ def combine(instances: Sequence[Instance]) -> Instance | None:
 def alike(one: Instance, other: Instance) -> bool:
     """Whether two instances differ only in bodies of actions and functions."""
     return _frame(one) == _frame(other)
+
+
+def may_align(some: Sequence[Instance], other: Instance) -> bool:
+    """Whether `aligned` takes one more instance of the same specification."""
+    heads = {a.name: a for one in some for a in one.spec.actions}
+    same = all(heads.get(a.name, a).params == a.params for a in other.spec.actions)
+    return same and alike(_bare(some[0]), _bare(other))
+
+
+def aligned(instances: Sequence[Instance]) -> list[Instance]:
+    """Instances made alike: each has the properties of all, and the actions that it lacks as ones that never run."""
+    order: TopologicalSorter[str] = TopologicalSorter()
+    never, properties = {}, list[core.Property]()
+    for one in instances:
+        names = [a.name for a in one.spec.actions]
+        for at, action in enumerate(one.spec.actions):
+            order.add(action.name, *names[:at][-1:])
+            never[action.name] = dataclasses.replace(action, body=(core.When(core.Lit(ty.Bool(), False)),))
+        properties += [p for p in one.spec.properties if p not in properties]
+    names, first, found = list(order.static_order()), instances[0], []
+    for one in instances:
+        actions = tuple(map((never | {a.name: a for a in one.spec.actions}).__getitem__, names))
+        spec = dataclasses.replace(first.spec, actions=actions, functions=one.spec.functions, properties=(*properties,))
+        found.append(dataclasses.replace(first, spec=spec))
+    return found
+
+
+def _bare(instance: Instance) -> Instance:
+    """What `aligned` cannot even out. Parameters are worked out before a body can refuse, so actions whose parameters
+    might fail stay."""
+    spec = instance.spec
+    actions = tuple(a for a in spec.actions if not all(isinstance(p.domain, _PLAIN) for p in a.params))
+    ends = tuple(p for p in spec.properties if p.kind == "terminal")
+    spec = dataclasses.replace(spec, actions=actions, properties=ends, consts=(), refines=())
+    return dataclasses.replace(instance, spec=spec, model=core.Model("", ()), flaws=(), constants={})
 
 
 def _frame(instance: Instance) -> Instance:
@@ -81,6 +119,10 @@ def _either_block(cond: core.Expr, then: core.Block, other: core.Block) -> core.
             shared.append(a)
         elif isinstance(a, core.When) and isinstance(b, core.When):
             shared.append(dataclasses.replace(a, cond=_either_value(cond, a.cond, b.cond)))
+        elif len(then) != len(other) and isinstance(extra := max(then, other, key=len)[0], core.When):
+            passed = dataclasses.replace(extra, cond=core.Lit(ty.Bool(), True))
+            then, other = (then, (passed, *other)) if len(then) > len(other) else ((passed, *then), other)
+            continue
         else:
             break
         then, other = then[1:], other[1:]

@@ -1,4 +1,4 @@
-"""Conditions of nested quantifiers that can be tested before the inner loops begin."""
+"""Conditions of nested quantifiers, and guards of actions, that can be tested before the inner loops begin."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.model.instances.walk import locals_in, nodes
-from pyspec.native.codegen.emitter import Em
+from pyspec.native.codegen.emitter import Em, captured
 
 MOST_NODES = 14  # of a condition that is written twice
 
@@ -28,6 +28,23 @@ def early_guards(em: Em, outer: core.Quant) -> Iterator[core.Expr]:
         used = locals_in(guard)
         if outer.var in used and not inner & used and sum(1 for _ in nodes(guard)) <= MOST_NODES:
             yield guard
+
+
+def hoisted(em: Em, body: core.Block, inner: tuple[core.Param, ...]) -> tuple[core.Block, int]:
+    """Tests the first guards of an action that need none of its `inner` parameters, unless something can fail. Gives
+    the rest of the body, and the number of blocks that were opened."""
+    opened, names = 0, {p.name for p in inner}
+    plain = em.once and all(isinstance(p.domain, core.Domain | core.Lit | core.StateVar) for p in inner)
+    while plain and body and isinstance(body[0], core.When):
+        first, *rest = _conjuncts(body[0].cond)
+        if names & locals_in(first):
+            break
+        lines, value = captured(em, first)
+        if id(first) in em.can_fail:
+            break
+        em.out += [*lines, f"if ({value.text}) {{"]
+        body, opened = (*map(core.When, rest), *body[1:]), opened + 1
+    return body, opened
 
 
 _GUARDED = {"all": "implies", "exists": "and"}

@@ -17,6 +17,7 @@ from pyspec.native.codegen.check import Checks
 from pyspec.native.codegen.convert import convert
 from pyspec.native.codegen.emitter import Em, V, emit, truth
 from pyspec.native.codegen.expressions import EXPRESSIONS, emit_as
+from pyspec.native.codegen.guards import hoisted
 from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
 from pyspec.native.codegen.liveness import Lively, formulas, label, lively
 from pyspec.native.codegen.operators import OPERATORS
@@ -62,6 +63,8 @@ class Generated:
 
 class Model:
     """Writes the C of one instance."""
+
+    HOISTS = True
 
     def __init__(self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = ()) -> None:
         self.instance, self.spec, self.classes = instance, instance.spec, classes
@@ -234,19 +237,21 @@ class Model:
         run = Run(number, done)
         w = Statements(em, run, again=splits_in_loop(action.body))
 
-        def params(position: int) -> None:
+        def params(position: int, body: core.Block) -> None:
             if position == len(action.params):
                 with self.around(number):
-                    w.action(action.body, lambda: done(run))
+                    w.action(body, lambda: done(run))
                 return
             em.state = "c"
             p = action.params[position]
+            body, opened = hoisted(em, body, action.params[position:]) if self.HOISTS else (body, 0)
             with over(em, p.domain) as item, em.bound(p.name, copy_of(em, item)):
-                params(position + 1)
+                params(position + 1, body)
+            em.line("}" * opened)
 
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
-            params(0)
+            params(0, action.body)
         self.function(f"static void action_{number}(Cx *cx) /* {action.name} */", em.kept(lines))
 
     def around(self, action: int) -> AbstractContextManager[None]:

@@ -16,6 +16,8 @@ from pyspec.native.reduction.transitions import NUMBER, transitions
 class ReducedModel(Model):
     """Writes the C of one instance for a search with partial-order reduction."""
 
+    HOISTS = False  # every transition says how many of its guards hold
+
     def __init__(self, instance: Instance, symmetry: bool) -> None:
         self.transitions = transitions(instance)
         spec = replace(instance.spec, actions=tuple(one.action for one in self.transitions.actions))

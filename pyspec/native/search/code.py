@@ -14,7 +14,7 @@ from pyspec.native.search.build import CannotBuild, Library, build, known
 
 #: Processor seconds that the searches of a draft may take in all, and for each character of the text: by then
 #: optimizing would have paid.
-PATIENCE, PER_CHARACTER = 0.2, 15e-6
+PATIENCE, PER_CHARACTER = 0.05, 35e-6
 #: A model that expects so many states is optimized at once.
 MANY = 500_000
 

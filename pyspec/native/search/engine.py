@@ -205,7 +205,7 @@ def raise_failure(state: Progress) -> None:
 
 def c_options(asked: SearchOptions, made: Generated, folder: str, variant: int = 0) -> Options:
     """The options of a search as C reads them; they refer to `folder`, which the caller keeps."""
-    wanted = [asked.only is None or p.name in asked.only for p in made.properties]
+    wanted = [(asked.only is None or p.name in asked.only) and p not in made.foreign for p in made.properties]
     deadlock = made.deadlock is not None and (asked.only is None or made.deadlock.name in asked.only)
     return Options(
         threads=asked.threads or 1,

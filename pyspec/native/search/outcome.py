@@ -34,7 +34,7 @@ def outcome(
     ended = cut or partial or state.generated == 0
     wanted = options.only
     whole = exhaustive(limited=bool(state.outside), viewed=instance.view is not None)
-    numbers = {prop.name: n for n, prop in enumerate([*made.properties, *([made.deadlock] if made.deadlock else [])])}
+    numbers = {p.name: n for n, p in enumerate([*made.properties, made.deadlock]) if p and p not in made.foreign}
     results = tuple(
         _property(prop, numbers[prop.name], traces, ended, whole)
         for prop in instance.spec.properties
@@ -68,7 +68,7 @@ def outcome(
         seconds=seconds,
         compile_seconds=compiled.seconds,
         properties=results,
-        actions=tuple(ActionCount(a.name, n, a.span) for a, n in zip(instance.spec.actions, fired, strict=True)),
+        actions=tuple(ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.spec.actions),
         warnings=_vacuous(compiled, cover, results),
         error=error,
         error_trace=problem[1] if problem else None,
@@ -118,7 +118,7 @@ def _property(prop: core.Property, number: int, traces: Traces, ended: bool, who
 def _vacuous(compiled: Compiled, cover: list[bool], results: tuple[PropertyResult, ...]) -> tuple[Diagnostic, ...]:
     holding = {r.name for r in results if r.verdict == "holds"}
     never = (one for one, seen in zip(compiled.made.cover, cover, strict=True) if not seen)
-    return tuple(one.warning() for one in never if one.prop.name in holding)
+    return tuple(one.warning() for one in never if one.prop.name in holding and one.prop not in compiled.made.foreign)
 
 
 def _collision(bits: int, instance: Instance, state: Progress) -> float:

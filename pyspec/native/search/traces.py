@@ -13,7 +13,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
 from pyspec.model.traces.trace import Trace
 from pyspec.native.codegen.emitter import KINDS
-from pyspec.native.codegen.layout import decode_state
+from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.codegen.model import Generated
 from pyspec.native.search.library import Finding, Search
 
@@ -27,6 +27,7 @@ class Traces:
 
     def __init__(self, instance: Instance, made: Generated, search: Search) -> None:
         self.instance, self.made, self.search = instance, made, search
+        self._known: Known = {}
         decided = {prop.name for number, prop in enumerate(made.properties) if search.finding(number)}
         self._needed = None if search.finding(len(made.properties) + 1) else decided  # an error may be in any property
 
@@ -39,7 +40,7 @@ class Traces:
 
     def state(self, words: list[int]) -> State:
         """A packed state as the interpreter's."""
-        return self.machine.state(decode_state(self.made.em, self.made.layout, words))
+        return self.machine.state(decode_state(self.made.em, self.made.layout, words, self._known))
 
     def runs(self, finding: Finding) -> Iterator[list[list[int]]]:
         """Packed states of runs to a finding: to its state, or to the state after its step. With symmetry there may be
@@ -114,8 +115,9 @@ class Traces:
         if not states:
             yield from ((p, None, ()) for p in _raised(self.machine.initial))
             return
-        if 0 <= finding.action < len(self.machine.runners) and not finding.words:
-            yield from self._of_action(self.machine.runners[finding.action], states[-1])
+        if 0 <= finding.action < len(self.made.actions) and not finding.words:
+            runner = next(one for one in self.machine.runners if one.name == self.made.actions[finding.action])
+            yield from self._of_action(runner, states[-1])
         for prop in self.instance.spec.properties:
             yield from ((p, None, ()) for p in _raised(partial(self._evaluate, prop, states)))
         yield from ((p, None, ()) for p in _raised(lambda: self.machine.within_limits(states[-1])))
