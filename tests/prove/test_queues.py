@@ -6,6 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_spec
+from pyspec.prove.conditions.faults import never_disconnect
 from pyspec.prove.engine import Options, prove
 
 ZAB = Path(__file__).parents[2] / "specs/proofs/zab_agreement.pspec"
@@ -102,3 +103,8 @@ def test_mistakes_are_told(spec, right, wrong, said):
 @pytest.mark.slow
 def test_the_agreement_of_zab_is_proved_for_any_size():
     assert prove(load_spec(ZAB)).verdict == "proved"
+
+
+def test_connections_break_where_a_flaw_asks_for_it(spec):
+    asking = spec(PROOF + "flaw breaks violates nothing_is_lost with disconnects <= 1\n")
+    assert never_disconnect(spec()) and not never_disconnect(asking)

@@ -7,6 +7,7 @@ model, and a crash is no counterexample to what it means.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from pyspec.lang import core
@@ -19,14 +20,14 @@ def never_crash(spec: core.Spec) -> tuple[str, ...]:
 
 
 def never_disconnect(spec: core.Spec) -> bool:
-    """Whether every model says `disconnects <= 0`."""
-    return bool(spec.models) and all(
-        any(
-            (one.kind, one.name) == ("budget", "disconnects") and getattr(one.value, "value", None) == 0
-            for one in model.settings
-        )
-        for model in spec.models
-    )
+    """Whether every model says `disconnects <= 0`, and no flaw asks for more."""
+
+    def budgets(settings: Iterable[core.Setting]) -> set[object]:
+        named = (one for one in settings if (one.kind, one.name) == ("budget", "disconnects"))
+        return {getattr(one.value, "value", None) for one in named}
+
+    never = bool(spec.models) and all(budgets(model.settings) == {0} for model in spec.models)
+    return never and all(budgets(flaw.overrides) <= {0} for flaw in spec.flaws)
 
 
 def without_crashes(spec: core.Spec) -> core.Spec:
