@@ -14,6 +14,7 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.layout import decode_state
 from pyspec.native.reduction import transitions
 from pyspec.native.reduction.accesses import Mode
+from pyspec.native.reduction.visible import visible
 from pyspec.native.search import engine
 from pyspec.native.search.library import Search
 from tests.native import random_processes, random_specs
@@ -45,6 +46,7 @@ def kept(instance, options, folder):
         states = [list(words) for *_, words in running.log()]
         ends = {tuple(words) for words in states if not running.successors(words)}
         seen = {decode_state(code.em, code.layout, words)["seen"] for words in states}
+        seen &= {0, 1, 2} if visible(instance)[0] else {2}
         return ends, seen, list(map(bool, running.counters()[0]))
 
 
@@ -129,3 +131,35 @@ def test_a_wrong_independence_shows(tmp_path, monkeypatch):
     assert len(kept(instance, REDUCED, tmp_path)[0]) == 2
     monkeypatch.setattr(transitions, "COMMUTING", {*transitions.COMMUTING, (Mode.APPEND, Mode.APPEND)})
     assert len(kept(instance, REDUCED, tmp_path)[0]) == 1
+
+
+def test_a_sender_that_waits_for_room_commutes_with_the_receiver(tmp_path):
+    text = """protocol p
+var queue: seq[0..9, 4] = []
+var sent: 0..9 = 0
+action put:
+    when sent < 9 and len(queue) < 4
+    queue += [sent]
+    sent += 1
+action get:
+    when queue != []
+    queue = tail(queue)
+"""
+    assert engine.check(made(tmp_path, text), REDUCED).distinct == 2 * 9 + 1
+
+
+def test_a_token_ring_is_one_path_though_handlers_wait_for_their_own_node():
+    instance = instantiate(load_spec(RING.parents[1] / "bench/reduction/token_ring.pspec"))
+    assert engine.check(instance, REDUCED).distinct < 100
+
+
+def test_a_property_sees_only_the_values_that_it_compares_with(tmp_path):
+    text = "protocol p\nvar pc: map[0..2, 0..9] = {p: 0 for p in 0..2}\n"
+    text += "action go(p: 0..2):\n    when pc[p] < 9\n    pc[p] += 1\n"
+    result = engine.check(made(tmp_path, text + "invariant apart: pc[0] != 3 or pc[2] not in {5}\n"), REDUCED)
+    assert result.verdict == "violated" and result.distinct < 400
+
+
+def test_a_false_guard_hides_no_error_before_it(tmp_path):
+    third = "var z: 0..1 = 0\naction c:\n    when y == 1\n    when 1 // x > 0\n    when z == 1\n"
+    assert engine.check(made(tmp_path, TWO.format(ONCE + third)), REDUCED).error

@@ -11,6 +11,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.emitter import emit
 from pyspec.native.codegen.model import Model
 from pyspec.native.reduction.transitions import NUMBER, transitions
+from pyspec.native.reduction.visible import visible
 
 
 class ReducedModel(Model):
@@ -35,21 +36,29 @@ class ReducedModel(Model):
         em.line("if (cx->probing) {")
         em.state = "c"
         em.line(f"cx->passed[cx->transition] = {emit(em, divided.passed).text};")
+        false = [f"!({emit(em, guard).text}) << {at}" for at, guard in enumerate(divided.others)]
+        em.line(f"cx->others[cx->transition] = {' | '.join(false) or 0};")
         em.line("}")
         yield
         em.line("}")
 
     def expand(self) -> None:
-        """With NEEDS, the row of it for each transition and count of guards, and model_visible."""
+        """With NEEDS, its rows for each transition (other guards, then counts of guards), and model_visible."""
         super().expand()
-        needs = self.transitions.needs
+        instead = self.transitions.instead
+        needs = [(*more[::-1], *own) for more, own in zip(instead, self.transitions.needs, strict=True)]
+        firsts = (at + len(more) for more, at in zip(instead, accumulate(map(len, needs), initial=0)))
         rows = {mask: at for at, mask in enumerate(dict.fromkeys(mask for own in needs for mask in own))}
         words = (f"{(mask >> at) % (1 << 64)}ULL" for mask in rows for at in range(0, len(needs), 64))
         self.functions += [
             f"static const U NEEDS[] = {{{', '.join(words)}}};",
             f"static const int ROW[] = {{{', '.join(str(rows[mask]) for own in needs for mask in own)}}};",
-            f"static const int FIRST_ROW[] = {{{', '.join(map(str, accumulate(map(len, needs), initial=0)))}}};",
+            f"static const int FIRST_ROW[] = {{{', '.join(map(str, firsts))}}};",
         ]
-        members = [var.member for var in self.em.vars.values() if var.name in self.transitions.visible]
+        whole, seen = visible(self.instance)
+        members = [var.member for var in self.em.vars.values() if var.name in whole]
         differs = " || ".join(f"memcmp(&a->{one}, &b->{one}, sizeof a->{one})" for one in members)
-        self.function("static int model_visible(const S *a, const S *b)", [f"return {differs or 0};"])
+        with self.em.body("a", "b") as lines:
+            for one in seen:
+                self.em.line(f"if ({emit(self.em, one).text}) return 1;")
+        self.function("static int model_visible(Cx *cx, const S *a, const S *b)", [*lines, f"return {differs or 0};"])

@@ -30,15 +30,18 @@ class Mode(enum.Enum):
     APPEND = "append to a sequence"
     HEAD = "read the first item of a sequence that a guard says is there"
     POP = "remove that item"
+    ROOM = "a guard says that a sequence is shorter than a constant"
+    HAS = "a guard says that an element is there"
 
 
-READING = (Mode.READ, Mode.TAKE, Mode.HEAD)
+READING = (Mode.READ, Mode.TAKE, Mode.HEAD, Mode.ROOM, Mode.HAS)
 #: A step that is possible now, and uses a place in the first way, can go before steps that use it in the second.
 COMMUTING = {
     *((one, other) for one in READING for other in READING),
     *((Mode.ADD, other) for other in (Mode.ADD, Mode.TAKE, Mode.REMOVE)),
     *((Mode.APPEND, other) for other in (Mode.HEAD, Mode.POP)),
     *((one, Mode.APPEND) for one in (Mode.HEAD, Mode.POP)),
+    *((Mode.ROOM, Mode.POP), (Mode.POP, Mode.ROOM), (Mode.HAS, Mode.ADD), (Mode.ADD, Mode.HAS)),
 }
 
 

@@ -1,60 +1,65 @@
 """Actions as transitions, one for each choice of their constant parameters, and which of them belong together.
 
 Stubborn sets (Valmari, The State Explosion Problem, 1998, section 7.4): with an enabled transition come all that it
-does not commute with; with a disabled one, all that could make its first false guard true.
+does not commute with; with a disabled one, all that could make one of its false guards true.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import cache
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.data.domains import cardinality, needs_check, values_of
+from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import expressions
-from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, facts_of, is_literal, operands
+from pyspec.model.instances.walk import expressions, locals_in
+from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, facts_of, operands
+from pyspec.native.reduction.guards import Guards, conjuncts, may_fail, not_empty
 
 #: An action is divided into at most so many transitions.
 MOST = 400
+MOST_OTHERS = 8
 NUMBER, RECEIVER = "the transition", "the receiver"
 INT = ty.Int()
 
 
 @dataclass(frozen=True)
 class Divided:
-    """An action whose only parameter numbers its transitions, from `first`. `passed` counts its guards that hold."""
+    """An action whose only parameter numbers its transitions, from `first`. `passed` counts its guards that hold,
+    in their order; `others` are later guards that can be tested without those before."""
 
     action: core.Action
     first: int
     passed: core.Expr
+    others: tuple[core.Expr, ...]
 
 
 @dataclass(frozen=True)
 class Transitions:
     """`needs[t][k]`: the transitions, as bits, that come with t where k of its guards hold; the last is for all.
 
-    `visible` are the variables that properties and limits read.
+    `instead[t][k]` will do as well where the k-th of its other guards is false.
     """
 
     actions: tuple[Divided, ...]
     needs: tuple[tuple[int, ...], ...]
-    visible: frozenset[str]
+    instead: tuple[tuple[int, ...], ...]
 
 
 def transitions(instance: Instance) -> Transitions:
     """The transitions of an instance."""
     accesses, actions, uses = Accesses(instance.spec), [], list[list[set[Access]]]()
+    others: list[list[set[Access]]] = []
     for action in instance.spec.actions:
         parts = _Parts(accesses, action)
         actions.append(parts.divided(len(uses)))
         uses += map(parts.uses, parts.rows)
+        others += parts.others_read
     users: dict[str, dict[Access, int]] = defaultdict(lambda: defaultdict(int))
     for number, own in enumerate(uses):
         for access in own[-1]:
@@ -66,10 +71,8 @@ def transitions(instance: Instance) -> Transitions:
         others = users[place.var].items()
         return _union(bits for (other, at), bits in others if (mode, other) not in COMMUTING and place.overlaps(at))
 
-    needs = tuple(tuple(_union(map(against, some)) for some in own) for own in uses)
-    watched = [*instance.limits, *(p.body for p in instance.spec.properties if p.kind not in ("terminal", "hint"))]
-    watched += [p.second for p in instance.spec.properties if p.kind == "leads_to" and p.second]
-    return Transitions(tuple(actions), needs, frozenset(at.var for one in watched for _, at in accesses.reads(one, {})))
+    needs, instead = (tuple(tuple(_union(map(against, some)) for some in own) for own in of) for of in (uses, others))
+    return Transitions(tuple(actions), needs, instead)
 
 
 def _union(masks: Iterable[int]) -> int:
@@ -96,8 +99,37 @@ class _Parts:
         self.pool = self._pool(params[0]) if params else None
         self.guards, self.rest = list[core.When | core.Let](), list(action.body)
         while not self.free and self.rest and isinstance(first := self.rest[0], core.When | core.Let):
-            self.guards += map(core.When, _conjuncts(first.cond)) if isinstance(first, core.When) else [first]
+            self.guards += map(core.When, conjuncts(first.cond)) if isinstance(first, core.When) else [first]
             self.rest.pop(0)
+        self.others, self.others_read = self._others()
+
+    def _others(self) -> tuple[tuple[core.Expr, ...], list[list[set[Access]]]]:
+        """Guards after the first that stand alone in every row, given its number; and what they read there."""
+        accesses, found = self.accesses, []
+        for row in self.rows:
+            guards = Guards(accesses, self._begin(row))
+            found.append({cond: dict(guards.names) for cond in guards.among((*self.free, *self.action.body))})
+        alone = [
+            one for one in found[0] if all(one in more for more in found) and core.When(one) not in self.guards[:1]
+        ]
+        types = self.fixed | {one.name: one.value.type for one in self.action.body if isinstance(one, core.Let)}
+        accesses.fronts, closed = set(), []
+        del alone[MOST_OTHERS:]
+        for cond in alone:
+            closed.append(cond)
+            rows = [names[cond] for names in found]
+            for name in sorted(name for name in locals_in(cond) if all(() in row.get(name, {}) for row in rows)):
+                closed[-1] = core.LetExpr(BOOL, name, _by_row(types[name], [row[name][()] for row in rows]), closed[-1])
+        return tuple(closed), [[set(accesses.reads(cond, names[cond])) for cond in alone] for names in found]
+
+    def _begin(self, row: dict[str, Value]) -> dict[str, Facts]:
+        """What is known before the first statement."""
+        accesses, names = self.accesses, _names(row)
+        accesses.fronts, accesses.taken = set(), {}
+        if pool := accesses.place(self.pool, names):
+            message = self.free[0].var
+            names[message], accesses.taken[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}, pool
+        return names
 
     def _fix(self, param: core.Param) -> bool:
         if cardinality(param.type) > MOST and not isinstance(param.type, ty.Int | ty.Range):
@@ -111,9 +143,9 @@ class _Parts:
         self.fixed[param.name], self.rows = param.type, rows
         return True
 
-    def _pool(self, param: core.Param) -> core.StateVar | None:
+    def _pool(self, param: core.Param) -> core.Expr | None:
         (pool,) = operands(param.domain, "bag.support") or (param.domain,)
-        if not isinstance(pool, core.StateVar):
+        if not all((at := self.accesses.place(pool, _names(row))) and at.exact for row in self.rows):
             return None
         of = dict(param.type.fields).get("to") if isinstance(param.type, ty.Record) else None
         if of is not None and cardinality(of) * len(self.rows) <= MOST:
@@ -125,10 +157,8 @@ class _Parts:
 
     def divided(self, first: int) -> Divided:
         """The action with the number of a row in place of its parameters."""
-        of, lets = ty.Range(0, len(self.rows) - 1), []
-        for name, kind in self.fixed.items():
-            table = core.Lit(ty.Seq(kind, len(self.rows)), tuple(row[name] for row in self.rows))
-            lets.append(core.Let(name, core.Op(kind, "seq.at", (table, core.Local(of, NUMBER)))))
+        of = ty.Range(0, len(self.rows) - 1)
+        lets = [core.Let(name, _by_row(kind, [row[name] for row in self.rows])) for name, kind in self.fixed.items()]
         guards = [*lets, *self.guards]
         if self.pool is not None:
             taken = self.free[0]
@@ -136,12 +166,11 @@ class _Parts:
             guards.append(core.When(there))
         number = core.Param(NUMBER, of, core.Domain(ty.Set(of), of))
         action = replace(self.action, params=(number,), body=(*lets, *self.free, *self.action.body))
-        return Divided(action, first, _passed(guards, 0))
+        return Divided(action, first, _passed(guards, 0), self.others)
 
     def uses(self, row: dict[str, Value]) -> list[set[Access]]:
         """For each guard what must change to get beyond it, or to fail on the way; then all that is used."""
-        accesses, names = self.accesses, _names(row)
-        accesses.fronts, accesses.taken = set(), {}
+        accesses, names = self.accesses, self._begin(row)
         found, whole, earlier = list[set[Access]](), set[Access](), set[Access]()
         for one in self.guards:
             reads = set(accesses.reads(one, names))
@@ -151,26 +180,35 @@ class _Parts:
                 found.append(reads | earlier)
                 if accesses.facts(one.cond, names).get(()) is False:
                     return [*found, whole]
-                if (queue := accesses.place(_not_empty(one.cond), names)) and queue.exact:
+                if (queue := accesses.place(not_empty(one.cond), names)) and queue.exact:
                     accesses.fronts.add(queue)
                     reads = {(Mode.HEAD, queue)}
+                reads = self._lasting(one.cond, names) or reads
             whole |= reads
-            earlier |= reads if isinstance(one, core.Let) or any(map(_may_fail, expressions(one))) else set()
+            earlier |= reads if isinstance(one, core.Let) or any(map(may_fail, expressions(one))) else set()
         if pool := accesses.place(self.pool, names):
-            message = self.free[0].var
-            names[message], accesses.taken[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}, pool
-            whole = {(Mode.TAKE, pool.below(names[message]))}
+            whole = {(Mode.TAKE, pool.below(names[self.free[0].var]))}
             found.append(whole)
         return [*found, whole | set(accesses.block((*self.free[bool(pool) :], *self.rest), names))]
+
+    def _lasting(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
+        """What a guard uses that stays true when a queue gets shorter, or a set larger."""
+        accesses, less = self.accesses, operands(cond, "lt", "le")
+        length = less and isinstance(less[1], core.Lit) and operands(less[0], "seq.len")
+        if length and (queue := accesses.place(length[0], names)) and queue.exact:
+            return {(Mode.ROOM, queue)}
+        if (args := operands(cond, "set.in", "bag.in")) and (pool := accesses.place(args[1], names)) and pool.exact:
+            return {(Mode.HAS, pool.below(accesses.facts(args[0], names))), *accesses.reads(args[0], names)}
+        return set()
+
+
+def _by_row(kind: ty.Type, values: list[Value]) -> core.Expr:
+    table = core.Lit(ty.Seq(kind, len(values)), tuple(values))
+    return core.Op(kind, "seq.at", (table, core.Local(ty.Range(0, len(values) - 1), NUMBER)))
 
 
 def _names(row: dict[str, Value]) -> dict[str, Facts]:
     return {name: facts_of(value) for name, value in row.items()}
-
-
-def _conjuncts(cond: core.Expr) -> Iterator[core.Expr]:
-    for part in operands(cond, "and") or (cond,):
-        yield from (part,) if part is cond else _conjuncts(part)
 
 
 def _passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
@@ -180,22 +218,3 @@ def _passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
     if isinstance(first, core.Let):
         return core.LetExpr(INT, first.name, first.value, _passed(rest, count))
     return core.IfExpr(INT, first.cond, _passed(rest, count + 1), core.Lit(INT, count))
-
-
-def _not_empty(cond: core.Expr) -> core.Expr | None:
-    """The sequence of `len(s) > 0` or `s != []`."""
-    args = operands(cond, "gt", "ne")
-    if args and is_literal(args[1], 0) and (inner := operands(args[0], "seq.len")):
-        return inner[0]
-    empty = args and (is_literal(args[1], ()) or (isinstance(args[1], core.SeqLit) and not args[1].items))
-    return args[0] if empty and isinstance(args[0].type, ty.Seq) else None
-
-
-_TOTAL = (core.Lit, core.Local, core.StateVar, core.Field, core.IsCase, core.TupleExpr, core.Quant, core.Domain)
-
-
-def _may_fail(expr: core.Expr) -> bool:
-    """Whether a node may end in an evaluation error."""
-    if (args := operands(expr, "map.at")) and isinstance(args[0].type, ty.Map):
-        return needs_check(args[0].type.key) or not isinstance(args[0].type.key, ty.Sort | ty.Enum | ty.Tuple)
-    return bool(OPERATORS[expr.op].fails) if isinstance(expr, core.Op) else not isinstance(expr, _TOTAL)

@@ -129,7 +129,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor th
     U reduced;
 #ifdef N_TRANSITIONS
     U transition, skipped[T_WORDS];
-    int probing, passed[N_TRANSITIONS];
+    int probing, passed[N_TRANSITIONS], others[N_TRANSITIONS]; /* guards that hold in a row; later ones that do not, as bits */
 #endif
 #endif
 };

@@ -22,11 +22,28 @@ static void probed(Cx *cx) {
     Probe *p = (Probe *)cx->tap;
     U w[W_MAX], t = cx->transition;
     wide_add(p->enabled, t);
-    if (model_visible(&cx->cur, &cx->nxt)) wide_add(p->visible, t);
+    if (model_visible(cx, &cx->cur, &cx->nxt)) wide_add(p->visible, t);
     if (wide_in(p->visible, t) || (!N_LIVE && wide_in(p->onward, t))) return;
     int beyond = table_find(&cx->g->closed, fingerprint(w, pack_representative(cx, &cx->nxt, w))) < 0;
     if (N_LIVE && !beyond) wide_add(p->visible, t);
     else if (beyond && (!N_LIVE || FAIR[cx->item])) wide_add(p->onward, t);
+}
+
+/* What these transitions would add to a set: enabled ones weigh most. */
+static I weight(const Probe *p, const U *more, const U *set) {
+    I sum = 0;
+    for (int i = 0; i < T_WORDS; i++) sum += popcount(more[i] & ~set[i]) + N_TRANSITIONS * popcount(more[i] & ~set[i] & p->enabled[i]);
+    return sum;
+}
+
+/* What comes with a transition. Any of its false guards keeps it disabled: the one that adds least is taken. */
+static const U *needed(const Cx *cx, const Probe *p, I t, const U *set) {
+    const U *best = NEEDS + ROW[FIRST_ROW[t] + cx->passed[t]] * T_WORDS;
+    for (U m = (U)cx->others[t]; m; m &= m - 1) {
+        const U *other = NEEDS + ROW[FIRST_ROW[t] - 1 - lowest(m)] * T_WORDS;
+        if (weight(p, other, set) < weight(p, best, set)) best = other;
+    }
+    return best;
 }
 
 /* The stubborn set around a transition; how many of it are enabled, or `most` if it will not do or is no better. */
@@ -35,7 +52,7 @@ static I closure(const Cx *cx, const Probe *p, I seed, I most, U *set) {
     I count = 0;
     wide_add(set, seed);
     for (I t = seed; t >= 0; t = wide_next(todo, T_WORDS, 0)) {
-        const U *needs = NEEDS + ROW[FIRST_ROW[t] + cx->passed[t]] * T_WORDS;
+        const U *needs = needed(cx, p, t, set);
         todo[t >> 6] &= ~((U)1 << (t & 63));
         count = 0;
         for (int i = 0; i < T_WORDS; i++) {

@@ -1,0 +1,97 @@
+"""The guards of a transition that can be tested by themselves. While one is false, it neither runs nor fails."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.operators import OPERATORS
+from pyspec.model.data.domains import member, needs_check
+from pyspec.model.instances.walk import locals_in, parts
+from pyspec.native.reduction.accesses import Accesses, Mode, Names, is_literal, operands
+
+
+class Guards:
+    """Goes through the beginning of an action, while nothing can fail and nothing is done but to take a message."""
+
+    def __init__(self, accesses: Accesses, names: Names) -> None:
+        self.accesses, self.names = accesses, dict(names)
+        self._cases: set[tuple[core.Expr, str]] = set()
+        self._unknown: set[str] = set()
+        self._written: set[str] = set()
+
+    def among(self, block: core.Block) -> Iterator[core.Expr]:
+        """The conditions that need only names with known values."""
+        accesses, names = self.accesses, self.names
+        for one in block:
+            if isinstance(one, core.When):
+                for cond in conjuncts(one.cond):
+                    if not self._total(cond, names):
+                        return
+                    yield from self._passed(cond)
+            elif isinstance(one, core.Let) and self._total(one.value, names):
+                names[one.name] = accesses.facts(one.value, names)
+                self._unknown |= set() if () in names[one.name] else {one.name}
+            elif isinstance(one, core.Any) and all(self._total(part, names) for part in parts(one)):
+                self._unknown.add(one.var)
+            elif isinstance(one, core.Assign) and {mode for mode, _ in accesses.block((one,), names)} in _TAKING:
+                self._written.add(one.var)
+            else:
+                return
+
+    def _passed(self, cond: core.Expr) -> Iterator[core.Expr]:
+        reads = set(self.accesses.reads(cond, self.names))
+        if not locals_in(cond) & self._unknown and all(
+            m is Mode.READ and at.var not in self._written for m, at in reads
+        ):
+            yield cond
+        if isinstance(cond, core.IsCase) and isinstance(cond.item, core.Local):
+            self._cases.add((cond.item, cond.case))
+        if (queue := self.accesses.place(not_empty(cond), self.names)) and queue.exact:
+            self.accesses.fronts.add(queue)
+
+    def _total(self, node: object, names: Names) -> bool:
+        """Whether it has a value in every state in which the guards so far hold."""
+        accesses = self.accesses
+        if not isinstance(node, core.Expr):
+            return False
+        if () in accesses.facts(node, names):
+            return True
+        if not all(self._total(part, names) for part in parts(node)):
+            return False
+        if isinstance(node, core.CaseField):
+            return (node.item, node.case) in self._cases
+        if args := operands(node, "seq.first"):
+            return accesses.place(args[0], names) in accesses.fronts
+        if (args := operands(node, "map.at")) and () in (key := accesses.facts(args[1], names)):
+            return isinstance(args[0].type, ty.Map) and member(key[()], args[0].type.key)
+        return not may_fail(node)
+
+
+_TAKING = ({Mode.POP}, {Mode.REMOVE})
+
+
+def conjuncts(cond: core.Expr) -> Iterator[core.Expr]:
+    """The parts of nested `and`s."""
+    for part in operands(cond, "and") or (cond,):
+        yield from (part,) if part is cond else conjuncts(part)
+
+
+def not_empty(cond: core.Expr) -> core.Expr | None:
+    """The sequence of `len(s) > 0` or `s != []`."""
+    args = operands(cond, "gt", "ne")
+    if args and is_literal(args[1], 0) and (inner := operands(args[0], "seq.len")):
+        return inner[0]
+    empty = args and (is_literal(args[1], ()) or (isinstance(args[1], core.SeqLit) and not args[1].items))
+    return args[0] if empty and isinstance(args[0].type, ty.Seq) else None
+
+
+_TOTAL = (core.Lit, core.Local, core.StateVar, core.Field, core.IsCase, core.TupleExpr, core.Quant, core.Domain)
+
+
+def may_fail(expr: core.Expr) -> bool:
+    """Whether a node may end in an evaluation error."""
+    if (args := operands(expr, "map.at")) and isinstance(args[0].type, ty.Map):
+        return needs_check(args[0].type.key) or not isinstance(args[0].type.key, ty.Sort | ty.Enum | ty.Tuple)
+    return bool(OPERATORS[expr.op].fails) if isinstance(expr, core.Op) else not isinstance(expr, _TOTAL)

@@ -1,0 +1,58 @@
+"""What properties and limits can see of a step."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import BOOL
+from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.walk import parts
+from pyspec.native.reduction.accesses import operands
+
+
+def visible(instance: Instance) -> tuple[frozenset[str], tuple[core.Expr, ...]]:
+    """The variables of which every change is seen. Of one that is only compared with constants, as in `pc[p] == done`,
+    only a change from or to these is: for each, that condition on a step."""
+    spec = instance.spec
+    todo: list[object] = [*instance.limits, *(p.body for p in spec.properties if p.kind not in ("terminal", "hint"))]
+    todo += [p.second for p in spec.properties if p.kind == "leads_to" and p.second]
+    functions = {function.name: function.body for function in spec.functions}
+    whole, compared = set[str](), defaultdict[core.StateVar, dict[core.Expr, None]](dict)
+    while todo:
+        node = todo.pop()
+        if args := _comparison(node):
+            var, *key = operands(args[0], "map.at") or args[:1]
+            if isinstance(var, core.StateVar):
+                compared[var] |= dict.fromkeys(args[1:])
+                todo += key
+                continue
+        if isinstance(node, core.StateVar):
+            whole.add(node.name)
+        elif isinstance(node, core.Call) and node.name in functions:
+            todo.append(functions.pop(node.name))
+        todo += parts(node)
+    seen = (_changes(var, value) for var, values in compared.items() if var.name not in whole for value in values)
+    return frozenset(whole), tuple(seen)
+
+
+def _comparison(node: object) -> tuple[core.Expr, ...]:
+    """A plain value, and the constants that it is compared with."""
+    args = operands(node, "eq", "ne")
+    if (among := operands(node, "set.in")) and isinstance(among[1], core.SetLit):
+        args = (among[0], *among[1].items)
+    plain = args and isinstance(args[0].type, ty.Enum | ty.Range | ty.Int)
+    return args if plain and all(isinstance(one, core.Lit) for one in args[1:]) else ()
+
+
+def _changes(var: core.StateVar, value: core.Expr) -> core.Expr:
+    def of(cell: core.Expr) -> core.Expr:
+        there = core.Op(BOOL, "eq", (cell, value))
+        return core.Op(BOOL, "ne", (there, core.Prime(BOOL, there)))
+
+    if not isinstance(var.type, ty.Map):
+        return of(var)
+    key = core.Local(var.type.key, "the key")
+    cell = core.Op(var.type.value, "map.at", (var, key))
+    return core.Quant(BOOL, "exists", key.name, core.Domain(ty.Set(key.type), key.type), of(cell))
