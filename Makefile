@@ -36,6 +36,7 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 
 nightly: setup   ## everything, with the slow tests and the deep models
 	@sh .ci/redis-tools
+	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SPECS)
 	@PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 $(PYTEST) -n $(WORKERS) -m "not bench"
 
 PROVED := fenced_lock pbft_certificates two_phase_commit voting paxos raft_core

@@ -27,6 +27,7 @@ def main() -> None:
         raise
     finally:
         quietly()
+        gc.freeze()  # nothing is worth collecting on the way out
 
 
 def leave(code: int) -> "NoReturn":

@@ -2,10 +2,11 @@
 
 from dataclasses import dataclass
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.text import lines_of
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Span:
     """A region of a source file; lines and columns count from 1, the end is exclusive."""
 

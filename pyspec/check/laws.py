@@ -7,6 +7,7 @@ import math
 import random
 import time
 from collections.abc import Iterable
+from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -34,11 +35,11 @@ def decide(instance: Instance, only: tuple[str, ...] | None, machine: Machine | 
     laws = wanted(instance, only)
     if not laws:
         return []
-    model = machine or Machine(instance, [law.name for law in laws])
-    return [_decide(law, model) for law in laws]
+    model = machine or Machine(replace(instance, spec=replace(instance.spec, actions=())), [law.name for law in laws])
+    return [_decide(law, model, instance) for law in laws]
 
 
-def _decide(law: core.Property, machine: Machine) -> PropertyResult:
+def _decide(law: core.Property, machine: Machine, instance: Instance) -> PropertyResult:
     types = [kind for _, kind in law.params]
     counts = [cardinality(kind) for kind in types]
     total = 0 if 0 in counts else math.prod(counts)
@@ -51,7 +52,7 @@ def _decide(law: core.Property, machine: Machine) -> PropertyResult:
         wrong = _counterexample(law, itertools.product(*map(values_of, types)), machine)
     if wrong is not None:
         said_of = tuple(zip((name for name, _ in law.params), wrong, strict=True))
-        trace = Trace((), failing=Failing(law.name, said_of), instance=machine.instance)
+        trace = Trace((), failing=Failing(law.name, said_of), instance=instance)
         return PropertyResult(law.name, law.kind, "violated", "counterexample", trace, law.span)
     evidence = "exhaustive" if whole else f"sampled: {SAMPLE:,} of {_about(total)} cases"
     return PropertyResult(law.name, law.kind, "holds", evidence, None, law.span)

@@ -27,6 +27,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.expressions import (
     BagLit,
@@ -78,7 +79,7 @@ from pyspec.lang.core.statements import (
 from pyspec.lang.core.types import Record, Type, Union
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Var:
     """A state variable. `kind`: "var", "field" (of a role: a map from the role's sort), "pool" (messages of one type: a
     set or a bag), "channel" (fifo: map[(A, B), seq[union]]), "up", "byzantine" or "budget" (what is left of it)."""
@@ -95,7 +96,7 @@ class Var:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Param:
     """A parameter of an action: ranges over `domain`, a set. `shown` is False for helpers a reader need not see."""
 
@@ -105,7 +106,7 @@ class Param:
     shown: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Action:
     """A guarded atomic action. `kind`: "action", "handler" (`message` names what it receives), or "fault"
     (crash, restart, lose, duplicate, disconnect). `fair`: None, "weak" or "strong"."""
@@ -121,7 +122,7 @@ class Action:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Function:
     """A pure function; its body may read state variables."""
 
@@ -139,7 +140,7 @@ STEP_KINDS = frozenset({"step", "refines"})
 OF_STEPS = STEP_KINDS | {"eventually_always_steps"}
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Property:
     """`kind`: "invariant", "step" (may use Prime), "reachable", "terminal" (a state that may have no successor),
     "deadlock_free" (body is true), "eventually", "always_eventually", "eventually_always",
@@ -157,7 +158,7 @@ class Property:
     premises: tuple[str, ...] = field(default=(), compare=False, repr=False)  # what a proof of it tries first
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Flaw:
     """A known way to get the protocol wrong: a boolean constant, false unless switched on. `violates` names the
     properties that must then fail. It is shown in `model` (None: the default model) changed by `overrides`."""
@@ -170,7 +171,7 @@ class Flaw:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Setting:
     """One line of a model block: `kind` is "size" (name: a sort or role; value an Int expression, or `elements` the
     names), "const", "budget" (name: crashes, losses, duplications, disconnects, byzantine, or "Role.crashes"),
@@ -186,7 +187,7 @@ class Setting:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Expect:
     """`expect 288 states`, `expect 1146 generated`, `expect violated NAME`, with `symmetric` for counts under
     symmetry."""
@@ -197,7 +198,7 @@ class Expect:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Model:
     """A `model` block: what makes the specification finite, and what is expected of it."""
 
@@ -208,7 +209,7 @@ class Model:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ConstDecl:
     """`const NAME: T = default`, or a `quorum` system (`quorum_of` names its sort and `quorum` its kind: "majority",
     "byzantine" or "custom")."""
@@ -222,7 +223,7 @@ class ConstDecl:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RoleInfo:
     """What is left of a role for display and diagrams: its sort and its fields (names of variables)."""
 
@@ -233,7 +234,7 @@ class RoleInfo:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MessageInfo:
     """A message type, the network that carries it ("set", "bag", "fifo") and the variable that holds it."""
 
@@ -246,7 +247,7 @@ class MessageInfo:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Refines:
     """`refines OTHER with abstract = expr, ...`: the value of each abstract variable (by its prefixed name) in terms of
     this protocol, and for each abstract action the condition under which a step is one of it (over the locals

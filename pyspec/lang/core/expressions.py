@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.types import Type
 
 Value = object  # a value of the language: see pyspec.model.data.values
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Expr:
     """Any expression; `type` is never None after typing."""
 
@@ -18,7 +19,7 @@ class Expr:
     span: Span = field(default=NOWHERE, compare=False, repr=False, kw_only=True)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Lit(Expr):
     """A constant: bool, int, enum member (its name as str), or `none` (None). In an instance: any value (of
     `pyspec.model.data.values`), since constants, sort elements and flaw switches have been folded."""
@@ -26,35 +27,35 @@ class Lit(Expr):
     value: Value
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Const(Expr):
     """A `const`, a `quorum` system, or a flaw switch, by name. Absent from an instance."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class StateVar(Expr):
     """The current value of a state variable."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Local(Expr):
     """A parameter, a `let`, or a bound variable. A name is never shadowed; sibling scopes may use the same name."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Prime(Expr):
     """The value of `item` in the next state (step properties only, never nested)."""
 
     item: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Op(Expr):
     """A built-in operator applied to arguments; `op` is a key of `pyspec.lang.core.operators.OPERATORS`."""
 
@@ -62,21 +63,21 @@ class Op(Expr):
     args: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class IfExpr(Expr):
     cond: Expr
     then: Expr
     other: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class LetExpr(Expr):
     name: str
     value: Expr
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Quant(Expr):
     """`all`/`exists` `var` in `domain` (a set): `body`."""
 
@@ -86,7 +87,7 @@ class Quant(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Gen:
     """One generator `var in domain` of a comprehension; the domain is a set (or a sequence in `SeqComp`)."""
 
@@ -94,7 +95,7 @@ class Gen:
     domain: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SetComp(Expr):
     """`{body for gens if cond}`; later domains may use earlier variables; `cond` sees all of them."""
 
@@ -103,7 +104,7 @@ class SetComp(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SeqComp(Expr):
     """`[body for gen if cond]` over a sequence, in its order."""
 
@@ -112,7 +113,7 @@ class SeqComp(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MapComp(Expr):
     """`{var: body for var in K}`: a total map; `var` ranges over all values of the key type."""
 
@@ -120,7 +121,7 @@ class MapComp(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Choose(Expr):
     """`choose var in domain where cond`: the first element (in canonical order) that satisfies cond; none is an
     error."""
@@ -130,7 +131,7 @@ class Choose(Expr):
     cond: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Fold(Expr):
     """`fold acc = init, var in domain: body`: over a set in canonical order, or over a sequence in its order."""
 
@@ -141,14 +142,14 @@ class Fold(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Domain(Expr):
     """The set of all values of a finite type: `RM` or `Phase` used as a set. `of` is that type; `type` is Set(of)."""
 
     of: Type
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RecordExpr(Expr):
     """A record with all its fields, in declared order. `type` is the Record. Each field is a store: ranges are
     checked."""
@@ -156,7 +157,7 @@ class RecordExpr(Expr):
     fields: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class CaseExpr(Expr):
     """A value of union `type`, case `case`, with all fields of the case."""
 
@@ -164,7 +165,7 @@ class CaseExpr(Expr):
     fields: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class IsCase(Expr):
     """Whether a union value is of the given case."""
 
@@ -172,7 +173,7 @@ class IsCase(Expr):
     case: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class CaseField(Expr):
     """Field of a union value that must be of the given case; another case is an evaluation error."""
 
@@ -181,7 +182,7 @@ class CaseField(Expr):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Field(Expr):
     """Field of a record or message."""
 
@@ -189,7 +190,7 @@ class Field(Expr):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class With(Expr):
     """A record equal to `item` but for one field (a store)."""
 
@@ -198,12 +199,12 @@ class With(Expr):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class TupleExpr(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Proj(Expr):
     """Component `index` (from 0) of a tuple."""
 
@@ -211,29 +212,29 @@ class Proj(Expr):
     index: int
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SetLit(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class BagLit(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SeqLit(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MapLit(Expr):
     """Every key once, given as constant expressions."""
 
     items: tuple[tuple[Expr, Expr], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Call(Expr):
     """A call of a `def`; arguments are evaluated first. Not recursive."""
 

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import cache
 from typing import Any, Final
 
+from pyspec.base.nodes import tree_node
 from pyspec.lang.core import types as t
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.typeops import BOOL, INT, ordered, same, value_type
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Variable(t.Type):
     """A type that a use of the operator decides."""
 

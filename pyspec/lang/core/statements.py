@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.expressions import Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Stmt:
     """Any statement."""
 
@@ -18,14 +19,14 @@ class Stmt:
 Block = tuple[Stmt, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class When(Stmt):
     """A guard: a false condition abandons this run of the action. Allowed anywhere in a body."""
 
     cond: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Let(Stmt):
     """Names a value for the rest of the block."""
 
@@ -33,21 +34,21 @@ class Let(Stmt):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class IndexStep:
     """`[key]` in the path of an assignment: a map key or a sequence index (the cell must exist)."""
 
     key: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FieldStep:
     """`.name` in the path of an assignment: a record field."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Assign(Stmt):
     """`var path = value`. Path keys are evaluated left to right, then the value; the store checks ranges and capacities
     against `Var.type` at every level."""
@@ -57,14 +58,14 @@ class Assign(Stmt):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class If(Stmt):
     cond: Expr
     then: Block
     other: Block
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Any(Stmt):
     """`any var in domain where cond`: one run for each element that satisfies cond, for the rest of the block."""
 
@@ -73,14 +74,14 @@ class Any(Stmt):
     cond: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Either(Stmt):
     """One run for each branch; each goes on with the rest of the enclosing block."""
 
     branches: tuple[Block, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class For(Stmt):
     """The body for each element, in canonical order of a set or in the order of a sequence. The domain is evaluated
     once."""
@@ -90,7 +91,7 @@ class For(Stmt):
     body: Block
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Assert(Stmt):
     """A condition that must hold whenever it is reached; otherwise an evaluation error of kind `assertion`."""
 

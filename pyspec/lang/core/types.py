@@ -3,8 +3,9 @@ plain numbers in an instance (a specification together with one model block)."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from pyspec.base.nodes import tree_node
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Expr
@@ -16,18 +17,18 @@ class Type:
     __slots__ = ()
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Bool(Type):
     """`bool`."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Int(Type):
     """`int` as the type of an expression: a 64-bit integer, overflow is an error. A *stored* `int` (variable, field,
     element) becomes a `Range` in an instance: the model's `int in lo..hi`, by default -2**31 .. 2**31-1."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Range(Type):
     """`lo..hi`, both ends included. As the type of an expression it means `Int`; storing a value outside is an
     error."""
@@ -36,7 +37,7 @@ class Range(Type):
     hi: Expr | int
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Enum(Type):
     """`enum Name: a, b, c`; members are ordered as written."""
 
@@ -44,7 +45,7 @@ class Enum(Type):
     members: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Sort(Type):
     """`sort Name`, `ordered sort Name`, or the sort that a role declares: a finite set of names, sized by the model.
     In an instance `elements` holds the names in order (`RM1`, `RM2`, ... unless the model names them)."""
@@ -54,7 +55,7 @@ class Sort(Type):
     elements: tuple[str, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Record(Type):
     """`record Name(field: T, ...)` or `message Name(...)`. A message's sender and receiver, when declared, are the
     last fields and are called `from` and `to`."""
@@ -64,7 +65,7 @@ class Record(Type):
     message: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Union(Type):
     """`union Name: A(x: T) | B`: exactly one of its cases; a case is a record."""
 
@@ -72,21 +73,21 @@ class Union(Type):
     cases: tuple[Record, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Option(Type):
     """`T?`: `none` or a value of T. T is never itself an option."""
 
     item: Type
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Tuple(Type):
     """`(A, B)`: two or more components."""
 
     items: tuple[Type, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Set(Type):
     """`set[T]`. `capacity` is the greatest size that fits, None where the element type alone bounds it."""
 
@@ -94,7 +95,7 @@ class Set(Type):
     capacity: Expr | int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Bag(Type):
     """`bag[T]`: a multiset. `capacity` bounds the total number of copies."""
 
@@ -102,7 +103,7 @@ class Bag(Type):
     capacity: Expr | int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Seq(Type):
     """`seq[T]`: a sequence, indexed from 0. `capacity` bounds its length."""
 
@@ -110,7 +111,7 @@ class Seq(Type):
     capacity: Expr | int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Map(Type):
     """`map[K, V]`: total, one V for every value of K (bool, range, enum, sort, tuple, option or record of these)."""
 

@@ -7,9 +7,9 @@ join those of `pyspec.lang.typing`.
 from __future__ import annotations
 
 import dataclasses
-from dataclasses import dataclass
 
 from pyspec.base.diagnostics import error
+from pyspec.base.nodes import tree_node
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
@@ -21,14 +21,14 @@ from pyspec.lang.typing.messaging import messages_in_network
 from pyspec.lang.typing.names import Env, short
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class TopLevel(s.Expr):
     """Something declared at top level, whatever the local names around are, and never a member of an enum."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Member(s.Expr):
     """A member of one of these enums: all that have it and are known where it is written."""
 
@@ -36,14 +36,14 @@ class Member(s.Expr):
     enums: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Pool(s.Expr):
     """`network.M` for a message that another file declares."""
 
     message: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class CaseValue(s.CallExpr):
     """A case of a union of another file with its fields; `func` is its name."""
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from pyspec.base.nodes import tree_node
 from pyspec.lang.syntax.expressions import (
     Attr,
     Binary,
@@ -56,12 +55,12 @@ from pyspec.lang.syntax.statements import (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Decl(Node):
     """Any declaration."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ModuleParam(Node):
     """A parameter of a module: a type when `type` is None, else a constant."""
 
@@ -69,7 +68,7 @@ class ModuleParam(Node):
     type: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Header(Decl):
     """`protocol NAME` or `module NAME(params)`."""
 
@@ -79,53 +78,53 @@ class Header(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class DocDecl(Decl):
     text: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Import(Decl):
     path: tuple[str, ...]
     args: tuple[Expr | NamedArg, ...]
     alias: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SortDecl(Decl):
     names: tuple[Name, ...]
     ordered: bool
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class EnumDecl(Decl):
     name: str
     members: tuple[Name, ...]
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FieldDecl(Node):
     name: str
     type: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RecordDecl(Decl):
     name: str
     fields: tuple[FieldDecl, ...]
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class UnionDecl(Decl):
     name: str
     cases: tuple[RecordDecl, ...]
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class AliasDecl(Decl):
     """`type Name = T`; without a right side, a type parameter that a module leaves open."""
 
@@ -134,7 +133,7 @@ class AliasDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ConstDeclaration(Decl):
     name: str
     type: Expr
@@ -142,7 +141,7 @@ class ConstDeclaration(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class QuorumDecl(Decl):
     name: str
     sort: Name
@@ -151,7 +150,7 @@ class QuorumDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MessageDecl(Decl):
     name: str
     fields: tuple[FieldDecl, ...]
@@ -161,12 +160,12 @@ class MessageDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class NetworkDecl(Decl):
     words: tuple[Name, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class VarDecl(Decl):
     """`var`, or a field of a role. `storage`: "var", "stable", "volatile" or "ghost". `unless`: flaws by which a
     stable field is lost in a crash."""
@@ -180,14 +179,14 @@ class VarDecl(Decl):
     unless: tuple[Name, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class InitDecl(Decl):
     """`init where P`: filters the initial states."""
 
     where: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ParamDecl(Node):
     """`a, b: T`, or `a in S where P`."""
 
@@ -197,7 +196,7 @@ class ParamDecl(Node):
     where: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class DefDecl(Decl):
     name: str
     params: tuple[ParamDecl, ...]
@@ -205,7 +204,7 @@ class DefDecl(Decl):
     body: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ActionDecl(Decl):
     name: str
     params: tuple[ParamDecl, ...]
@@ -213,7 +212,7 @@ class ActionDecl(Decl):
     body: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class HandlerDecl(Decl):
     message: Name
     patterns: tuple[Pattern | NamedPattern, ...] | None
@@ -225,7 +224,7 @@ class HandlerDecl(Decl):
     body: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FairStep(Node):
     """An action that is fair together with others; steps with different values of the `args` are told apart."""
 
@@ -233,7 +232,7 @@ class FairStep(Node):
     args: tuple[Name, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FairDecl(Decl):
     """`fair A, B(x)`."""
 
@@ -241,21 +240,21 @@ class FairDecl(Decl):
     strong: bool
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ProcedureDecl(Decl):
     name: str
     params: tuple[ParamDecl, ...]
     body: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RestartItem(Decl):
     """`restart later`: a crashed node stays down until a separate step."""
 
     word: Name
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RoleDecl(Decl):
     name: str
     sort: Name | None
@@ -265,7 +264,7 @@ class RoleDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class PropertyDecl(Decl):
     """invariant, step, reachable, terminal, lemma, assume, law, hint."""
 
@@ -276,7 +275,7 @@ class PropertyDecl(Decl):
     premises: tuple[Name, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class LivenessDecl(Decl):
     """`shape`: eventually, always_eventually, eventually_always, leads_to."""
 
@@ -288,12 +287,12 @@ class LivenessDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class DeadlockDecl(Decl):
     """`deadlock free`."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SettingDecl(Node):
     """`kind`: "=", "<=", "in", "limit", "view", "capacity", "symmetry", "count", "violated"."""
 
@@ -304,7 +303,7 @@ class SettingDecl(Node):
     number: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FlawDecl(Decl):
     name: str
     violates: tuple[Name, ...]
@@ -313,7 +312,7 @@ class FlawDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ModelDecl(Decl):
     name: str
     base: Name | None
@@ -321,13 +320,13 @@ class ModelDecl(Decl):
     doc: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class RefinesDecl(Decl):
     other: str
     mapping: tuple[NamedArg, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class File:
     """One parsed file: its declarations in order."""
 

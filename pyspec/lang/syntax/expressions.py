@@ -2,36 +2,37 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Node:
     """Anything with a place in the text."""
 
     span: Span = field(default=NOWHERE, compare=False, repr=False, kw_only=True)
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Expr(Node):
     """Any expression; types are written as expressions too (`set[RM]`, `0..N`, `Value?`)."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Name(Expr):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Literal(Expr):
     """true, false, none, or an integer."""
 
     value: bool | int | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Unary(Expr):
     """`op` is "not" or "-"."""
 
@@ -39,7 +40,7 @@ class Unary(Expr):
     item: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Binary(Expr):
     """`op` is one of + - * // % | & .. implies."""
 
@@ -48,7 +49,7 @@ class Binary(Expr):
     right: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Logic(Expr):
     """`and` / `or` of two or more."""
 
@@ -56,7 +57,7 @@ class Logic(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Compare(Expr):
     """A chain `a < b <= c`; operators: == != < <= > >= in "not in" is "is not"."""
 
@@ -64,14 +65,14 @@ class Compare(Expr):
     ops: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Ternary(Expr):
     cond: Expr
     then: Expr
     other: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Binder(Node):
     """`a, b in domain`; a target is a name, or a tuple of names."""
 
@@ -79,7 +80,7 @@ class Binder(Node):
     domain: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Quantifier(Expr):
     kind: str
     binders: tuple[Binder, ...]
@@ -87,13 +88,13 @@ class Quantifier(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ChooseExpr(Expr):
     binder: Binder
     where: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class FoldExpr(Expr):
     acc: Name
     init: Expr
@@ -101,83 +102,83 @@ class FoldExpr(Expr):
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class LetIn(Expr):
     name: Name | tuple[Name, ...]
     value: Expr
     body: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Attr(Expr):
     item: Expr
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Index(Expr):
     item: Expr
     keys: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Slice(Expr):
     item: Expr
     lo: Expr | None
     hi: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class NamedArg(Node):
     name: str
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class CallExpr(Expr):
     func: Expr
     args: tuple[Expr, ...]
     named: tuple[NamedArg, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class PrimeExpr(Expr):
     item: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class OptionType(Expr):
     item: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Unwrap(Expr):
     item: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class TupleDisplay(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SeqDisplay(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SetDisplay(Expr):
     """`{a, b}`; empty: `{}`, which is also the empty bag."""
 
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MapDisplay(Expr):
     items: tuple[tuple[Expr, Expr], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Comprehension(Expr):
     """`kind`: "set", "seq", "map" (`key` is given), or "gen" (the argument of sum, count, min, max)."""
 
@@ -188,7 +189,7 @@ class Comprehension(Expr):
     key: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Pattern(Node):
     """A name that binds (`_` does not), a literal that must be equal, or a union case with patterns for its fields."""
 
@@ -198,7 +199,7 @@ class Pattern(Node):
     items: tuple[Pattern | NamedPattern, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class NamedPattern(Node):
     field: str
     pattern: Pattern

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from pyspec.base.nodes import tree_node
 from pyspec.lang.syntax.expressions import Binder, Expr, Name, Node, Pattern
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Stmt(Node):
     """Any statement."""
 
@@ -15,23 +14,23 @@ class Stmt(Node):
 Suite = tuple[Stmt, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Doc(Stmt):
     text: str
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class WhenStmt(Stmt):
     cond: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class LetStmt(Stmt):
     name: Name | tuple[Name, ...]
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class AssignStmt(Stmt):
     """`op` is "=", or an operator before it: "+=", "-=", "*=", "//=", "%=", "|=", "&="."""
 
@@ -40,25 +39,25 @@ class AssignStmt(Stmt):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class CallStmt(Stmt):
     call: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class AnyStmt(Stmt):
     binders: tuple[Binder, ...]
     where: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class DisconnectStmt(Stmt):
     """`disconnect NODE`, `disconnect SET`: closes the fifo channels between this node and others."""
 
     nodes: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class SendStmt(Stmt):
     """`reply` has `reply` set; its receiver is the sender of the message being handled."""
 
@@ -68,41 +67,41 @@ class SendStmt(Stmt):
     reply: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class AssertStmt(Stmt):
     cond: Expr
     message: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class PassStmt(Stmt):
     """`pass`: nothing."""
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class IfStmt(Stmt):
     branches: tuple[tuple[Expr, Suite], ...]
     other: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class EitherStmt(Stmt):
     branches: tuple[Suite, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ForStmt(Stmt):
     binder: Binder
     body: Suite
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class MatchStmt(Stmt):
     item: Expr
     cases: tuple[tuple[Pattern, Suite], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class ReturnStmt(Stmt):
     """The value of a function body or of the block of a property."""
 

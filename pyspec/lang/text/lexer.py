@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import Source, Span
 
 #: Words with a meaning wherever they stand.
@@ -60,7 +61,7 @@ TOKEN = re.compile(
 )
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Token:
     """`kind`: "name", "int", "string", or the operator or keyword itself."""
 

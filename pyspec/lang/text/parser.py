@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import sys
 from functools import lru_cache
+from operator import itemgetter
 from pathlib import Path
+from typing import Any
 
 from lark import Lark
 from lark.exceptions import UnexpectedInput, UnexpectedToken, VisitError
@@ -35,7 +37,15 @@ def _cache_file() -> str | bool:
 def _lark() -> Lark:
     text = (Path(__file__).parent / "grammar.lark").read_text()
     options = {"parser": "lalr", "lexer": "basic", "start": list(_START), "maybe_placeholders": True}
-    return Lark(text, propagate_positions=True, cache=_cache_file(), **options)
+    lark = Lark(text, propagate_positions=True, cache=_cache_file(), **options)
+    # Most reductions only hand an expression up to the next level of precedence: its position is known.
+    callbacks: Any = lark.parse_interactive(None, "expr").parser_state.parse_conf.callbacks
+    for rule in lark.rules:
+        if rule.options.expand1 and not rule.alias and not rule.options.empty_indices and len(rule.expansion) == 1:
+            only = rule.expansion[0]
+            if not only.is_term and not only.name.startswith("_"):
+                callbacks[rule] = itemgetter(0)
+    return lark
 
 
 @lru_cache(maxsize=1)

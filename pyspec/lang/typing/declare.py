@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import chain
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -290,7 +291,7 @@ PASSES: tuple[dict[type, Callable[..., None]], ...] = (
 _DEPENDENT = PASSES[3:6]  # with the types, these need each other in any order
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Refined(s.Decl):
     """What follows is a protocol that the one before refines. It knows the types and constants of that one, no more."""
 

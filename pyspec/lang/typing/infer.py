@@ -7,10 +7,10 @@ one, whose tables `pyspec.lang.typing` joins in `RULES`.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -24,7 +24,7 @@ RULES: dict[type, Callable[..., c.Expr]] = {}
 Want = t.Type | None
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Start(c.Expr):
     """A name whose type is being looked for: it stands for the expression that it begins with."""
 

@@ -19,7 +19,7 @@ from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.symmetry import symmetric_sorts
 from pyspec.model.instances.unroll import key_by_key
-from pyspec.model.instances.walk import bodies, nodes
+from pyspec.model.instances.walk import assigned, bodies, nodes
 
 
 @dataclass(frozen=True)
@@ -145,7 +145,7 @@ def _fold(make: Concretizer) -> core.Spec:
     spec = make.spec
     flaws = frozenset(flaw.name for flaw in spec.flaws)
     actions = tuple(made for a in spec.actions if not _is_off(made := make.node(a), a, flaws))
-    written = {node.var for action in actions for node in nodes(action) if isinstance(node, core.Assign)}
+    written = {name for action in actions for name in assigned(action.body)}
     kept = [v for v in spec.vars if v.name in written or not spent_from_the_start(v, make.var_type(v))]
     if isinstance(spec, FairSpec):
         spec = dataclasses.replace(spec, fairness=_fairness(make, spec, actions))
@@ -178,10 +178,11 @@ def _fairness(make: Concretizer, spec: FairSpec, actions: tuple[core.Action, ...
 def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) -> bool:
     """Whether a model switches an action off: a fault without a budget, a step of a flaw that is not on, what a
     constant says is not done."""
+    if not _never(action) or _never(written):
+        return False
     guards = (statement for statement in written.body if isinstance(statement, core.When))
     consts = [node for guard in guards for node in nodes(guard) if isinstance(node, core.Const)]
-    switched = any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
-    return switched and _never(action) and not _never(written)
+    return any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
 
 
 def _never(action: core.Action) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from pyspec.lang import core
@@ -132,3 +132,12 @@ def reads(node: object) -> set[str]:
 def locals_in(node: object) -> set[str]:
     """The local names used at or below a node."""
     return {found.name for found in expressions(node) if isinstance(found, core.Local)}
+
+
+def assigned(block: Iterable[object]) -> set[str]:
+    """The variables that statements may write."""
+    found: set[str] = set()
+    for one in block:
+        if isinstance(one, core.Stmt):
+            found |= {one.var} if isinstance(one, core.Assign) else assigned(parts(one))
+    return found

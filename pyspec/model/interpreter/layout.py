@@ -10,12 +10,13 @@ import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 
 WIDTH = 110
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class Soft:
     """A place to break a line: `flat` if it is not broken; otherwise the next line starts `deeper` levels further
     in."""

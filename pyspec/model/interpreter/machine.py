@@ -8,6 +8,7 @@ import linecache
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 from types import CodeType, TracebackType
 from typing import Any, TypeVar
 
@@ -18,6 +19,7 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.walk import assigned
 from pyspec.model.interpreter.generate import PREDICATES, Generated, generate, stateful
 
 T = TypeVar("T")
@@ -36,6 +38,11 @@ class Runner:
     def name(self) -> str:
         """The name of the action."""
         return self.action.name
+
+    @cached_property
+    def writes(self) -> set[str]:
+        """The variables that it may change."""
+        return assigned(self.action.body)
 
 
 class Machine:

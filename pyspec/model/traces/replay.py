@@ -4,7 +4,7 @@ steps."""
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
@@ -56,15 +56,17 @@ def _first(machine: Machine, wanted: State, symmetric: tuple[str, ...]) -> State
 
 def _step(machine: Machine, before: State, wanted: State, symmetric: tuple[str, ...]) -> Step:
     same = orbit(wanted, machine.instance, symmetric)
-    for runner, args, after in all_steps(machine, before):
+    old = before.values()
+    changed = set() if symmetric else {name for name, value in wanted.values().items() if value != old[name]}
+    for runner, args, after in all_steps(machine, before, changed):
         if tuple(after.values().values()) in same:
             return step_of(runner, args, after)
     raise EngineDisagreement(f"no action leads from {before!r} to {wanted!r}")
 
 
-def all_steps(machine: Machine, state: State) -> Iterator[tuple[Runner, Args, State]]:
-    """Every successor; an action whose evaluation fails counts up to there."""
-    for runner in machine.runners:
+def all_steps(machine: Machine, state: State, changed: Set[str] = frozenset()) -> Iterator[tuple[Runner, Args, State]]:
+    """Every successor by an action that can change these variables; one whose evaluation fails counts up to there."""
+    for runner in (one for one in machine.runners if changed <= one.writes):
         try:
             for args in machine.each_arguments(runner, state):
                 for after in machine.each_run(runner, state, args):

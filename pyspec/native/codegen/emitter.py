@@ -11,9 +11,9 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
 from typing import Any
 
+from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.model.data.errors import EVALUATION_ERRORS
@@ -28,7 +28,7 @@ E_ROOM = len(KINDS)
 PLAIN = re.compile(r"(\(\([UI]\))*-?\w+\)*")  # a name or a number, with casts
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class V:
     """An operand: C text and the domain of its value. Text of a struct domain is an lvalue."""
 
@@ -36,7 +36,7 @@ class V:
     dom: Dom
 
 
-@dataclass(frozen=True, slots=True)
+@tree_node
 class VarCell:
     """A state variable: its member of struct S and its domain."""
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import nodes
+from pyspec.model.instances.walk import assigned, nodes
 from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.convert import convert, get_part
 from pyspec.native.codegen.emitter import Em, V, emit
@@ -125,11 +125,6 @@ def splits_in_loop(block: core.Block) -> bool:
 def splits(block: core.Block) -> bool:
     """Whether a block holds an `any` or `either`."""
     return any(isinstance(node, core.Any | core.Either) for s in block for node in nodes(s))
-
-
-def assigned(block: core.Block) -> set[str]:
-    """The variables a block may write."""
-    return {node.var for s in block for node in nodes(s) if isinstance(node, core.Assign)}
 
 
 # --------------------------------------------------------------------------------------------------- statements

@@ -1,0 +1,27 @@
+"""Classes for the nodes of trees. A frozen dataclass compiles six methods when it is defined and is slow to make; there
+are some 150 of these classes, and every run waits for them. That nodes do not change is left to the type checker."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, fields
+from operator import attrgetter
+from typing import Any, TypeVar, dataclass_transform
+
+T = TypeVar("T")
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def tree_node(cls: type[T]) -> type[T]:
+    """A dataclass with slots that is compared and hashed by its fields."""
+    made: Any = dataclass(cls, slots=True, eq=False, repr=False)
+    compared = [one.name for one in fields(made) if one.compare]
+    key: Any = attrgetter(*compared) if compared else lambda _: ()
+    made.__eq__ = lambda self, other: key(self) == key(other) if other.__class__ is self.__class__ else NotImplemented
+    made.__hash__ = lambda self: hash(key(self))
+    made.__repr__ = _shown
+    return made  # type: ignore[no-any-return]
+
+
+def _shown(node: Any) -> str:
+    parts = (f"{one.name}={getattr(node, one.name)!r}" for one in fields(node) if one.repr)
+    return f"{type(node).__qualname__}({', '.join(parts)})"
