@@ -70,8 +70,8 @@ def taken_back(s: State, ticket: int) -> Asked:
 def serve(turn: Turn, origin: str, number: int, commands: tuple[Command, ...], reads: bool) -> None:
     """Execute at the leader; the results wait for the next round."""
     s = turn.s
-    if reads:
-        s.keys, results = execute(stream.floor(s.keys, s.promise.epoch), commands, data_time(s))
+    if reads:  # they leave no trace, not even the time: all copies at one position are equal
+        _, results = execute(stream.floor(s.keys, s.promise.epoch), commands, data_time(s))
     else:
         results = stream.write(turn, commands)
     s.pending = (*s.pending, Pending(s.round + 1, origin, number, results))

@@ -10,10 +10,11 @@ from typing import Any
 
 from impl.redis_lock.clients import IDS
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Change, Claim, Grant, Position, Stream, Sync
-from impl.redis_lock.state import LEADER, LIVES, REPLICA, TOKENS_PER_EPOCH
+from impl.redis_lock.state import LEADER, LIVES, REPLICA, TOKENS_PER_EPOCH, data_time
 from impl.runtime.core.effects import NO_LEADER, Nudge, Persist, Receive, Reply, Request, Send, Tick
 from impl.runtime.core.packing import unpack
 from refinement.harness.mapping import Step
+from refinement.harness.services import histories
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 
@@ -207,6 +208,8 @@ def positions(walk: Walk, step: Step) -> Iterator[str]:
         known = walk.remember(("data", step.after.at), copy)
         if known != copy:
             yield f"{step.node} has other data than another copy had there: {copy}, not {known}"
+    elif leads and step.after.keys.now != step.before.keys.now:
+        yield f"{step.node} moves the time of its data without a change: later ones would come out otherwise elsewhere"
 
 
 def taken_over(step: Step) -> Iterator[str]:
@@ -356,13 +359,13 @@ def results_of(step: Step, changes: list[Change], results: list[Any]) -> Iterato
                 due = redis_model.shown(wanted)
                 yield f"{step.node} is going to answer {told} to {unpack(changes[0].data)}, not {due}"
     elif not changes and len(fresh) == 1:
-        keys = step.after.keys
+        keys, now = step.after.keys, data_time(step.after)
+        least = step.after.promise.epoch * TOKENS_PER_EPOCH
         commands = getattr(step.event, "commands", getattr(getattr(step.event, "message", None), "commands", ()))
         for command, told in zip(commands, fresh[0].results, strict=False):
-            wanted = redis_model.execute(redis_model.model_of(keys, keys.now), command, keys.now)
+            wanted = redis_model.execute(redis_model.model_of(keys, now, least), command, now)
             if not redis_model.fits(told, wanted):
                 yield f"{step.node} is going to answer {told} to {command}, not {redis_model.shown(wanted)}"
-            least = step.after.promise.epoch * TOKENS_PER_EPOCH
             if command[0] == b"FENCE" and told is not None and told < least:
                 yield f"{step.node} is going to answer {told} to {command}, in an epoch whose tokens begin at {least}"
 
@@ -429,12 +432,7 @@ def finished(states: dict[str, Any], history: list[Any], seconds: float, nodes: 
     now = max(state.keys.now for state in states.values())
     if len({(state.at, tuple(sorted(redis_model.plain(state.keys, now).items()))) for state in states.values()}) > 1:
         yield "the copies differ long after the last fault"
-    late = [call for call in history if 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds]
-    for call in late:
-        if call.node not in states:
-            continue
-        if call.returned is None or redis_model.unserved(call.result):
-            yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+    yield from histories.served_in_the_end(history, states, seconds)
     seen: dict[bytes, list[Any]] = {}
     for call in history:
         if call.command[0] == b"FENCE" and call.returned is not None and isinstance(call.result, int):

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from random import Random
 from typing import Any
 
 from impl.runtime.core.effects import Command, Failure
 from pyspec.conform.linear import MODELS, check_history
 from pyspec.conform.linear.history import make_history
+from refinement.harness.ways import redis_model
 
 
 def command(random: Random) -> Command:
@@ -80,3 +81,11 @@ class StoreClients:
     def live_operations(self, history: list[Any]) -> list[dict[str, Any]]:
         """All of them."""
         return operations(history)
+
+
+def served_in_the_end(history: list[Any], nodes: Container[str], seconds: float) -> Iterator[str]:
+    """Calls at these nodes that got no answer, though the run had long been calm."""
+    for call in history:
+        late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in nodes
+        if late and (call.returned is None or redis_model.unserved(call.result)):
+            yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
