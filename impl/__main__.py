@@ -135,7 +135,7 @@ def watch(folder: Path, seconds: float | None) -> None:
         signal.signal(number, lambda got, frame: stopping.append(got))
     shown = ""
     while not stopping and (limit is None or time.monotonic() < limit):
-        table = table_of(cluster.status(folder))
+        table = table_of(cluster.status(folder), HIDDEN | {"round"})
         if table != shown:
             lines = shown.count("\n")
             click.echo((f"\x1b[{lines}A\x1b[J" if sys.stdout.isatty() and lines else "") + table, nl=False)
@@ -148,9 +148,9 @@ def watch(folder: Path, seconds: float | None) -> None:
 HIDDEN = frozenset(["node", "protocol", "match", "granted", "clients", "loss", "delay", "vote", "last_term", "base"])
 
 
-def table_of(views: dict[str, dict[str, Any]]) -> str:
+def table_of(views: dict[str, dict[str, Any]], hidden: frozenset[str] = HIDDEN) -> str:
     """The state of a cluster, a line for each node; changing counters are left to `status`."""
-    columns = sorted({key for view in views.values() for key in view} - HIDDEN - {"role", "address", "blocked"})
+    columns = sorted({key for view in views.values() for key in view} - hidden - {"role", "address", "blocked"})
     columns = ["role", *columns, "blocked", "address"]
     rows = [["node", *columns]]
     rows += [[name, *(text_of(view.get(column, "")) for column in columns)] for name, view in views.items()]

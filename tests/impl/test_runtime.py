@@ -59,6 +59,12 @@ def test_arguments_may_look_like_the_protocol(sent: list[list[bytes]]) -> None:
     assert Parser(Limits()).feed(b"".join(map(framed, sent))) == list(map(tuple, sent))
 
 
+@pytest.mark.parametrize("odd", [[b"A", b"k"], [b"a", b"k"], [b"B", b""], [b"A", b"k\r\n*2\r\n$1\r\nA\r\n$1\r\nk"]])
+def test_a_long_pipeline_with_one_command_that_differs(odd: list[bytes]) -> None:
+    sent = [*[[b"A", b"key"]] * 9, odd, [b"A", b"last"]]
+    assert Parser(Limits()).feed(b"".join(map(framed, sent))) == [(name.upper(), key) for name, key in sent]
+
+
 @given(
     st.lists(
         st.one_of(st.binary(max_size=40), st.sampled_from((b"*3\r\n", b"$5\r\n", b"*-1\r\n", b"$99999999999\r\n")))

@@ -13,6 +13,7 @@ from impl.runtime.core.effects import Command, Failure, Status
 
 END = b"\r\n"
 COUNTS = {b"*%d" % count: count for count in range(1, 64)}
+LONG_PIPELINE = 32  # lines
 HEADS = {length: b"$%d" % length for length in range(1024)}
 
 
@@ -80,6 +81,8 @@ class Parser:
         if len(buffer) > min(self.limits.bulk, self.limits.total):
             return 0
         lines, at = buffer.split(END), 0
+        if len(lines) > LONG_PIPELINE and self._alike(lines, commands):
+            return len(buffer)
         heads = list(map(HEADS.get, map(len, lines)))
         while 0 < (count := COUNTS.get(lines[at], 0)) <= self.limits.arguments:
             end = at + 1 + 2 * count
@@ -92,6 +95,18 @@ class Parser:
                 self._arguments = words
                 self._finish(commands)
         return sum(map(len, lines[:at])) + 2 * at
+
+    def _alike(self, lines: list[bytes], commands: list[Command]) -> bool:
+        """Quicker still, column by column: whole commands with the same name, in capitals, and as many arguments."""
+        count = COUNTS.get(lines[0], 0)
+        rows, rest = divmod(len(lines) - 1, step := 2 * count + 1)
+        if rest or lines[-1] or not 0 < count <= self.limits.arguments or lines[::step].count(lines[0]) != rows:
+            return False
+        words = [lines[at::step] for at in range(2, step, 2)]
+        heads = (list(map(HEADS.get, map(len, column))) == lines[2 * n + 1 :: step] for n, column in enumerate(words))
+        if alike := lines[2].isupper() and words[0].count(lines[2]) == rows and all(heads):
+            commands += zip(*words, strict=True)
+        return alike
 
     def _finish(self, commands: list[Command]) -> None:
         arguments = self._arguments

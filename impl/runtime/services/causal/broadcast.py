@@ -163,7 +163,8 @@ class Causal(Core):
             s.data = s.data.delete(key)
         s.delivered = (*s.delivered[:sender], needs[sender] + 1, *s.delivered[sender + 1 :])
         s.time = max(s.time, time)
-        s.kept = s.kept.set((sender, needs[sender]), packet)
+        if len(s.members) > 1:
+            s.kept = s.kept.set((sender, needs[sender]), packet)
 
     def on_packets(self, turn: Turn[State], sender: str, message: Packets) -> None:
         """What comes too early is dropped: gossip brings it again, behind its causes."""
