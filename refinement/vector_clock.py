@@ -27,6 +27,7 @@ class VersionMapping(QuorumMapping):
     costly = live_unwatched = frozenset({"no_lost_update", "no_false_concurrency", "clock_soundness"})
     elsewhere = {**QuorumMapping.elsewhere, **dict.fromkeys(("sync", "send_state", "forget"), "see `free`")}
     options = {**QuorumMapping.options, "patience_ms": 600}
+    limits = ({"reads": 3, "writes": 1}, {"reads": 1, "writes": 3})
     keys = (b"k0", b"k1")
     changes = ((b"SET", b"k0", b"a"), (b"GETSET", b"k0", b"b"), (b"DEL", b"k0"))
     stable = frozenset({"Replica.siblings"})

@@ -189,9 +189,9 @@ class Agreement(Core):
         """Execute all that comes next."""
         s = turn.s
         while s.replica.applied + 1 in s.committed and not s.stopped:
-            operation = s.committed[s.replica.applied + 1].operation
+            operation, floor = s.committed[s.replica.applied + 1].operation, s.replica.floor
             s.replica = replica.apply(self.machine, s.replica, operation, s.options.most_clients, s.roster)
-            self.executed(turn, operation.by)
+            self.executed(turn, operation.by, *(s.waiting if s.replica.floor != floor else ()))
             large = s.replica.size >= s.options.checkpoint_bytes
             if s.replica.applied % s.options.checkpoint == 0 or large or s.stopped:
                 self.checkpoint(turn)

@@ -30,6 +30,8 @@ class PbftMapping(histories.StoreClients, PbftSteps):
     coarse = (Numbers, Checkpoints, Handover)
     others = (5, 6)
     options = {"checkpoint": 6, "patience": 8, "status_ticks": 2, "give_up_ticks": 60}
+    unusual = ({"checkpoint_bytes": 40},)
+    limits = ({"checkpoint_bytes": 20}, {"most_clients": 1}, {"most_waiting": 2})
     calm = 8.0
     alone = frozenset({SIGNED})
     deep = frozenset({"views", "deposed"})
@@ -53,10 +55,7 @@ class PbftMapping(histories.StoreClients, PbftSteps):
                 yield f"{node} has evidence and a spare, and asks for no replacement"
         if len({state.replica for state in states.values()}) != 1:
             yield "the replicas still differ long after the last fault"
-        for call in history:
-            late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in states
-            if late and (call.returned is None or redis_model.unserved(call.result)):
-                yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+        yield from histories.served_in_the_end(history, states, seconds)
 
     def workload(self, random: Random) -> Command:
         """One counter."""

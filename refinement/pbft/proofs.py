@@ -5,23 +5,54 @@ A lie that is believed does harm only after several rare things more; that it wa
 
 import hashlib
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 
-from impl.pbft.messages import Committed, NewView, Prepared, Stable, ViewChange, Vote
+from impl.pbft.members import evidence_in
+from impl.pbft.messages import (
+    Accepted,
+    Committed,
+    Evidence,
+    NewView,
+    Operation,
+    Prepared,
+    PrePrepare,
+    Stable,
+    ViewChange,
+    Vote,
+)
 from impl.pbft.state import State
 from impl.runtime.core.effects import Receive
+from impl.runtime.core.packing import Unreadable, unpack
 from impl.runtime.core.signing import digest
 from refinement.harness.mapping import Step
 from refinement.pbft.configurations import written
 
+UNKNOWN = (b"NO SUCH COMMAND",)
+
+
+def beliefs(step: Step) -> Iterator[str]:
+    """What a step has written down, or keeps of others, without its proof."""
+    old, s = step.before, step.after
+    tables = ((old.changes, s.changes), (old.votes, s.votes), (old.waiting, s.waiting))
+    fresh = [one for was, now in tables if was is not now for key, one in now.items() if one is not was.get(key)]
+    message = step.event.message if isinstance(step.event, Receive) else None
+    for record in (*written(step), *fresh):
+        if not proved(old, record):
+            yield f"{s.me} believes without proof: {record}"
+        if isinstance(record, Accepted) and isinstance(message, PrePrepare) and s.me != s.primary:
+            vote, wanted = message.vote, (old.primary, record.view, record.number, digest(record.operation))
+            if (
+                not (proved(old, vote) and proved(old, record.operation))
+                or (vote.by, vote.view, vote.number, vote.digest) != wanted
+            ):
+                yield f"{s.me} accepts what no client has asked for, or the primary has not voted for: {message}"
+
 
 def demands(step: Step) -> Iterator[str]:
-    """What is wrong with what a step has written down, or keeps of others."""
+    """What is wrong with a step."""
     old, s = step.before, step.after
-    fresh = [change for node, change in s.changes.items() if change is not old.changes.get(node)]
-    for record in (*written(step), *fresh):
-        if not proved(s, record):
-            yield f"{s.me} believes without proof: {record}"
+    yield from beliefs(step)
     if s.low < old.low:
         yield f"the low watermark of {s.me} goes back from {old.low} to {s.low}"
     if any(one.number <= s.replica.last(client) for client, one in s.waiting.items()):
@@ -57,14 +88,36 @@ def certify(s: State, votes: Sequence[Vote], mark: bytes | None = None) -> bool:
 
 def proved(s: State, record: Any) -> bool:
     """Whether a record has the signatures that it needs."""
+    if isinstance(record, Vote):
+        return record.by == s.me or (record.by in s.members and s.keys.genuine(record))
+    if isinstance(record, Evidence):
+        one, other = record.one, record.other
+        same = replace(one, signature=other.signature, digest=other.digest) == other
+        return same and one.digest != other.digest and s.keys.genuine(one) and s.keys.genuine(other)
+    if isinstance(record, Operation):
+        return s.keys.genuine(record) and executable(s, record.data)
     if isinstance(record, Prepared | Committed):
         return certify(s, record.votes, digest(record.operation))
     if isinstance(record, Stable):
         return certify(s, record.proof, hashlib.sha256(record.data).digest() if record.data else None)
     if isinstance(record, ViewChange):
         earlier = all(proved(s, one) and one.votes[0].view < record.view for one in record.prepared)
-        return earlier and s.keys.genuine(record) and (record.low == s.start or certify(s, record.proof))
+        return (
+            earlier
+            and record.by in s.members
+            and s.keys.genuine(record)
+            and (record.low == s.start or certify(s, record.proof))
+        )
     if isinstance(record, NewView):
         asked = signed(s, record.changes) and all(one.view == record.view and proved(s, one) for one in record.changes)
         return asked and s.keys.genuine(record) and record.by == s.members[record.view % len(s.members)]
     return True
+
+
+def executable(s: State, data: bytes) -> bool:
+    """Whether these are commands and evidence among them is true."""
+    try:
+        commands = unpack(data)
+    except Unreadable:
+        return False
+    return all(proved(s, found) if (found := evidence_in(one)) else one != UNKNOWN for one in commands)

@@ -40,6 +40,8 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         "inflight": 4,
         "give_up_ticks": 30,
     }
+    unusual = ({"small_bytes": 0, "keep_entries": 0}, {"compact_bytes": 300}, {"step_bytes": 40})
+    limits = ({"most_pending": 2}, {"step_bytes": 40})
     calm = 10.0  # elections of two candidates may fail twice, and a leader that is removed leaves when all was well
     alone = disturbing = frozenset({b"MEMBER"})
     orders = ("campaign", "precampaign", "resign", "compact")
@@ -62,12 +64,8 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         if sum(state.role == LEADER for state in present.values()) != 1:
             yield "there is not one leader long after the last fault"
         came = members.came(history, 0.6 * seconds)
-        late = [call for call in history if 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds]
-        for call in late:
-            if call.node not in present or call.node in came or call.command[0] == b"MEMBER":
-                continue
-            if call.returned is None or redis_model.unserved(call.result):
-                yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+        calls = [call for call in history if call.command[0] != b"MEMBER" and call.node not in came]
+        yield from histories.served_in_the_end(calls, present, seconds)
 
     @property
     def odd(self) -> bool:

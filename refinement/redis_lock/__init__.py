@@ -59,6 +59,7 @@ class LockMapping(ProtocolMapping):
     others = (4, 5)
     small_sizes = {"Client": 2, "TOKENS": 2}
     free = frozenset({"master", "replica", "belief"})
+    limits = ({"backlog": 1},)
     options = {"compact_changes": 15, "backlog": 6}
     calm = 20.0
     orders = ("campaign", "resign", "compact")

@@ -1,11 +1,11 @@
 """What a protocol says about itself, in three parts: the abstraction, how campaigns drive it, and its real clients."""
 
-from typing import ClassVar
+from typing import Any, ClassVar, Self
 
 from refinement.harness.mapping.abstraction import Abstraction, Step, View
 from refinement.harness.mapping.clients import LiveClients
 from refinement.harness.mapping.coarse import CoarseMapping
-from refinement.harness.mapping.driving import Driving
+from refinement.harness.mapping.driving import Driving, saving_at_once
 
 __all__ = ["Abstraction", "Driving", "LiveClients", "ProtocolMapping", "Step", "View"]
 
@@ -15,3 +15,14 @@ class ProtocolMapping(Abstraction, LiveClients):
 
     coarse: ClassVar[tuple[type[CoarseMapping], ...]] = ()
     """Further specifications, against which whole runs are held."""
+
+    def given(self, **options: Any) -> Self:
+        """The mapping for simulations with these options besides."""
+        changed: dict[str, Any] = {
+            "options": {**self.options, **options},
+            "written": f"{self.written}.given(**{options})",
+        }
+        changed["protocol"] = saving_at_once(self.protocol)
+        found: Self = type(type(self).__name__, (type(self),), changed)()
+        found.__dict__["abstract"] = self.abstract
+        return found

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from random import Random
 from typing import Any, ClassVar
 
-from impl.runtime.core.effects import Command, Result
-from impl.runtime.core.protocol import Protocol
+from impl.runtime.core.effects import Command, Event, Result, Rewrite, Save, Saved
+from impl.runtime.core.protocol import Protocol, Stepped
 from impl.runtime.simulator.world import Bounds
 
 
@@ -24,6 +25,10 @@ class Driving:
     """Worlds that take long, and are explored only if they are asked for."""
     options: ClassVar[Mapping[str, Any]] = {}
     """Options of the cores in campaigns: small, so that everything happens soon."""
+    unusual: ClassVar[tuple[Mapping[str, Any], ...]] = ()
+    """Groups of options that some simulations have besides, for code that otherwise needs large data."""
+    limits: ClassVar[tuple[Mapping[str, Any], ...]] = ()
+    """The same for walks, in which clients may be refused though all is well."""
     calm: ClassVar[float] = 4.0
     """Simulated seconds without faults after which a cluster must serve, and its replicas agree."""
     steps_down: ClassVar[bool] = False
@@ -75,3 +80,18 @@ class Driving:
         """What is wrong with calls that nobody has answered: their nodes have been up since, and it is calm."""
         for call in calls[:1]:
             yield f"nobody has answered {call.command}, which came to {call.node} at {call.invoked / 1_000_000:.3f} s"
+
+
+def saving_at_once(protocol: Protocol) -> Protocol:
+    """A large snapshot, which a host writes beside its work, as a part of the step that begins it: so it is judged."""
+
+    def step(state: Any, event: Event) -> Stepped:
+        state, effects = protocol.step(state, event)
+        for at, effect in enumerate(effects):
+            if isinstance(effect, Save):
+                records = tuple(record for piece in effect.pieces for record in piece)
+                state, more = step(state, Saved(records, event.clock))
+                effects = (*effects[:at], Rewrite(records), *effects[at + 1 :], *more)
+        return state, effects
+
+    return replace(protocol, step=step)

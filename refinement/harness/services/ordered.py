@@ -28,6 +28,8 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
     """A mapping gives `view`, `says` and `follow` besides, and calls `executed` for the entries of a step."""
 
     options = {"compact_entries": 30, "keep_entries": 8, "chunk_bytes": 400, "give_up_ticks": 30}
+    unusual = ({"small_bytes": 0}, {"compact_bytes": 300})
+    limits = ({"most_pending": 2}, {"keep_entries": 0})
     calm = 6.0
     steps_down = hands_over = True
     others = (4, 5)
@@ -89,10 +91,7 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
         yield from histories.counted(history)
         if len({state.orderer for state in states.values()}) != 1:
             yield "the nodes do not agree who orders, long after the last fault"
-        for call in history:
-            late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in states
-            if late and (call.returned is None or redis_model.unserved(call.result)):
-                yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+        yield from histories.served_in_the_end(history, states, seconds)
 
     def workload(self, random: Random) -> Command:
         """One counter, keys that expire, any command now and then."""

@@ -105,7 +105,8 @@ class QuorumMapping(JoinedMapping):
                 yield f"{step.node} does not hand its hints to {event.sender}, once"
         elif type(event.message).__name__ == "Fetched" and (ask := before.asks.get(event.message.number)):
             stale = [key for key in ask.keys if after.held(key) != dict(event.message.items).get(key)]
-            if stale and event.sender in ask.left - told:
+            read = len(self.nodes) - len(ask.left) + 1 >= after.options.reads
+            if read and stale and event.sender in ask.left - told:
                 yield f"{step.node} has read that {event.sender} knows less of {stale}, and does not tell it"
 
     def enough(self, walk: Walk, step: Step, reply: Reply) -> Iterator[str]:
@@ -113,7 +114,7 @@ class QuorumMapping(JoinedMapping):
         name = step.node, step.after.life, reply.ticket
         for key, write in walk.facts.get(("wrote", *name), ()):
             holders = [node for node in self.nodes if self.has(walk, node, key, write)]
-            if len(holders) < 2:
+            if len(holders) < step.after.options.writes:
                 yield f"{step.node} acknowledges a write of {key!r} that only {holders} have"
             walk.facts = walk.facts.set(("kept", key), walk.facts.get(("kept", key), NOBODY) | {write})
         commands, kept = walk.facts["asked", *name]

@@ -5,10 +5,11 @@ from __future__ import annotations
 import contextlib
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
+from typing import Any
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import seed as hypothesis_seed
@@ -148,7 +149,16 @@ def _worlds(mapping: ProtocolMapping, random: Random) -> Iterator[Judged]:
     for bounds in found:
         calls = {mapping.of(len(bounds.nodes)).call(random): 3 for _ in range(4) if mapping.clustered}
         suspicious = perhaps_with_liars(mapping.of(len(bounds.nodes)), random)
-        yield Judged(suspicious, replace(bounds, calls=tuple((calls | dict(bounds.calls)).items())))
+        options = dict(bounds.options) | _one_of(mapping.limits, random)
+        yield Judged(
+            suspicious,
+            replace(bounds, options=tuple(options.items()), calls=tuple((calls | dict(bounds.calls)).items())),
+        )
+
+
+def _one_of(groups: Sequence[Mapping[str, Any]], random: Random) -> dict[str, Any]:
+    """In one of four runs."""
+    return dict(random.choice(groups)) if groups and random.random() < 0.25 else {}
 
 
 def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
@@ -156,7 +166,9 @@ def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: flo
     random = Random(f"simulation {name}")
     while mapping.clustered and time.monotonic() < until and report.found is None:
         suspicious = perhaps_with_liars(mapping, random)
-        _simulate(suspicious, report, "simulation", random_scenario(suspicious, random), shrink)
+        scenario, options = random_scenario(suspicious, random), _one_of(mapping.unusual, random)
+        chosen = suspicious.of(scenario.nodes).given(**options) if options else suspicious
+        _simulate(chosen, report, "simulation", scenario, shrink)
 
 
 def drilling(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:

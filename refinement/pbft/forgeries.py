@@ -1,0 +1,87 @@
+"""What a replica would have done with a message that is nearly the one it has believed.
+
+Faulty nodes seldom hit on a lie that fails one check only. A core is a function, so such lies are tried aside, on the
+state before a step, and `proofs` judges the outcome. They may bear anybody's signature: it is their proof that counts.
+"""
+
+import zlib
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import fields, is_dataclass, replace
+from random import Random
+from typing import Any
+
+from impl.pbft import PROTOCOL
+from impl.pbft.clients import SIGNED
+from impl.pbft.members import command_of
+from impl.pbft.messages import Committed, Evidence, NewView, Operation, PrePrepare, Stable, ViewChange, Vote
+from impl.runtime.core.effects import Receive, Request
+from impl.runtime.core.packing import pack
+from impl.runtime.core.signing import Keys, Signed, digest, public_key
+from refinement.harness.mapping import Step
+from refinement.pbft import proofs
+
+TRIES = {NewView: 6, Stable: 6, ViewChange: 1, Committed: 1}
+"""For each of the rare messages; of the others one in `SELDOM` is forged."""
+SELDOM = 8
+
+
+def demands(step: Step) -> Iterator[str]:
+    """Where a forgery would be believed."""
+    event, s = step.event, step.before
+    if isinstance(event, Request) and event.commands[0][0] == SIGNED:
+        unsigned = replace(event, commands=((*event.commands[0][:-1], b"?"),))
+        yield from proofs.beliefs(Step(step.node, unsigned, s, *PROTOCOL.step(s, unsigned)))
+    if not isinstance(event, Receive) or type(s.keys) is not Keys or not step.effects:
+        return
+    seed = zlib.crc32(f"{s.me} {event.sender} {event.clock} {s.view} {len(s.votes)} {s.replica.applied}".encode())
+    for number in range(TRIES.get(type(event.message), seed % SELDOM == 0)):
+        forged = replace(event, message=Forger(s.keys, s.members, Random(seed + number)).message(event.message))
+        with suppress(ValueError):  # by which a core refuses a message
+            for problem in proofs.beliefs(Step(step.node, forged, s, *PROTOCOL.step(s, forged))):
+                yield f"given a forged {type(forged.message).__name__} instead, {problem}"
+
+
+class Forger:
+    """Changes one thing."""
+
+    def __init__(self, keys: Keys, members: tuple[str, ...], random: Random) -> None:
+        self.keys, self.members, self.random = keys, members, random
+
+    def message(self, message: Any) -> Any:
+        """Also false evidence, by itself and as an operation, and a primary's true vote for a false operation."""
+        if isinstance(message, Vote) and self.random.random() < 0.5:
+            pair = [message, self.keys.sign(replace(message, digest=b"other"))]
+            place = self.random.randrange(2)
+            pair[place] = self.random.choice((pair[1 - place], self.altered(pair[place])))
+            evidence = Evidence(*pair)  # type: ignore[arg-type]  # they are of one kind
+            ordered = Operation("stranger", b"", 1 << 60, pack((command_of(evidence),)))
+            return self.random.choice((evidence, evidence, self.keys.sign(ordered)))
+        if isinstance(message, PrePrepare) and self.random.random() < 0.5:
+            operation = self.altered(message.operation)
+            return PrePrepare(operation, self.keys.sign(replace(message.vote, digest=digest(operation))))
+        return self.altered(message)
+
+    def altered(self, value: Any) -> Any:
+        """Another value of the same type; all around it is signed again."""
+        choice = self.random.choice
+        if isinstance(value, tuple) and value:
+            at = self.random.randrange(len(value))
+            changed = (self.altered(value[at]),)
+            return (*value[:at], *choice(((), (value[at - 1],), changed, changed)), *value[at + 1 :])
+        if is_dataclass(value):
+            return self.reworded(value)
+        if type(value) is bytes:
+            return choice((pack((proofs.UNKNOWN,)), value[:-1] + b"?"))
+        if type(value) is int:
+            return value + choice((-1, 1))
+        return choice((*self.members, "stranger")) if type(value) is str else value
+
+    def reworded(self, statement: Any) -> Any:
+        """With one other field; those that hold much are taken more often."""
+        values = {one.name: getattr(statement, one.name) for one in fields(statement)}
+        weights = [4 * bool(value) if type(value) is tuple else 1 for value in values.values()]
+        (name,) = self.random.choices(list(values), weights)
+        found = replace(statement, **{name: self.altered(values[name])})
+        signs = isinstance(found, Signed) and name != "signature" and not public_key(found.by)
+        return self.keys.sign(found) if signs else found
