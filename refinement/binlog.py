@@ -92,6 +92,8 @@ class BinlogMapping(ListClients, TentativeMapping):
         old, new = step.before, step.after
         if old and old.stopped and old.sources == new.sources and new.end > old.end:
             yield f"{step.node} has stopped for a failover, and takes more transactions"
+        if old and new.source != new.me and old.flushed < new.flushed > new.executed:
+            yield f"{step.node} has {new.flushed} transactions in its relay log, and applies only {new.executed}"
 
     def visible(self, walk: Walk, step: Step, event: Request) -> int:
         """The engine; at a source it is that of the specification."""

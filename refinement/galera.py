@@ -10,7 +10,7 @@ from typing import Any
 
 from impl import galera as code
 from impl.galera import DEADLOCK, Database, State, WriteSet
-from impl.runtime.core.effects import Changed, Command, Request
+from impl.runtime.core.effects import Changed, Command, Receive, Request, Tick
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import Step, View
 from refinement.harness.services.gateway import replies
@@ -85,10 +85,22 @@ class GaleraMapping(ListClients, OrderedMapping):
             fresh = trx.ws and trx not in step.before.waiting
             if fresh and (trx.ws.seen, {*trx.ws.rows}) != (db.seqno, self.run(walk, db.seqno, trx.commands)[1]):
                 yield f"{trx.ws} is not what {trx.commands} writes after {db.seqno} write sets"
+            if fresh and walk.facts.get(("paused", step.node)) and not isinstance(step.event, Tick):
+                yield f"{step.node} replicates {trx.ws}, though flow control has told it to pause"
+        yield from self.flow_control(walk, step)
         for reply in replies(step):
             ws = next((trx.ws for trx in step.before.waiting if trx.ticket == reply.ticket), None)
             if not self.true(walk, db.seqno, ws, reply.results, *walk.facts["asked", step.node, reply.ticket]):
                 yield f"{step.node} answers {reply.results} to {walk.facts['asked', step.node, reply.ticket][0]}"
+
+    def flow_control(self, walk: Walk, step: Step) -> Iterator[str]:
+        """A pause lasts until the next tick at least. Outside the primary component every client is refused."""
+        pause = isinstance(step.event, Receive) and isinstance(step.event.message, code.Pause)
+        if pause or step.event is None or isinstance(step.event, Tick):
+            walk.facts = walk.facts.set(("paused", step.node), pause)
+        outside = isinstance(step.event, Request) and step.before.orderer is None
+        if outside and [reply.results[0] for reply in replies(step)] != [code.NOT_PRIMARY]:
+            yield f"{step.node} serves a client outside the primary component"
 
     def true(self, walk: Walk, seqno: int, ws: WriteSet | None, told: Any, commands: Any, least: int) -> bool:
         """Whether an answer is that of a write set that has passed, of reads of the present, or an honest refusal."""

@@ -14,7 +14,7 @@ from pyspec.model.data.values import Rec
 from refinement.harness.mapping import Step, View
 from refinement.harness.services.gateway import replies
 from refinement.harness.services.tentative import TentativeMapping
-from refinement.harness.specification.walk import Walk
+from refinement.harness.specification.walk import Refused, Walk
 from refinement.replica_set.terms import RaftMongo, ReplicaSet, terms
 
 
@@ -63,6 +63,8 @@ class ReplicaSetMapping(TentativeMapping):
         """The election, the oplog, the commit point."""
         me, before, s, oplog = self.atom(step.node), step.before, step.after, terms(step.after)
         said = {m for e in step.effects if isinstance(e, Send) for m in self.says(walk, step.node, e.to, e.message)}
+        if isinstance(step.event, Receive) and type(pull := step.event.message) is Pull and pull.term > s.term:
+            raise Refused(f"{step.node} stays in term {s.term}, though a secondary has told it of {pull.term}", [])
         if s.term > before.term:
             walk.take("stand", me) if s.role == CANDIDATE else walk.take("update_term", me, s.term)
         elif s.role != before.role:

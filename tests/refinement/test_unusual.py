@@ -1,17 +1,20 @@
-"""Mistakes that show only with forged messages, or with options that few runs have."""
+"""Mistakes that show only with forged messages, with options that few runs have, or by a demand of their own."""
 
 from dataclasses import replace
 from random import Random
 
 import pytest
+from immutables import Map
 
+from impl.galera import REMEMBERED, Database, WriteSet, certify
 from impl.pbft import core, views
 from impl.raft import compaction
-from refinement import pbft, raft, redis_lock
+from refinement import binlog, galera, pbft, raft, redis_lock, replica_set
 from refinement.harness.following.scenario import Call, Scenario, run
 from refinement.harness.following.worlds import Judged
 from refinement.harness.ways.campaign import walk_of
 from refinement.harness.ways.chaos import random_drill
+from tests.impl.mutants import edited
 from tests.refinement import hold
 
 PROVED, SOUND, PIECES = core.Agreement.proved, views.Views.sound, compaction.pieces
@@ -53,3 +56,26 @@ def test_large_snapshots_are_judged(monkeypatch):
 
 def test_a_read_leaves_the_copy_of_a_lock_as_it_is():
     assert run(redis_lock.MAPPING, random_drill(redis_lock.MAPPING, Random(0))).rejection is None
+
+
+QUIET = {
+    "and applies only": (binlog, "on_position", "s.source != s.me or ", ""),
+    "a secondary has told it": (replica_set, "on_pull", "not self.update_term(turn, m.term) or ", ""),
+    "told it to pause": (galera, "finish", " and not s.paused", ""),
+    "outside the primary component": (galera, "request", "s.orderer is None or ", ""),
+}
+
+
+@pytest.mark.parametrize("said", QUIET)
+@pytest.mark.sampled(2)
+def test_a_mistake_that_loses_no_data_is_told(said):
+    module, *change = QUIET[said]
+    with edited(said, type(module.MAPPING.protocol.step.__self__), *change).planted():
+        assert said in str(hold.walks(module.MAPPING, range(200)))
+
+
+def test_galera_fails_a_write_set_that_is_older_than_its_index():
+    last = Database(seqno=2 * REMEMBERED - 1, index=Map({b"old": REMEMBERED, b"new": REMEMBERED + 1}))
+    pruned = certify(last, WriteSet("n1", last.seqno, ()))
+    assert dict(pruned.index) == {b"new": REMEMBERED + 1}
+    assert not certify(pruned, WriteSet("n1", REMEMBERED - 1, ((b"old", b"1"),))).verdicts[-1][2]
