@@ -19,7 +19,7 @@ from pyspec.prove.encoding.ground import grounded
 #: Attempts end by work done, in z3's own measure, so that what is proved does not depend on how busy the machine is: so
 #: much of it takes about a second.
 WORK = 4_000_000
-#: By the clock they end only when they take this many times as long.
+#: By the clock they end only when they take this many times as long: z3 does not count all its work.
 SLACK = 6
 #: All hypotheses.
 EVERYTHING = Selection()
@@ -155,17 +155,25 @@ def solve(task: Task) -> Outcome:
     context = z3.Context()
     given = Hypotheses(task.labels, list(z3.parse_smt2_string(task.text, ctx=context)), task.near, task.text)
     for attempt in task.attempts:
-        left = task.until - time.monotonic()
-        if left <= 0:
-            break
-        clock = min(left, SLACK * attempt.share * task.seconds)
-        if attempt.second:
-            status, used = _ask_second(given, attempt, task.text, clock)
-        else:
-            status, used = _try(given, attempt, task.seconds, clock, context)
-        if status != "unknown":
-            return Outcome(status, time.monotonic() - started, attempt.name, used)
+        for clock in _clocks(SLACK * attempt.share * task.seconds, task.until):
+            if attempt.second:
+                status, used = _ask_second(given, attempt, task.text, clock)
+            else:
+                status, used = _try(given, attempt, task.seconds, clock, context)
+            if status != "unknown":
+                return Outcome(status, time.monotonic() - started, attempt.name, used)
     return Outcome("unknown", time.monotonic() - started)
+
+
+def _clocks(seconds: float, until: float) -> Iterator[float]:
+    """The time limit of an attempt; then, if it ran out while others had the processor, one that makes up for that."""
+    began, worked = time.monotonic(), time.process_time()
+    if began < until:
+        yield min(seconds, until - began)
+    now = time.monotonic()
+    share = (time.process_time() - worked) / max(now - began, seconds)
+    if began + seconds <= now < until and 0.1 < share < 0.7:
+        yield min(seconds / share, until - now)
 
 
 def _try(
