@@ -13,6 +13,7 @@ T = TypeVar("T")
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def tree_node(cls: type[T]) -> type[T]:
     """A dataclass with slots that is compared and hashed by its fields."""
+    cls.__doc__ = cls.__doc__ or cls.__name__  # or `dataclass` works out a signature in its place
     made: Any = dataclass(cls, slots=True, eq=False, repr=False)
     compared = [one.name for one in fields(made) if one.compare]
     key: Any = attrgetter(*compared) if compared else lambda _: ()

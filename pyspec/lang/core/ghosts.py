@@ -42,7 +42,8 @@ def _flatten(items: tuple[object, ...], found: list[object]) -> None:
 @cache
 def _fields(kind: type[Any]) -> tuple[str, ...]:
     """The fields of a node in which others may stand; none for what is no node."""
-    return tuple(f.name for f in dataclasses.fields(kind) if f.name != "span") if dataclasses.is_dataclass(kind) else ()
+    fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
+    return tuple(f.name for f in fields if f.name not in ("span", "type") and f.type != "str")
 
 
 def walk(node: object) -> Iterator[object]:

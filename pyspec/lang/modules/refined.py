@@ -86,13 +86,15 @@ def _parts(d: s.EnumDecl | s.UnionDecl | s.RecordDecl) -> set[str]:
 
 def _words(x: object) -> Iterator[str]:
     """Every name in a piece of syntax, whatever it is the name of."""
-    if isinstance(x, tuple):
-        for one in x:
-            yield from _words(one)
-    elif isinstance(x, s.Node):
-        for f in dataclasses.fields(x):
-            value = getattr(x, f.name)
-            yield from (value,) if isinstance(value, str) else _words(value)
+    left = [x]
+    while left:
+        one = left.pop()
+        if isinstance(one, tuple):
+            left += one
+        elif isinstance(one, s.Node):
+            values = [getattr(one, name) for name in one.__dataclass_fields__]
+            yield from [value for value in values if isinstance(value, str)]
+            left += values
 
 
 def _declared(decls: Decls) -> set[str]:

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import sys
-from functools import lru_cache
-from operator import itemgetter
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -16,9 +15,10 @@ from lark.lexer import Token as LarkToken
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Source, Span
 from pyspec.lang import syntax
-from pyspec.lang.text.build import Builder
+from pyspec.lang.text.build import Builder, token_span
 from pyspec.lang.text.lexer import SOFT, Line, Token, lex
 from pyspec.lang.text.messages import unexpected
+from pyspec.lang.text.tables import Tables
 
 _START = ("decl", "role_item", "stmt", "model_line", "expr")
 _TERMINALS = {"name": "NAME", "int": "INT", "string": "STRING"}
@@ -37,15 +37,7 @@ def _cache_file() -> str | bool:
 def _lark() -> Lark:
     text = (Path(__file__).parent / "grammar.lark").read_text()
     options = {"parser": "lalr", "lexer": "basic", "start": list(_START), "maybe_placeholders": True}
-    lark = Lark(text, propagate_positions=True, cache=_cache_file(), **options)
-    # Most reductions only hand an expression up to the next level of precedence: its position is known.
-    callbacks: Any = lark.parse_interactive(None, "expr").parser_state.parse_conf.callbacks
-    for rule in lark.rules:
-        if rule.options.expand1 and not rule.alias and not rule.options.empty_indices and len(rule.expansion) == 1:
-            only = rule.expansion[0]
-            if not only.is_term and not only.name.startswith("_"):
-                callbacks[rule] = itemgetter(0)
-    return lark
+    return Lark(text, propagate_positions=True, cache=_cache_file(), **options)
 
 
 @lru_cache(maxsize=1)
@@ -117,25 +109,31 @@ def _parse(lines: list[Line], start: str, file: str) -> object:
     tokens = _stream(lines)
     if start == "expr":  # stands alone: no line ends here
         tokens = [token for token in tokens if token.type != "_NL"]
+    try:
+        return Builder(file).transform(_tables(start).parse(tokens) or _tree(tokens, start, file))
+    except VisitError as inner:
+        raise inner.orig_exc from None
+
+
+@cache
+def _tables(start: str) -> Tables:
+    return Tables(_lark(), start)
+
+
+def _tree(tokens: list[LarkToken], start: str, file: str) -> Any:
+    """By lark's own loop, which says what it would have accepted."""
     parser = _lark().parse_interactive(None, start)
     fed = 0
     try:
         for token in tokens:
             parser.feed_token(token)
             fed += 1
-        last = tokens[-1]
-        tree = parser.feed_eof(last)  # type: ignore[no-untyped-call]
+        return parser.feed_eof(tokens[-1])  # type: ignore[no-untyped-call]
     except UnexpectedToken as wrong:
         accepts = set(wrong.accepts or wrong.expected)
         raise SpecError([unexpected(tokens, min(fed, len(tokens) - 1), wrong.token, accepts, file)]) from None
     except UnexpectedInput:
-        raise SpecError([Diagnostic("E0110", "this cannot be read", lines[0].tokens[0].span)]) from None
-    try:
-        return Builder(file).transform(tree)
-    except VisitError as inner:
-        if isinstance(inner.orig_exc, SpecError):
-            raise inner.orig_exc from None
-        raise inner.orig_exc from None
+        raise SpecError([Diagnostic("E0110", "this cannot be read", token_span(tokens[0], file))]) from None
 
 
 def chunks(lines: list[Line]) -> list[list[Line]]:
@@ -150,7 +148,6 @@ def chunks(lines: list[Line]) -> list[list[Line]]:
 
 
 @lru_cache(maxsize=64)  # modules and refined protocols are read for each file that names them
-@lru_cache(maxsize=16)  # many files import the same few
 def parse(source: Source) -> syntax.File:
     """Parse one file.
 

@@ -78,6 +78,8 @@ def all_steps(machine: Machine, state: State, changed: Set[str] = frozenset()) -
 def orbit(state: State, instance: Instance, symmetric: tuple[str, ...]) -> set[Values]:
     """The values of a state and of all that differ from it by permutations of the given sorts."""
     values = tuple(state.values().values())
+    if not symmetric:
+        return {values}
     lists = [permutations(instance.sort(name)) for name in symmetric]
     rows = ({old: new for part in row for old, new in part.items()} for row in itertools.product(*lists))
     return {tuple(permute(value, by) for value in values) for by in rows}
