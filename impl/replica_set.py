@@ -10,7 +10,7 @@ from typing import Any
 from immutables import Map
 
 from impl.runtime.core.effects import Failure, Request, Tick
-from impl.runtime.core.turn import Turn, majority, timer
+from impl.runtime.core.turn import Turn, majority, reached, timer
 from impl.runtime.services import tentative
 from impl.runtime.services.copies import Part
 from impl.runtime.services.documents.store import CONCERN, DOCUMENTS, LOCAL
@@ -220,8 +220,7 @@ class ReplicaSet(Tentative):
         if sender != s.me:
             s.pulling = s.pulling.set(sender, common(s.oplog, m.oplog) + 1)
             self.feed(turn)
-        point = sorted([s.positions.get(node, 0) for node in s.members], reverse=True)[len(s.members) // 2]
-        if point > s.executed:
+        if (point := reached(s.members, s.positions)) > s.executed:
             self.commit(turn, point)
             self.answer(turn, point)
             self.heartbeat(turn)
@@ -268,6 +267,10 @@ class ReplicaSet(Tentative):
         if sender == turn.s.orderer and turn.s.end < message.index <= turn.s.source[-1][1]:
             Tentative.on_part(self, turn, sender, message)
 
+    def caught_up(self, turn: Turn[State]) -> None:
+        """After the snapshot, pull what follows it."""
+        turn.send(turn.s.orderer or turn.s.me, Pull(turn.s.term, turn.s.oplog))
+
     def covered(self, s: State) -> None:
         """The entries of another node's snapshot have the terms that they have there."""
         Tentative.covered(self, s)
@@ -304,8 +307,9 @@ class ReplicaSet(Tentative):
                 turn.s.term, turn.s.voted, turn.s.oplog = record.term, record.voted, record.oplog
 
     def observe(self, s: State) -> dict[str, Any]:
-        """The public fields of a node."""
-        return {"role": s.role, "term": s.term, "oplog": s.end, **super().observe(s)}
+        """The public fields of a node; the primary knows the `positions` of all members."""
+        positions = [s.positions.get(node, 0) for node in s.members] if s.role == PRIMARY else []
+        return {"role": s.role, "term": s.term, "oplog": s.end, **super().observe(s), "positions": positions}
 
 
 MACHINE = beside(KEYS, DOCUMENTS)

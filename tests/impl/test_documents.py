@@ -23,6 +23,9 @@ def run(held, time=0, **command):
         ({"tags": ["a", "b"]}, {"tags": ["b", "a"]}),
         ({"parts.size": 5}, {"parts.0.size": 5}),
         ({"absent": None}, {"absent": {"$exists": True}}),
+        ({"tags": {"$all": ["b", "a"], "$size": 2}}, {"tags": {"$not": {"$size": 2}}}),
+        ({"parts": {"$elemMatch": {"size": {"$gt": 1}}}}, {"parts": {"$elemMatch": {"size": {"$gt": 1, "$lt": 5}}}}),
+        ({"owner": {"$gt": {"z": 1}}}, {"owner": {"$gt": {"a": True}}}),
         ({"$or": [{"n": 3}, {"owner.name": {"$in": ["x"]}}]}, {"$nor": [{"n": 2}]}),
     ],
 )
@@ -34,9 +37,35 @@ def test_updates():
     update = {"$inc": {"n": 1, "a.b": 2}, "$addToSet": {"tags": {"$each": ["b", "c"]}}, "$unset": {"x.y": 1}}
     assert updated(DOCUMENT, update) == DOCUMENT | {"n": 3, "a": {"b": 2}, "tags": ["a", "b", "c"]}
     assert updated(DOCUMENT, {"other": 1}) == {"_id": 1, "other": 1}
+    update = {"$mul": {"n": 3}, "$pop": {"tags": -1}, "$pull": {"parts": {"size": {"$gt": 2}}, "absent": 1}}
+    assert updated(DOCUMENT, update) == DOCUMENT | {"n": 6, "tags": ["b"], "parts": [{"size": 1}]}
     for wrong in ({"$set": {"_id": 2}}, {"$inc": {"tags": 1}}, {"$rename": {"n": "m"}}):
         with pytest.raises(Problem):
             updated(DOCUMENT, wrong)
+
+
+def test_sums_and_distinct_values():
+    held, _ = run(store.Store(), insert="c", documents=[DOCUMENT, {"_id": 2, "n": 5, "tags": "a"}, {"_id": 3}])
+    group = {"_id": "$tags", "sum": {"$sum": "$n"}, "ids": {"$push": "$_id"}}
+    assert run(held, aggregate="c", pipeline=[{"$unwind": "$tags"}, {"$group": group}])[1]["found"] == [
+        {"_id": "a", "sum": 7, "ids": [1, 2]},
+        {"_id": "b", "sum": 2, "ids": [1]},
+    ]
+    assert run(held, distinct="c", key="tags")[1]["values"] == ["a", "b"]
+    assert run(held, aggregate="c", pipeline=[{"$group": {"_id": {"$add": [1]}}}])[1]["code"] == 115
+
+
+def test_a_unique_index_refuses_a_second_key_also_after_a_snapshot():
+    held, _ = run(store.Store(), insert="c", documents=[DOCUMENT, {"_id": 2, "n": 2}])
+    on_n, on_tags = ({"key": {name: 1}, "name": name, "unique": True} for name in ("n", "tags"))
+    assert run(held, createIndexes="c", indexes=[on_tags, on_n])[0] == held
+    held, _ = run(held, createIndexes="c", indexes=[on_tags])
+    assert store.load(b"".join(store.dump(held, True))) == held
+    for taken in ({"tags": "b"}, {}):
+        assert run(held, insert="c", documents=[taken])[1]["writeErrors"][0]["code"] == 11000
+    held, _ = run(held, update="c", updates=[{"q": {"_id": 1}, "u": {"$pop": {"tags": 1}}}])
+    assert run(held, insert="c", documents=[{"tags": "b"}])[1]["n"] == 1
+    assert not run(held, drop="c")[0].indexes
 
 
 def test_a_write_that_is_sent_again_gets_its_first_answer_also_after_a_snapshot():

@@ -54,6 +54,23 @@ def test_pymongo_counts_what_was_acknowledged_once_across_failovers(tmp_path):
             assert [one["n"] for one in items.find(batch_size=4, session=session)] == list(range(25))
 
 
+def test_a_write_waits_for_all_members_and_a_primary_steps_down(tmp_path):
+    with running(tmp_path, "replica_set") as live, driver(live) as client:
+        everywhere = client.shop.get_collection("items", write_concern=WriteConcern(w=3))
+        everywhere.insert_one({"_id": 1})
+        old = live.leader()
+        client.admin.command("replSetStepDown", 10)
+        until(lambda: live.leader() != old)
+        members = client.admin.command("replSetGetStatus")["members"]
+        assert [one["name"] for one in members if one["state"] == 1] == [live.plan.clients[live.leader()]]
+        live.kill(old)
+        with pytest.raises(errors.WTimeoutError):
+            everywhere.with_options(write_concern=WriteConcern(w=3, wtimeout=200)).insert_one({"_id": 2})
+        live.start(old)
+        everywhere.insert_one({"_id": 3})
+        assert everywhere.distinct("_id") == [1, 2, 3]
+
+
 def test_concerns_tell_apart_what_a_deposed_primary_rolls_back(tmp_path):
     with running(tmp_path, "replica_set", options={"election_ticks": 20}) as live:
         old = live.leader()

@@ -35,7 +35,12 @@ CASES = [
     (zab, Epochs, KNOWN["proposes_too_soon"], "request"),
     (replica_set, RaftMongo, STALE, "become_primary"),
     (replica_set, ReplicaSet, STALE, "become_primary"),
-    (replica_set, ReplicaSet, edited("alone", Core, "on_pull", "len(s.members) // 2", "0"), "advance_commit_point"),
+    (
+        replica_set,
+        ReplicaSet,
+        edited("alone", Core, "on_pull", "reached(s.members, s.positions)", "max(s.positions.values(), default=0)"),
+        "advance_commit_point",
+    ),
     (pbft, Numbers, KNOWN["no_third_phase"], "execute"),
     (pbft, Numbers, KNOWN["quorum_of_2f"], "prepare"),
     (pbft, Checkpoints, KNOWN["no_third_phase"], "execute"),

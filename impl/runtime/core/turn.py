@@ -143,3 +143,8 @@ def _compared(kind: Any) -> tuple[str, ...]:
 def majority(members: tuple[str, ...], nodes: Collection[str]) -> bool:
     """Whether these nodes are more than half of the members."""
     return 2 * sum([node in nodes for node in members]) > len(members)
+
+
+def reached(members: tuple[str, ...], numbers: Mapping[str, int], default: int = 0) -> int:
+    """The greatest number that a majority of the members has reached."""
+    return sorted([numbers.get(node, default) for node in members], reverse=True)[len(members) // 2]

@@ -29,12 +29,15 @@ HEADER = struct.Struct("<iiiiI")
 LONGEST = store.LARGEST + (1 << 20)
 DEEPEST = 100
 MOST_CURSORS = 1000
+ELECTION_MS = 3000
 NOT_PRIMARY, NOT_PRIMARY_TO_READ, INTERRUPTED = 10107, 13435, 11602
 FIXED: dict[str, Document] = {
     "ping": {},
     "endsessions": {},
     "buildinfo": {"version": "7.0.0", "versionArray": [7, 0, 0, 0]},
 }
+ORDERS = {"replSetStepDown": ("resign", False), "replSetStepUp": ("campaign", True)}
+"""The order for the core, and whether the node is primary after it."""
 LIMITS = {
     "minWireVersion": 0,
     "maxWireVersion": 21,
@@ -125,6 +128,10 @@ class Service:
             return self._batch(command[name], command, command["collection"], "nextBatch")
         if name == "killCursors":
             return {"cursorsKilled": [one for one in command["cursors"] if self._cursors.pop(one, None)]}
+        if name == "replSetGetStatus":
+            return self._members()
+        if name in ORDERS:
+            return await self._order(*ORDERS[name])
         if name.lower() in FIXED:
             return FIXED[name.lower()]
         raise Problem(f"no such command: '{name}'", 59)
@@ -150,16 +157,53 @@ class Service:
             told["electionId"] = ObjectId(status["term"].to_bytes(12))
         return told | LIMITS
 
+    def _members(self) -> Document:
+        """Only the primary hears from all; a node does not know whether another one is up."""
+        status, members = self.front.status(), []
+        for number, (node, address) in enumerate(self.front.addresses.items()):
+            state, word = (1, "PRIMARY") if node == status["leader"] else (2, "SECONDARY")
+            members.append({"_id": number, "name": address, "state": state, "stateStr": word})
+            members[-1] |= {"self": True} if node == status["node"] else {}
+        return {"set": "rs0", "myState": 2 - self._leads(), "term": Int64(status["term"]), "members": members}
+
+    def _leads(self) -> bool:
+        status = self.front.status()
+        return bool(status["leader"] == status["node"])
+
+    async def _order(self, order: str, leads: bool) -> Document:
+        if not leads and not self._leads():
+            raise Problem("not primary so can't step down", NOT_PRIMARY)
+        if refusal := self.front.fault(("ORDER", order)):
+            raise Problem(refusal, 13)
+        if not await _until(lambda: self._leads() == leads, ELECTION_MS):
+            raise Problem("Election failed." if leads else "No electable secondaries", 125)
+        return {}
+
     async def _write(self, command: Document) -> Document:
-        concern = command.get("writeConcern", {})
-        w = concern.get("w", "majority")
-        if w not in ("majority", *range(len(self.front.addresses) // 2 + 2)):
-            raise Problem(f"w: {w!r} cannot be satisfied: this server waits for a majority at most", 100)
+        """A number of nodes other than one waits for a majority at least."""
+        concern, nodes = command.get("writeConcern", {}), len(self.front.addresses)
+        w, patience = concern.get("w", "majority"), concern.get("wtimeout")
+        if w not in ("majority", *range(nodes + 1)):
+            raise Problem(f"w: {w!r} cannot be satisfied: there are {nodes} members, and no tags", 100)
+        reply: Document = {"n": 0}
         try:
-            return await self._ask(LOCAL if w in (0, 1) else MAJORITY, CHANGE, command, concern.get("wtimeout"))
+            async with asyncio.timeout(patience / 1000 if patience else None):
+                reply = await self._ask(LOCAL if w in (0, 1) else MAJORITY, CHANGE, command, None)
+                if w != "majority" and w > nodes // 2 + 1:
+                    await self._replicated(w)
         except TimeoutError:
             late = {"code": 64, "errmsg": "waiting for replication timed out", "errInfo": {"wtimeout": True}}
-            return {"n": 0, "writeConcernError": late}
+            return reply | {"writeConcernError": late}
+        return reply
+
+    async def _replicated(self, nodes: int) -> None:
+        """Wait until so many nodes have on their disks what is committed now."""
+        first = status = self.front.status()
+        while sum([place >= first["executed"] for place in status["positions"]]) < nodes:
+            await asyncio.sleep(0.002 if status is first else 0.02)
+            status = self.front.status()
+            if not self._leads():
+                raise Problem("the primary stepped down while waiting for replication", INTERRUPTED)
 
     async def _read(self, name: str, command: Document) -> Document:
         """A linearizable read takes a place in the oplog."""

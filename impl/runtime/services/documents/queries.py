@@ -3,6 +3,7 @@
 import datetime
 import operator
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 import bson
@@ -25,7 +26,8 @@ def not_offered(what: object) -> Problem:
     return Problem(f"{what} is not supported by this server", 115)
 
 
-KINDS = ((bool, 8), (int, 2), (float, 2), (str, 3), (bytes, 6), (ObjectId, 7), (datetime.datetime, 9))
+NUMBER = 2
+KINDS = ((bool, 8), (int, NUMBER), (float, NUMBER), (str, 3), (bytes, 6), (ObjectId, 7), (datetime.datetime, 9))
 
 
 def rank(value: Any) -> tuple[int, Any]:
@@ -33,7 +35,7 @@ def rank(value: Any) -> tuple[int, Any]:
     if value is None or value is ABSENT:
         return 0, 0
     if isinstance(value, dict):
-        return 4, tuple([(name, rank(one)) for name, one in value.items()])
+        return 4, tuple([(kind, name, key) for name, one in value.items() for kind, key in [rank(one)]])
     if isinstance(value, list):
         return 5, tuple(map(rank, value))
     if isinstance(value, Regex | Decimal128):
@@ -42,6 +44,17 @@ def rank(value: Any) -> tuple[int, Any]:
         return 1, 0
     kind = next((number for cls, number in KINDS if isinstance(value, cls)), None)
     return (10, bson.encode({"": value})) if kind is None else (kind, value)
+
+
+def is_number(value: Any) -> bool:
+    """Also NaN, which has a rank of its own."""
+    return isinstance(value, float) or rank(value)[0] == NUMBER
+
+
+def distinct(values: list[Any]) -> list[Any]:
+    """Each value once, in BSON's order."""
+    first = {rank(value): value for value in reversed(values)}
+    return [first[key] for key in sorted(first)]
 
 
 def found(value: Any, path: list[str]) -> Iterator[Any]:
@@ -78,19 +91,40 @@ def matches(document: Document, query: Document) -> bool:
             raise not_offered(name)
         else:
             values = list(found(document, name.split(".")))
-            values += [item for value in values if isinstance(value, list) for item in value]
-            results += [_holds(values, *test) for test in (wanted if operators(wanted) else {"$eq": wanted}).items()]
+            results.append(_all_hold(values, wanted if operators(wanted) else {"$eq": wanted}))
     return all(results)
 
 
-def _holds(values: list[Any], test: str, operand: Any) -> bool:
+def _all_hold(values: list[Any], tests: Document, inside: bool = True) -> bool:
+    results = [_holds(values, *test, inside) for test in tests.items()]
+    return all(results)
+
+
+def _element_matches(item: Any, wanted: Document) -> bool:
+    if operators(wanted) and not wanted.keys() & LOGIC.keys():
+        return _all_hold([item], wanted, inside=False)
+    fields = {str(place): one for place, one in enumerate(item)} if isinstance(item, list) else item
+    return isinstance(fields, dict) and matches(fields, wanted)
+
+
+def _holds(values: list[Any], test: str, operand: Any, inside: bool) -> bool:
+    """`inside`: whether a comparison looks at the elements of an array, too."""
+    arrays = [value for value in values if isinstance(value, list)]
     if test in COMPARE:
-        wanted = rank(operand)
-        return any(one[0] == wanted[0] and COMPARE[test](one, wanted) for one in map(rank, values))
+        wanted, within = rank(operand), [item for array in arrays if inside for item in array]
+        return any(one[0] == wanted[0] and COMPARE[test](one, wanted) for one in map(rank, values + within))
+    if test == "$not" and operators(operand):
+        return not _all_hold(values, operand, inside)
+    if test == "$size":
+        return any(len(array) == operand for array in arrays)
+    if test == "$elemMatch":
+        return any(_element_matches(item, operand) for array in arrays for item in array)
+    if test == "$all" and not any(map(operators, operand)):
+        return bool(operand) and all(_holds(values, "$eq", one, inside) for one in operand)
     if test in NEGATED:
-        return not _holds(values, NEGATED[test], operand)
+        return not _holds(values, NEGATED[test], operand, inside)
     if test == "$in":
-        return any(_holds(values, "$eq", one) for one in operand)
+        return any(_holds(values, "$eq", one, inside) for one in operand)
     if test == "$exists":
         return any(one is not ABSENT for one in values) == bool(operand)
     raise not_offered(test)
@@ -99,15 +133,20 @@ def _holds(values: list[Any], test: str, operand: Any) -> bool:
 def ordered(documents: list[Document], by: Document) -> list[Document]:
     """Sorted by some fields; an array counts as its least element, or, descending, as its greatest."""
     for name, direction in reversed(by.items()):
-        ranks = [_ranks(one, name) for one in documents]
-        keys = [(min if direction > 0 else max)(some, default=(-1, 0)) for some in ranks]
+        keys = [(min if direction > 0 else max)(ranks(one, name), default=(-1, 0)) for one in documents]
         documents = [documents[i] for i in sorted(range(len(keys)), key=keys.__getitem__, reverse=direction < 0)]
     return documents
 
 
-def _ranks(document: Document, name: str) -> list[tuple[int, Any]]:
+def items(document: Document, name: str) -> list[Any]:
+    """The value of a field, or the elements of an array."""
     values = found(document, name.split("."))
-    return [rank(item) for value in values for item in (value if isinstance(value, list) else [value])]
+    return [item for value in values for item in (value if isinstance(value, list) else [value])]
+
+
+def ranks(document: Document, name: str) -> list[tuple[int, Any]]:
+    """What a document is sorted and indexed by."""
+    return list(map(rank, items(document, name)))
 
 
 def projected(document: Document, fields: Document) -> Document:
@@ -118,34 +157,57 @@ def projected(document: Document, fields: Document) -> Document:
     return {name: value for name, value in document.items() if fields.get(name, others or name == "_id")}
 
 
-def _increased(old: Any, by: Any) -> Any:
+def _computed(how: Callable[[Any, Any], Any], old: Any, by: Any) -> Any:
     old = 0 if old is ABSENT else old
-    if rank(old)[0] != 2 or rank(by)[0] != 2:
-        raise Problem("Cannot apply $inc to a value of non-numeric type", 14)
-    return Int64(old + by) if Int64 in (type(old), type(by)) and isinstance(old + by, int) else old + by
+    if not is_number(old) or not is_number(by):
+        raise Problem("Cannot apply $inc or $mul to a value of non-numeric type", 14)
+    new = how(old, by)
+    return Int64(new) if Int64 in (type(old), type(by)) and isinstance(new, int) else new
+
+
+def _array(old: Any, code: int = 2) -> list[Any]:
+    if old is not ABSENT and not isinstance(old, list):
+        raise Problem("The field must be an array", code)
+    return [] if old is ABSENT else list(old)
 
 
 def _pushed(old: Any, new: Any, once: bool = False) -> list[Any]:
-    if old is not ABSENT and not isinstance(old, list):
-        raise Problem("The field must be an array")
     if operators(new) and list(new) != ["$each"]:
         raise not_offered(" with ".join(new))
-    items = [] if old is ABSENT else list(old)
+    array = _array(old)
     for item in new["$each"] if operators(new) else [new]:
-        if not once or rank(item) not in map(rank, items):
-            items.append(item)
-    return items
+        if not once or rank(item) not in map(rank, array):
+            array.append(item)
+    return array
+
+
+def _pulled(old: Any, which: Any) -> Any:
+    def goes(item: Any) -> bool:
+        if operators(which) and not which.keys() & LOGIC.keys():
+            return _all_hold([item], which)
+        return matches(item, which) if isinstance(item, dict) and isinstance(which, dict) else rank(item) == rank(which)
+
+    return old if old is ABSENT else [item for item in _array(old) if not goes(item)]
+
+
+def _popped(old: Any, end: Any) -> Any:
+    if end not in (1, -1):
+        raise Problem(f"$pop expects 1 or -1, found: {end}", 9)
+    return old if old is ABSENT else _array(old, 14)[:-1] if end == 1 else _array(old, 14)[1:]
 
 
 UPDATES: dict[str, Callable[[Any, Any], Any]] = {
     "$set": lambda old, new: new,
     "$setOnInsert": lambda old, new: new,
     "$unset": lambda old, new: ABSENT,
-    "$inc": _increased,
+    "$inc": partial(_computed, operator.add),
+    "$mul": partial(_computed, operator.mul),
     "$min": lambda old, new: new if old is ABSENT else min(old, new, key=rank),
     "$max": lambda old, new: new if old is ABSENT else max(old, new, key=rank),
     "$push": _pushed,
     "$addToSet": lambda old, new: _pushed(old, new, once=True),
+    "$pull": _pulled,
+    "$pop": _popped,
 }
 
 

@@ -17,6 +17,8 @@ from immutables import Map
 from impl.runtime.core.effects import Command
 from impl.runtime.core.packing import pack, unpack
 from impl.runtime.services.documents import queries
+from impl.runtime.services.documents.indexes import PRIMARY, Index, index_of
+from impl.runtime.services.documents.pipelines import aggregated
 from impl.runtime.services.documents.queries import Document, Problem, not_offered, rank
 from impl.runtime.services.machine import Results, StateMachine
 from impl.runtime.services.sessions import NONE
@@ -47,6 +49,7 @@ class Store:
     sessions: Map[bytes, tuple[int, bytes, int]] = NONE
     inserted: int = 0
     swept: int = 0
+    indexes: Map[str, tuple[Index, ...]] = NONE
 
 
 class Edit:
@@ -61,8 +64,19 @@ class Edit:
         """The collection."""
         return self.store.collections.get(self.name, NONE)
 
+    @property
+    def indexes(self) -> tuple[Index, ...]:
+        """Those of the collection, besides that on `_id`."""
+        return self.store.indexes.get(self.name, ())
+
+    def keep(self, rows: Map[Any, tuple[int, bytes]], indexes: tuple[Index, ...]) -> None:
+        """The collection as it is now."""
+        known = self.store.indexes.set(self.name, indexes)
+        known = known if indexes else known.delete(self.name)
+        self.store = replace(self.store, collections=self.store.collections.set(self.name, rows), indexes=known)
+
     def select(self, query: Document, sort: Document | None = None) -> list[Document]:
-        """The documents of a filter. There is one index, that on `_id`."""
+        """The documents of a filter. Only the index on `_id` is used."""
         fixed = queries.equalities(query)
         rows = [self.rows.get(rank(fixed["_id"]))] if "_id" in fixed else sorted(self.rows.values())
         documents = (decode(row[1]) for row in rows if row)
@@ -74,8 +88,9 @@ class Edit:
         if len(data) > LARGEST:
             raise Problem(f"Resulting document is larger than {LARGEST}", 17419)
         number, old = self.rows.get(key, (self.store.inserted + 1, b""))
-        collections = self.store.collections.set(self.name, self.rows.set(key, (number, data)))
-        self.store = replace(self.store, collections=collections, inserted=max(number, self.store.inserted))
+        indexes = tuple([index.moved(decode(old) if old else None, document) for index in self.indexes])
+        self.keep(self.rows.set(key, (number, data)), indexes)
+        self.store = replace(self.store, inserted=max(number, self.store.inserted))
         return data != old
 
     def add(self, document: Document) -> Document:
@@ -93,8 +108,8 @@ class Edit:
 
     def remove(self, document: Document) -> None:
         """Delete a document."""
-        rows = self.rows.delete(rank(document["_id"]))
-        self.store = replace(self.store, collections=self.store.collections.set(self.name, rows))
+        indexes = tuple([index.moved(document, None) for index in self.indexes])
+        self.keep(self.rows.delete(rank(document["_id"])), indexes)
 
     def each(self, statements: str, reply: Document, run: Callable[["Edit", int, Document], Document]) -> Document:
         """The statements of a write, and the sum of their answers. An ordered one ends at its first error."""
@@ -146,8 +161,43 @@ def _find_and_modify(edit: Edit) -> Document:
 
 def _drop(edit: Edit, dropped: Callable[[str], bool]) -> Document:
     kept = {name: rows for name, rows in edit.store.collections.items() if not dropped(name)}
-    edit.store = replace(edit.store, collections=Map(kept))
+    indexes = {name: some for name, some in edit.store.indexes.items() if name in kept}
+    edit.store = replace(edit.store, collections=Map(kept), indexes=Map(indexes))
     return {}
+
+
+def _create(edit: Edit) -> Document:
+    for option in ("capped", "validator", "viewOn", "timeseries", "clusteredIndex", "expireAfterSeconds"):
+        if edit.command.get(option):
+            raise not_offered(f"a collection with {option}")
+    edit.keep(edit.rows, edit.indexes)
+    return {}
+
+
+def _create_indexes(edit: Edit) -> Document:
+    """One that is there already, with the same name and options, stays as it is."""
+    for new in map(index_of, edit.command["indexes"]):
+        same = [index.described for index in edit.indexes if new.name == index.name or new.fields == index.fields]
+        if same not in ([], [new.described]):
+            raise Problem(f"an index with this name or key exists, and is another one: {same[0]}", 86)
+        fresh = () if same or new.fields == (("_id", 1),) else (new.filled(edit.select({})),)
+        edit.keep(edit.rows, (*edit.indexes, *fresh))
+    return {}
+
+
+def _drop_indexes(edit: Edit) -> Document:
+    name = edit.command["index"]
+    if name != "*" and name not in [index.name for index in edit.indexes]:
+        raise Problem(f"index not found with name [{name}]", 27)
+    if edit.indexes:
+        edit.keep(edit.rows, tuple([index for index in edit.indexes if name not in ("*", index.name)]))
+    return {}
+
+
+def _indexes(edit: Edit) -> Document:
+    if edit.name not in edit.store.collections:
+        raise Problem(f"ns does not exist: {edit.name}", 26)
+    return {"found": [PRIMARY, *(index.described for index in edit.indexes)]}
 
 
 def _find(edit: Edit) -> Document:
@@ -157,34 +207,22 @@ def _find(edit: Edit) -> Document:
     return {"found": [queries.projected(one, fields) for one in found[: command.get("limit") or None]]}
 
 
-def _counted(found: list[Document], group: Document) -> list[Document]:
-    if group != {"_id": 1, "n": {"$sum": 1}}:
-        raise not_offered("$group, except for count_documents,")
-    return [{"_id": 1, "n": len(found)}] if found else []
-
-
-STAGES: dict[str, Callable[[list[Document], Any], list[Document]]] = {
-    "$match": lambda found, query: [one for one in found if queries.matches(one, query)],
-    "$sort": queries.ordered,
-    "$skip": lambda found, count: found[count:],
-    "$limit": lambda found, count: found[:count],
-    "$group": _counted,
-}
-
-
-def _aggregate(edit: Edit) -> Document:
-    found = edit.select({})
-    for ((name, argument),) in map(dict.items, edit.command["pipeline"]):
-        if name not in STAGES:
-            raise not_offered(name)
-        found = STAGES[name](found, argument)
-    return {"found": found}
+def _distinct(edit: Edit) -> Document:
+    found = [
+        item for one in edit.select(edit.command.get("query", {})) for item in queries.items(one, edit.command["key"])
+    ]
+    return {"values": queries.distinct([item for item in found if item is not queries.ABSENT])}
 
 
 def _collections(edit: Edit) -> Document:
     names = [name.split(".", 1) for name in sorted(edit.store.collections)]
     found = [{"name": name, "type": "collection"} for db, name in names if db == edit.command["$db"]]
-    return {"found": STAGES["$match"](found, edit.command.get("filter", {}))}
+    return {"found": aggregated(found, [{"$match": edit.command.get("filter", {})}])}
+
+
+def _databases(edit: Edit) -> Document:
+    found = [{"name": db} for db in sorted({name.partition(".")[0] for name in edit.store.collections})]
+    return {"databases": aggregated(found, [{"$match": edit.command.get("filter", {})}])}
 
 
 def _plain(command: Document) -> Document:
@@ -197,15 +235,21 @@ def _plain(command: Document) -> Document:
 
 READS: dict[str, Callable[[Edit], Document]] = {
     "find": _find,
-    "aggregate": _aggregate,
+    "aggregate": lambda edit: {"found": aggregated(edit.select({}), edit.command["pipeline"])},
+    "distinct": _distinct,
     "count": lambda edit: {"n": len(edit.select(edit.command.get("query", {})))},
     "listCollections": _collections,
+    "listDatabases": _databases,
+    "listIndexes": _indexes,
 }
 WRITES: dict[str, Callable[[Edit], Document]] = {
     "insert": lambda edit: edit.each("documents", {"n": 0}, _insert),
     "update": lambda edit: edit.each("updates", {"n": 0, "nModified": 0}, _update),
     "delete": lambda edit: edit.each("deletes", {"n": 0}, _delete),
     "findAndModify": _find_and_modify,
+    "create": _create,
+    "createIndexes": _create_indexes,
+    "dropIndexes": _drop_indexes,
     "drop": lambda edit: _drop(edit, lambda name: name == edit.name),
     "dropDatabase": lambda edit: _drop(edit, lambda name: name.startswith(edit.command["$db"] + ".")),
 }
@@ -250,16 +294,23 @@ def execute(store: Store, commands: tuple[Command, ...], time: int, clock: int |
 def dump(store: Store, same: bool) -> Iterator[bytes]:
     """A store as bytes."""
     collections = [(name, sorted(store.collections[name].values())) for name in sorted(store.collections)]
-    data = pack((collections, sorted(store.sessions.items()), store.inserted, store.swept))
+    indexes = [
+        (name, [(one.name, one.fields, one.unique) for one in store.indexes[name]]) for name in sorted(store.indexes)
+    ]
+    data = pack((collections, sorted(store.sessions.items()), store.inserted, store.swept, *indexes))
     for start in range(0, len(data), 1 << 20):
         yield data[start : start + (1 << 20)]
 
 
 def load(data: bytes) -> Store:
     """The store that `dump` described."""
-    collections, sessions, inserted, swept = unpack(data)
+    collections, sessions, inserted, swept, *indexed = unpack(data)
     found = {name: Map([(rank(decode(row[1])["_id"]), row) for row in rows]) for name, rows in collections}
-    return Store(Map(found), Map(sessions), inserted, swept)
+    indexes = {}
+    for name, some in indexed:
+        documents = [decode(data) for _, data in found[name].values()]
+        indexes[name] = tuple([Index(*one).filled(documents) for one in some])
+    return Store(Map(found), Map(sessions), inserted, swept, Map(indexes))
 
 
 DOCUMENTS = StateMachine(
