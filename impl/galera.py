@@ -17,7 +17,7 @@ from impl.runtime.core.codec import check_of
 from impl.runtime.core.effects import BUSY, Command, Failure, Reply, Request, Tick
 from impl.runtime.core.packing import pack, unpack
 from impl.runtime.core.turn import Turn, timer
-from impl.runtime.services import keyspace
+from impl.runtime.services import keyspace, leading
 from impl.runtime.services.keyspace import Draft, Keyspace
 from impl.runtime.services.machine import Results, StateMachine
 from impl.runtime.services.sessions import NONE
@@ -103,7 +103,7 @@ def named(keys: Keyspace, commands: tuple[Command, ...]) -> Iterator[bytes]:
 
 
 @dataclass(frozen=True)
-class Options(multi_paxos.Options):
+class Options(leading.Options):
     """What an operator may set: wsrep_sync_wait for reads, wsrep_retry_autocommit, gcs.fc_limit."""
 
     sync_wait: bool = False
@@ -214,11 +214,9 @@ class Galera(MultiPaxos):
         turn.s.paused = 2
 
     def tick(self, turn: Turn[Any], event: Tick) -> None:
-        """A node that has not heard of the order for long is not in the primary component."""
+        """A pause ends by itself."""
         turn.s.paused = max(0, turn.s.paused - 1)
         MultiPaxos.tick(self, turn, event)
-        if turn.s.role == multi_paxos.CANDIDATE:
-            self.follow(turn, None)
 
     def observe(self, s: Any) -> dict[str, Any]:
         """The public fields of a node."""

@@ -10,26 +10,16 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import Tick
-from impl.runtime.core.turn import Turn, majority, timer
-from impl.runtime.services import ordered
+from impl.runtime.core.turn import Turn, majority, reached, timer
+from impl.runtime.services import leading
 from impl.runtime.services.copies import Decided
 from impl.runtime.services.keys import KEYS
-from impl.runtime.services.ordered import Ordered
+from impl.runtime.services.leading import Leading
 from impl.runtime.services.sessions import NONE, NOOP, Entry
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
 Ballot = tuple[int, str]
 """A round, and the node that leads it."""
-
-
-@dataclass(frozen=True)
-class Options(ordered.Options):
-    """What an operator may set. The leader has at most `window` slots, or `window_bytes`, under way."""
-
-    election_ticks: int = 10
-    window: int = 64
-    window_bytes: int = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,52 +111,47 @@ class Resign:
 
 
 @dataclass
-class State(ordered.State):
-    """A node. `ballot` is that of its latest campaign, `highest` the highest round that it was refused for.
+class State(leading.State):
+    """A node. `ballot` is that of its latest campaign.
 
     Of a leader: its `last` slot, the last that phase 1 had a vote for (`recovered`), and the last that it knew to be
-    decided (`taken`); who has accepted what, what is decided and not yet executed, what waits for a slot, and which of
-    its questions each node has heard.
+    decided (`taken`); who has accepted what, what is decided and not yet executed, and which of its questions each
+    node has heard.
     """
 
     promised: Ballot = (0, "")
     votes: Map[int, Vote] = NONE
     role: str = FOLLOWER
     ballot: Ballot = (0, "")
-    highest: int = 0
     promises: Map[str, Promise] = NONE
     last: int = 0
     recovered: int = 0
     taken: int = 0
     accepted: Map[int, frozenset[str]] = NONE
     decided: Map[int, Entry] = NONE
-    queue: tuple[Entry, ...] = ()
     round: int = 0
     heard: Map[str, int] = NONE
-    quiet: int = timer()
-    jitter: int = timer()
     beat: int = timer()
     known: tuple[int, int] = timer((0, 0))
 
 
-class MultiPaxos(Ordered):
+class MultiPaxos(Leading):
     """The core."""
 
     name = "multi_paxos"
     state = State
-    options = Options
     stored = (Vote, Promised, Voted)
     reads_ordered = False
-    orders = {**Ordered.orders, "campaign": "stand", "resign": "resign", "heartbeat": "prove", "repeat": "repeat"}
+    orders = {**Leading.orders, "heartbeat": "prove", "repeat": "repeat"}
 
     # --------------------------------------------------------------------------------------------- acceptor
 
     def on_prepare(self, turn: Turn[State], sender: str, m: Prepare) -> None:
-        """Phase 1b, unless there is a leader that works: a node that was cut off shall not disturb it."""
+        """Phase 1b, unless there is a leader that works."""
         s = turn.s
         if m.ballot <= s.promised:
             turn.send(sender, Refused(s.promised))
-        elif m.urgent or s.role == CANDIDATE or s.orderer is None or s.quiet >= s.options.election_ticks:
+        elif m.urgent or not s.led:
             self.promise(turn, m.ballot)
 
     def promise(self, turn: Turn[State], ballot: Ballot) -> None:
@@ -214,14 +199,14 @@ class MultiPaxos(Ordered):
     # --------------------------------------------------------------------------------------------- proposer
 
     def campaign(self, turn: Turn[State], urgent: bool = False) -> None:
-        """Phase 1a, with a ballot above all that were heard of."""
+        """Phase 1a, with a ballot above all that were heard of. A leader that was missed is forgotten."""
         s = turn.s
         self.give_up(turn)
+        self.follow(turn, None)
         s.ballot = (max(s.promised[0], s.highest) + 1, s.me)
         s.role, s.promises, s.quiet = CANDIDATE, NONE, 0
         turn.note("campaign", ballot=s.ballot)
-        for node in s.others:
-            turn.send(node, Prepare(s.ballot, urgent))
+        turn.broadcast(Prepare(s.ballot, urgent))
         self.gather(turn)
 
     def on_promise(self, turn: Turn[State], sender: str, m: Promise) -> None:
@@ -258,27 +243,20 @@ class MultiPaxos(Ordered):
         self.tell(turn)
         self.follow(turn, s.me)
 
-    def order(self, turn: Turn[State], entry: Entry) -> None:
+    def add(self, turn: Turn[State], entry: Entry) -> bool:
         """Phase 2a: the leader puts an entry into the first slot that it has not used."""
         s = turn.s
         under_way = range(s.executed + 1, s.last + 1)
-        size = sum([len(s.votes[slot].entry.data) for slot in under_way if slot in s.votes])
-        if len(under_way) < s.options.window and size < s.options.window_bytes:
+        if room := s.has_room(len(under_way), [s.votes[slot].entry for slot in under_way if slot in s.votes]):
             s.last += 1
             self.propose(turn, s.last, entry)
-        elif len(s.queue) < s.options.most_pending:
-            s.queue = (*s.queue, entry)
+        return room
 
     def propose(self, turn: Turn[State], slot: int, entry: Entry) -> None:
         """To all acceptors. It need not wait for our own disk: only what we accept ourselves does."""
         vote = Vote(turn.s.ballot, slot, entry)
-        self.spread(turn, vote)
+        turn.broadcast(Accept(vote, turn.s.executed), held=False)
         self.accept(turn, vote)
-
-    def spread(self, turn: Turn[State], vote: Vote) -> None:
-        """Send a proposal to the other acceptors."""
-        for node in turn.s.others:
-            turn.send(node, Accept(vote, turn.s.executed), held=False)
 
     def on_accepted(self, turn: Turn[State], sender: str, m: Accepted) -> None:
         """What a majority has accepted in one ballot is decided."""
@@ -325,9 +303,7 @@ class MultiPaxos(Ordered):
             s.decided = s.decided.delete(s.executed + 1)
             self.deliver(turn, entry)
         if s.role == LEADER and s.executed > before:
-            queue, s.queue = s.queue, ()
-            for entry in queue:
-                self.order(turn, entry)
+            self.order_waiting(turn)
             if s.last == s.executed:  # else the next proposal tells how far we are
                 self.tell(turn)
 
@@ -342,8 +318,7 @@ class MultiPaxos(Ordered):
     def tell(self, turn: Turn[State]) -> None:
         """The leader is there; whoever hears it says so."""
         s = turn.s
-        for node in s.others:
-            turn.send(node, Alive(s.ballot, s.executed, s.round), held=False)
+        turn.broadcast(Alive(s.ballot, s.executed, s.round), held=False)
         turn.send(s.me, Heard(s.ballot, s.round), held=False)
 
     def prove(self, turn: Turn[State]) -> int:
@@ -365,31 +340,18 @@ class MultiPaxos(Ordered):
         """Once a majority has heard a question, nobody else had led when it was asked: reads may go on."""
         s = turn.s
         if s.role == LEADER and m.ballot == s.ballot and m.round > s.heard.get(sender, 0):
-            before = self.sure(s)
+            before = reached(s.members, s.heard)
             s.heard = s.heard.set(sender, m.round)
-            if self.sure(s) > before:
+            if (sure := reached(s.members, s.heard)) > before:
                 s.quiet = 0
-                self.proved(turn, self.sure(s), max(s.executed, s.recovered))
+                self.proved(turn, sure, max(s.executed, s.recovered))
 
-    def sure(self, s: State) -> int:
-        """The latest question that a majority has heard."""
-        return sorted([s.heard.get(node, 0) for node in s.members], reverse=True)[len(s.members) // 2]
-
-    def tick(self, turn: Turn[State], event: Tick) -> None:
-        """The leader says that it is there, and proposes again what is stuck; others lose patience with it."""
-        s = turn.s
-        s.quiet += 1
-        if s.role != LEADER:
-            if s.quiet >= s.options.election_ticks + s.jitter:
-                s.jitter = event.random % s.options.election_ticks
-                self.campaign(turn)
-        elif s.quiet >= 2 * s.options.election_ticks:
-            self.give_up(turn)
-        else:
-            s.beat += 1
-            self.prove(turn)
-            if s.beat % s.options.retry_ticks == 0:
-                self.repeat(turn)
+    def heartbeat(self, turn: Turn[State]) -> None:
+        """The leader says that it is there, and now and then proposes again what is stuck."""
+        turn.s.beat += 1
+        self.prove(turn)
+        if turn.s.beat % turn.s.options.retry_ticks == 0:
+            self.repeat(turn)
 
     def repeat(self, turn: Turn[State]) -> None:
         """Propose again what is not decided. What was decided before, and nobody has told us, comes out in phase 1."""
@@ -403,7 +365,7 @@ class MultiPaxos(Ordered):
         s.known = known
         for slot in range(max(s.executed, s.taken) + 1, s.last + 1):
             if slot not in s.decided:
-                self.spread(turn, s.votes[slot])
+                turn.broadcast(Accept(s.votes[slot], s.executed), held=False)
 
     # ---------------------------------------------------------------------------------------------- the node
 
@@ -428,11 +390,6 @@ class MultiPaxos(Ordered):
         """The promise, and votes in slots that may not be decided."""
         votes = [Voted(vote, s.executed) for slot, vote in sorted(s.votes.items()) if slot > s.executed]
         return (Promised(s.promised), *votes)
-
-    def stand(self, turn: Turn[State]) -> None:
-        """An operator's order: campaign, whoever leads."""
-        if turn.s.role != LEADER:
-            self.campaign(turn, urgent=True)
 
     def resign(self, turn: Turn[State]) -> None:
         """An operator's order: hand over to the node that was heard last."""

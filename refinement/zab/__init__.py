@@ -1,4 +1,4 @@
-"""How impl/zab reads as specs/zab_core.pspec: who has promised which epoch, and whose history each node has so far.
+"""How impl/zab.py reads as specs/zab_core.pspec: who has promised which epoch, and whose history each node has.
 
 The specification has no messages. What a step persists is on the disk there at once, and acknowledged: that nothing
 leaves before it is durable is judged beside it, and what a crash has undone is taken back.
@@ -16,7 +16,7 @@ from impl.runtime.core.effects import Command, Receive
 from impl.runtime.services import tree
 from impl.runtime.services.sessions import Entry
 from impl.runtime.simulator.world import Bounds
-from impl.zab.state import Ack, AckEpoch, NewEpoch, Propose, State
+from impl.zab import Ack, AckEpoch, NewEpoch, Propose, State
 from pyspec.model.data.values import Value
 from refinement.harness.mapping import Step, View
 from refinement.harness.services.ordered import OrderedMapping
@@ -42,7 +42,7 @@ class ZabMapping(OrderedMapping):
     history = ("primary", "broadcast", "initial", "acked", "pledged")
     unwatched = frozenset(
         {"acked_is_kept", "as_new_is_as_long", "newest_has_it", "dead_stays_dead", "chosen_stays", "dead_is_not_chosen"}
-        | {"primary_order"}
+        | {"primary_order", "same_stays"}
     )
     elsewhere = {"elect": "promises come one by one", "write_epoch": "an epoch is written with its history"}
     hurried = {"window": 3}

@@ -1,4 +1,4 @@
-"""Whole runs of impl/zab as behaviours of specs/zab.pspec, epoch by epoch.
+"""Whole runs of impl/zab.py as behaviours of specs/zab.pspec, epoch by epoch.
 
 Epochs without a leader are left out. A quorum elects at once, all that will follow join at once, and a message of the
 specification arrives when its receiver has taken what it says, by whichever messages.

@@ -2,7 +2,9 @@
 
 import pytest
 
-from impl.multi_paxos import Accept, Accepted
+from impl.multi_paxos import Accept, Accepted, Alive, Prepare, Refused
+from impl.runtime.core.effects import Nudge, Receive
+from impl.runtime.core.protocol import Setup
 from impl.runtime.services.copies import Part
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Bounds
@@ -169,3 +171,12 @@ def test_a_mistake_that_walks_rarely_meet_is_rejected_where_it_matters(name: str
     STAGES[name]()
     with BY_NAME[name].planted(), pytest.raises(Rejection):
         STAGES[name]()
+
+
+def test_a_candidate_that_is_refused_does_not_go_back_to_the_leader_it_has_missed() -> None:
+    """Else it ignores all other campaigns, and where every vote is needed nobody is elected."""
+    step = MAPPING.protocol.step
+    s, _ = MAPPING.protocol.boot(Setup("n1", MAPPING.nodes), (), 0, 1)
+    for event in (Receive("n2", Alive((1, "n2"), 0, 0)), Nudge("campaign"), Receive("n3", Refused((5, "n3")))):
+        s, _ = step(s, event)
+    assert step(s, Receive("n3", Prepare((6, "n3"), False)))[0].promised == (6, "n3")

@@ -5,7 +5,7 @@ A node keeps a snapshot, and the entries since (and some before, for others that
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from itertools import accumulate, takewhile
+from itertools import accumulate
 from typing import Any
 
 from immutables import Map
@@ -210,9 +210,7 @@ class Copies:
         copy: Copy = turn.s.copy
         first, chunk = message.applied + 1, turn.s.options.chunk_bytes
         if first in copy.log:
-            found = takewhile(
-                lambda entry: entry is not None, map(copy.log.get, range(first, copy.replica.applied + 1))
-            )
+            found = map(copy.log.get, range(first, copy.replica.applied + 1))
             turn.send(sender, Decided(first, tuple(first_of(found, chunk))), held=False)
         elif message.applied < copy.snapshot.index:
             start = message.offset if message.snapshot == copy.snapshot.index else 0
@@ -259,10 +257,12 @@ class Copies:
         self.caught_up(turn)
 
 
-def first_of(entries: Iterator[Any], most: int) -> Iterator[Entry]:
-    """The first entries, until they have so many bytes."""
+def first_of(entries: Iterator[Entry | None], most: int) -> Iterator[Entry]:
+    """The first entries, until one is missing or they have so many bytes."""
     size = 0
     for entry in entries:
+        if entry is None:
+            return
         yield entry
         size += len(entry.data) + ENTRY_BYTES
         if size > most:

@@ -8,7 +8,7 @@ from impl.multi_paxos import Accepted, Ballot, MultiPaxos, Promise, Promised, St
 from impl.runtime.core.effects import Persist, Send
 from impl.runtime.core.turn import Turn
 from impl.runtime.services import sessions
-from impl.runtime.services.copies import Copies, Decided, Part
+from impl.runtime.services.copies import Copies, Decided, Part, Snapshot
 from impl.runtime.services.ordered import Ask, Ordered
 from impl.runtime.services.sessions import NONE, NOOP
 from tests.impl.mutants import Mutant, replaced
@@ -124,7 +124,7 @@ def too_soon(self: MultiPaxos, turn: Turn[State], proof: int, index: int) -> Non
 def any_part(self: Any, turn: Turn[State], sender: str, message: Part) -> None:
     """A snapshot is installed at a node that has more."""
     if message.offset == 0 and len(message.data) == message.size:
-        self._install(turn, multi_paxos.ordered.copies.Snapshot(message.index, (message.data,)))
+        self._install(turn, Snapshot(message.index, (message.data,)))
 
 
 def half_records(self: MultiPaxos, s: State) -> tuple[Any, ...]:

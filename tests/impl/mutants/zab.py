@@ -3,13 +3,12 @@
 from dataclasses import replace
 from typing import Any
 
+from impl import zab
 from impl.runtime.core.effects import Persist, Send
 from impl.runtime.core.turn import Turn
 from impl.runtime.services.copies import Copies, Snapshot
 from impl.runtime.services.sessions import NONE
-from impl.zab import core
-from impl.zab.core import Zab
-from impl.zab.state import Ack, AckEpoch, NewEpoch, Promised, Propose, State
+from impl.zab import Ack, AckEpoch, NewEpoch, Promised, Propose, State, Zab
 from tests.impl.mutants import Mutant, replaced
 
 ORIGINAL = dict(vars(Zab))
@@ -141,12 +140,12 @@ MUTANTS = (
     Mutant(
         "hasty_ack", "an acknowledgement overtakes the disk", replaced(Zab, "on_propose", hasty("on_propose", (Ack,)))
     ),
-    Mutant("hasty_leader", "the leader counts what is not on its disk", replaced(Zab, "order", hasty("order", (Ack,)))),
+    Mutant("hasty_leader", "the leader counts what is not on its disk", replaced(Zab, "add", hasty("add", (Ack,)))),
     Mutant("history_in_memory", "a history is not written", replaced(Zab, "store", without("store", Propose))),
     Mutant("ignores_history", "a leader may lack what others have", replaced(Zab, "on_new_epoch", follow_anyone)),
     Mutant("ignores_epoch", "the longest history wins", replaced(Zab, "on_new_epoch", follow_longest)),
     Mutant("promises_twice", "an epoch is promised to two nodes", replaced(Zab, "on_new_epoch", promise_again)),
-    Mutant("minority_quorum", "one node is a majority", replaced(core, "majority", one_is_enough)),
+    Mutant("minority_quorum", "one node is a majority", replaced(zab, "majority", one_is_enough)),
     Mutant("minority_commits", "the leader's disk is enough", replaced(State, "chosen", property(own_ack))),
     Mutant("epoch_before_history", "the epoch is written first", replaced(Zab, "on_propose", epoch_first)),
     Mutant("obeys_old_leader", "a promise is forgotten", replaced(Zab, "on_propose", obey_anyone)),

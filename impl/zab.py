@@ -3,57 +3,153 @@
 Junqueira, Reed and Serafini, Zab: High-performance broadcast for primary-backup systems (DSN 2011). The phases are
 those of the paper: discovery, synchronization (ZooKeeper's DIFF, TRUNC and SNAP), broadcast. A history is written
 together with its epoch, so of two histories of one epoch one is the beginning of the other. Clients, sessions and
-snapshots are those of `impl.runtime.services.ordered`; the specification is specs/zab_core.pspec.
+snapshots are those of `impl.runtime.services.ordered`; the specification is specs/zab_core.pspec. Above the order stand
+ZooKeeper's tree of nodes and the keys of Redis's clients.
 """
 
-from collections.abc import Iterator
-from dataclasses import replace
-from itertools import count
+from dataclasses import dataclass, replace
 from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import Tick
-from impl.runtime.core.turn import Turn, majority
-from impl.runtime.services.copies import ENTRY_BYTES, Missing, Snapshot
-from impl.runtime.services.ordered import Ordered
+from impl.runtime.core.turn import Turn, majority, reached, timer
+from impl.runtime.services import leading
+from impl.runtime.services.copies import Missing, Snapshot, first_of
+from impl.runtime.services.keys import KEYS
+from impl.runtime.services.leading import Leading
+from impl.runtime.services.machine import beside
 from impl.runtime.services.sessions import NONE, Entry
-from impl.zab.state import (
-    NOBODY,
-    Ack,
-    AckEpoch,
-    NewEpoch,
-    Options,
-    Promised,
-    Propose,
-    Refused,
-    Resign,
-    State,
-    Sync,
-)
+from impl.runtime.services.tree import ZNODES
+
+NOBODY: frozenset[str] = frozenset()
+NO_SNAPSHOT = Snapshot()
 
 
-class Zab(Ordered):
+@dataclass(frozen=True, slots=True)
+class Promised:
+    """Record: the promise to follow no leader of an earlier epoch (acceptedEpoch), and to give it once."""
+
+    epoch: int
+
+
+@dataclass(frozen=True, slots=True)
+class NewEpoch:
+    """Phase 1: a node whose history has so many transactions, in the epoch `current`, wants to lead a new epoch.
+
+    Until it is `sure` of a quorum it only asks who would follow it, and nobody promises anything.
+    """
+
+    epoch: int
+    current: int
+    length: int
+    sure: bool
+
+
+@dataclass(frozen=True, slots=True)
+class AckEpoch:
+    """The answer: the sender follows, or would follow, into this epoch."""
+
+    epoch: int
+    sure: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Refused:
+    """A later epoch was promised."""
+
+    epoch: int
+
+
+@dataclass(frozen=True, slots=True)
+class Propose:
+    """Message and record: the history of the leader of an epoch from a place on; so much of it is committed.
+
+    With one transaction it is a proposal, without any the sign that the leader is there. To a node that is not
+    synchronized it says how long the history was when the epoch began: all of that belongs on its disk first.
+    """
+
+    epoch: int
+    first: int
+    entries: tuple[Entry, ...]
+    initial: int
+    committed: int
+
+
+@dataclass(frozen=True, slots=True)
+class Ack:
+    """So much of the history of an epoch's leader is on the sender's disk."""
+
+    epoch: int
+    upto: int
+
+
+@dataclass(frozen=True, slots=True)
+class Resign:
+    """The leader of an epoch asks a node to take over."""
+
+    epoch: int
+
+
+@dataclass(frozen=True, slots=True)
+class Sync:
+    """What a follower has got of the history of an epoch's leader, until there is enough of it to be written.
+
+    It follows what this node has executed, or a snapshot.
+    """
+
+    epoch: int = 0
+    base: Snapshot = NO_SNAPSHOT
+    entries: tuple[Entry, ...] = ()
+
+
+@dataclass
+class State(leading.State):
+    """A node: the epoch it has promised, that of its history, and the transactions that it has not executed yet.
+
+    Of one who wants to lead: the epoch, whether it is sure, and who follows. Of a leader: how long its history was in
+    the beginning, and how much of it each node has on its disk.
+    """
+
+    promised: int = 0
+    epoch: int = 0
+    tail: Map[int, Entry] = NONE
+    sync: Sync = Sync()
+    wanted: tuple[int, bool] = (0, False)
+    followers: frozenset[str] = NOBODY
+    initial: int = 0
+    acked: Map[str, int] = NONE
+    heard: frozenset[str] = timer(NOBODY)
+
+    @property
+    def length(self) -> int:
+        """How many transactions the history has."""
+        return self.executed + len(self.tail)
+
+    @property
+    def chosen(self) -> int:
+        """How much of the history a quorum has on disk; -1 if none has yet all that the epoch began with."""
+        return reached(self.members, self.acked, -1)
+
+
+class Zab(Leading):
     """The core."""
 
     name = "zab"
     state = State
-    options = Options
     stored = (Promised, Propose)
-    orders = {**Ordered.orders, "campaign": "stand", "resign": "resign", "heartbeat": "tell"}
+    orders = {**Leading.orders, "heartbeat": "heartbeat"}
     on_decided = None  # type: ignore[assignment]  # what a node lacks it takes from its leader, as a Propose
 
     # ----------------------------------------------------------------------------------- phase 1: discovery
 
-    def seek(self, turn: Turn[State], sure: bool) -> None:
-        """Ask the others to follow into a new epoch, or whether they would."""
+    def campaign(self, turn: Turn[State], urgent: bool = False) -> None:
+        """Ask the others whether they would follow into a new epoch; if it is urgent, to do so."""
         s = turn.s
-        self.look(turn)
-        s.wanted = (max(s.promised, s.highest) + 1, sure)
-        if sure:
+        self.give_up(turn)
+        s.wanted = (max(s.promised, s.highest) + 1, urgent)
+        if urgent:
             self.promise(turn, s.wanted[0])
-        for node in s.others:
-            turn.send(node, NewEpoch(s.wanted[0], s.epoch, s.length, sure))
+        turn.broadcast(NewEpoch(s.wanted[0], s.epoch, s.length, urgent))
         turn.send(s.me, AckEpoch(*s.wanted))
 
     def on_new_epoch(self, turn: Turn[State], sender: str, m: NewEpoch) -> None:
@@ -63,9 +159,9 @@ class Zab(Ordered):
             turn.send(sender, Refused(s.promised))
         elif (s.epoch, s.length) <= (m.current, m.length):
             if m.sure:
-                self.look(turn)
+                self.give_up(turn)
                 self.promise(turn, m.epoch)
-            elif s.orderer is not None and s.quiet < s.options.election_ticks:
+            elif s.led:
                 return
             turn.send(sender, AckEpoch(m.epoch, m.sure))
 
@@ -83,15 +179,15 @@ class Zab(Ordered):
                 if m.sure:
                     self.lead(turn)
                 else:
-                    self.seek(turn, sure=True)
+                    self.campaign(turn, urgent=True)
 
     def on_refused(self, turn: Turn[State], sender: str, m: Refused) -> None:
         """Somebody has promised a later epoch, and follows nobody into ours."""
         turn.s.highest = max(turn.s.highest, m.epoch)
         if m.epoch > turn.s.promised:
-            self.look(turn)
+            self.give_up(turn)
 
-    def look(self, turn: Turn[State]) -> None:
+    def give_up(self, turn: Turn[State]) -> None:
         """Neither lead nor follow."""
         s = turn.s
         if s.leads:
@@ -113,7 +209,7 @@ class Zab(Ordered):
         self.store(turn, s.length + 1, ())
         turn.send(s.me, Ack(s.epoch, s.length))
         self.follow(turn, s.me)
-        self.tell(turn)
+        self.heartbeat(turn)
 
     def store(self, turn: Turn[State], first: int, entries: tuple[Entry, ...]) -> None:
         """From this place on the history is what the leader of the epoch says."""
@@ -145,20 +241,11 @@ class Zab(Ordered):
         if s.leads:
             self.hear(turn, sender)
             if first in s.tail or first in s.copy.log or first == s.length + 1:
-                entries = tuple(self.some(s, first))
+                found = (s.tail.get(place) or s.copy.log.get(place) for place in range(first, s.length + 1))
+                entries = tuple(first_of(found, s.options.chunk_bytes))
                 turn.send(sender, Propose(s.epoch, first, entries, s.initial, s.executed), held=s.me not in s.acked)
             else:
                 super().on_missing(turn, sender, message)
-
-    def some(self, s: State, first: int) -> Iterator[Entry]:
-        """The history from a place on, as much of it as a message may hold."""
-        size = 0
-        for place in count(first):
-            entry = s.tail.get(place) or s.copy.log.get(place)
-            if entry is None or size > s.options.chunk_bytes:
-                return
-            size += len(entry.data) + ENTRY_BYTES
-            yield entry
 
     def _install(self, turn: Turn[State], snapshot: Snapshot) -> None:
         """A snapshot is here. It is installed with what follows it, or else this node would fall behind itself."""
@@ -180,18 +267,14 @@ class Zab(Ordered):
 
     # ----------------------------------------------------------------------------------- phase 3: broadcast
 
-    def order(self, turn: Turn[State], entry: Entry) -> None:
+    def add(self, turn: Turn[State], entry: Entry) -> bool:
         """The leader adds a transaction to its history, once a quorum has what the epoch began with."""
-        s = turn.s
-        size = sum([len(waiting.data) for waiting in s.tail.values()])
-        if s.chosen >= 0 and len(s.tail) < s.options.window and size < s.options.window_bytes:
-            place = s.length + 1
-            for node in s.others:
-                turn.send(node, Propose(s.epoch, place, (entry,), s.initial, s.executed), held=s.me not in s.acked)
+        s, place = turn.s, turn.s.length + 1
+        if room := s.chosen >= 0 and s.has_room(len(s.tail), s.tail.values()):
+            turn.broadcast(Propose(s.epoch, place, (entry,), s.initial, s.executed), held=s.me not in s.acked)
             self.store(turn, place, (entry,))
             turn.send(s.me, Ack(s.epoch, place))
-        elif len(s.queue) < s.options.most_pending:
-            s.queue = (*s.queue, entry)
+        return room
 
     def on_propose(self, turn: Turn[State], sender: str, m: Propose) -> None:
         """The leader of an epoch speaks: take what follows our history, and say how much of its own is on our disk."""
@@ -200,7 +283,7 @@ class Zab(Ordered):
             turn.send(sender, Refused(s.promised))
             return
         if s.orderer != sender:
-            self.look(turn)
+            self.give_up(turn)
             self.follow(turn, sender)
         s.quiet = 0
         if s.sync.epoch != m.epoch or s.sync.base.index > m.committed:
@@ -229,11 +312,9 @@ class Zab(Ordered):
             s.acked = s.acked.set(sender, max(m.upto, s.acked.get(sender, -1)))
             if s.chosen > before:
                 self.execute(turn, s.chosen)
-                queue, s.queue = s.queue, ()
-                for entry in queue:
-                    self.order(turn, entry)
+                self.order_waiting(turn)
                 if not s.tail:  # else the next proposal tells how far we are
-                    self.tell(turn)
+                    self.heartbeat(turn)
 
     def execute(self, turn: Turn[State], upto: int) -> None:
         """Deliver what is committed."""
@@ -243,11 +324,11 @@ class Zab(Ordered):
             s.tail = s.tail.delete(s.executed + 1)
             self.deliver(turn, entry)
 
-    def tell(self, turn: Turn[State]) -> None:
+    def heartbeat(self, turn: Turn[State]) -> None:
         """The leader is there, and so much is committed."""
         s = turn.s
-        for node in s.others if s.leads else ():
-            turn.send(node, Propose(s.epoch, s.length + 1, (), s.initial, s.executed), held=s.me not in s.acked)
+        if s.leads:
+            turn.broadcast(Propose(s.epoch, s.length + 1, (), s.initial, s.executed), held=s.me not in s.acked)
 
     # ---------------------------------------------------------------------------------------------- the node
 
@@ -258,30 +339,12 @@ class Zab(Ordered):
         if majority(s.members, s.heard):
             s.heard, s.quiet = NOBODY, 0
 
-    def tick(self, turn: Turn[State], event: Tick) -> None:
-        """The leader says that it is there; others lose patience with it, and it with them."""
-        s = turn.s
-        s.quiet += 1
-        if s.leads:
-            if s.quiet >= 2 * s.options.election_ticks:
-                self.look(turn)
-            else:
-                self.tell(turn)
-        elif s.quiet >= s.options.election_ticks + s.jitter:
-            s.jitter, s.quiet = event.random % s.options.election_ticks, 0
-            self.seek(turn, sure=False)
-
-    def stand(self, turn: Turn[State]) -> None:
-        """An operator's order: lead a new epoch, whoever leads."""
-        if not turn.s.leads:
-            self.seek(turn, sure=True)
-
     def resign(self, turn: Turn[State]) -> None:
         """An operator's order: hand over to the node that has most of the history."""
         s = turn.s
         if s.leads and s.others:
             turn.send(max(s.others, key=lambda node: (s.acked.get(node, -1), node)), Resign(s.epoch))
-            self.look(turn)
+            self.give_up(turn)
 
     def on_resign(self, turn: Turn[State], sender: str, m: Resign) -> None:
         """The leader wants us to take over."""
@@ -311,3 +374,6 @@ class Zab(Ordered):
         """The public fields of a node."""
         role = "leader" if s.leads else "looking" if s.orderer is None else "follower"
         return {"role": role, **super().observe(s), "epoch": s.epoch, "promised": s.promised}
+
+
+PROTOCOL = replace(Zab(beside(KEYS, ZNODES)).protocol(), front="zookeeper")
