@@ -8,10 +8,19 @@ from impl.causal_crdt import PROTOCOL
 from impl.runtime.core.effects import Command, Failure, Result
 from impl.runtime.services.causal.broadcast import Packet, State
 from refinement.harness.mapping import Step, View
+from refinement.harness.services import aside
 from refinement.harness.services.causal import CausalMapping
 from refinement.harness.specification.walk import Walk
 
 ACCOUNT = b"account"
+SIGNS = {b"INCR": 1, b"DECR": -1}
+LARGER = (
+    (b"INCRBY", ACCOUNT, b"3"),
+    (b"DECRBY", ACCOUNT, b"2"),
+    (b"INCRBY", ACCOUNT, b"-2"),
+    (b"MGET", ACCOUNT, ACCOUNT),
+)
+REFUSED = tuple((b"INCRBY", ACCOUNT, amount) for amount in aside.NO_AMOUNTS)
 
 
 class AccountMapping(CausalMapping):
@@ -38,21 +47,27 @@ class AccountMapping(CausalMapping):
         return {**super().view(walk, node, state), ("Replica.applied", self.atom(node)): applied}
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
-        """The balance is the sum of that."""
+        """The balance is the sum of that. Other amounts than one are tried aside."""
         yield from super().demands(walk, step)
+        yield from aside.not_refused(self.protocol, step, REFUSED)
+        for command, made, reply in aside.tried(self.protocol, step, LARGER):
+            if not self.answered(made, (command,), reply.results):
+                yield f"after this step {step.node} would answer {command} with {reply.results[0]}"
         wanted = sum(p.payload for p in walk.get("Replica.applied", self.atom(step.node)))
         if (balance := step.after.data.get(ACCOUNT, 0)) != wanted:
             yield f"{step.node} has a balance of {balance}; what it has applied makes {wanted}"
 
     def answered(self, step: Step, commands: tuple[Command, ...], results: tuple[Result, ...]) -> bool:
-        """Each result is the balance; only a withdrawal from an empty account is refused."""
+        """Each result is the balance; only a withdrawal that it does not cover is refused."""
         balance: int = step.before.data.get(ACCOUNT, 0)
-        for (name, *_), result in zip(commands, results, strict=True):
-            refused = name.startswith(b"DECR") and balance <= 0
+        for (name, *words), result in zip(commands, results, strict=True):
+            amount = SIGNS.get(name[:4], 0) * (int(words[1]) if name.endswith(b"BY") else 1)
+            refused = amount < 0 and balance + amount < 0
             if refused != isinstance(result, Failure):
                 return False
-            balance += 0 if refused else {b"INCR": 1, b"DECR": -1}.get(name[:4], 0)
-            if not refused and int((result[0] if name == b"MGET" else result) or 0) != balance:
+            balance += 0 if refused else amount
+            told, count = (result, len(words)) if name == b"MGET" else ((result,), 1)
+            if not refused and [int(one or 0) for one in told] != [balance] * count:
                 return False
         return bool(balance == step.after.data.get(ACCOUNT, 0))
 

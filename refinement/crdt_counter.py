@@ -5,8 +5,6 @@ each life of a node being an actor with an entry in every counter. So actors are
 one life in one counter, publishes what it has counted, and merges with nobody. The nodes are replicas that only merge.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from random import Random
@@ -17,6 +15,7 @@ from impl.runtime.core.effects import Command, Reply, Request
 from impl.runtime.services.joined import Change, Item, State
 from pyspec.model.data.values import Atom, Map, Rec
 from refinement.harness.mapping import Step, View
+from refinement.harness.services.aside import NO_AMOUNTS
 from refinement.harness.services.joined import JoinedMapping
 from refinement.harness.specification.walk import Refused, Walk
 
@@ -33,6 +32,7 @@ class CounterMapping(JoinedMapping):
     unwatched = frozenset({"strong_convergence", "inflationary", "value_is_what_was_seen"})
     keys = (b"c0", b"c1")
     changes = ((b"INCR", b"c0"), (b"DECR", b"c0"), (b"INCRBY", b"c0", b"2"))
+    refused = tuple((b"INCRBY", b"c0", amount) for amount in NO_AMOUNTS)
     stable = frozenset({"Replica.plus", "Replica.minus"})
 
     def giver(self, walk: Walk, key: bytes, actor: str, new: bool = False) -> Atom:
@@ -105,12 +105,12 @@ class CounterMapping(JoinedMapping):
         yield from super().finished(states, history, seconds)
         if len(states) == len(self.nodes):
             found = {key: counted(next(iter(states.values())), key) for key in self.keys}
-            yield from missed(found, [call for call in history if type(call.command[0]) is bytes], history)
+            yield from missed(found, history)
 
     def live_problems(self, history: list[Any]) -> list[str]:
         """Besides, the last answers have counted what was acknowledged."""
         last = {call.command[1]: int(call.result) for call in history if call.client >= 10_000}
-        return super().live_problems(history) + list(missed(last, history, history))
+        return super().live_problems(history) + list(missed(last, history))
 
     def workload(self, random: Random) -> Command:
         """Two counters, raised and lowered, at times by more."""
@@ -123,19 +123,18 @@ def counted(state: State, key: bytes) -> int:
     return sum(up - down for _, up, down in state.held(key) or ())
 
 
-def missed(found: dict[bytes, int], calls: list[Any], history: list[Any]) -> Iterator[str]:
+def missed(found: dict[bytes, int], calls: list[Any]) -> Iterator[str]:
     """Where a counter is not what the acknowledged changes make of it, give or take those of which nobody knows."""
     sure, least, most = Counter[bytes](), Counter[bytes](), Counter[bytes]()
     for call in calls:
-        for name, key, *rest in [call.command]:
-            amount = SIGNS.get(name, 0) * int(rest[0] if rest else 1)
-            if call.returned is not None:
-                sure[key] += amount
-            else:
-                least[key], most[key] = least[key] + min(amount, 0), most[key] + max(amount, 0)
-    several = any(type(call.command[0]) is tuple for call in history)
+        name, key, *rest = call.command
+        amount = SIGNS.get(name, 0) * int(rest[0] if rest else 1)
+        if call.returned is not None:
+            sure[key] += amount
+        else:
+            least[key], most[key] = least[key] + min(amount, 0), most[key] + max(amount, 0)
     for key, number in found.items():
-        if not several and not sure[key] + least[key] <= number <= sure[key] + most[key]:
+        if not sure[key] + least[key] <= number <= sure[key] + most[key]:
             yield f"{key!r} is {number}; the changes that were acknowledged make {sure[key]}"
 
 

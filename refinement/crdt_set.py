@@ -246,6 +246,10 @@ class SetMapping(ProtocolMapping):
         there = {key for shard in step.before.shards.values() for key in shard.keys}
         return there | {command[1] for command in request.commands if len(command) > 1}
 
+    def replicated(self, state: Any) -> Any:
+        """Everything."""
+        return state.shards
+
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all replicas agree, and those who asked have been answered."""
         shards = {name: dict(state.shards) for name, state in states.items()}

@@ -9,11 +9,12 @@ from dataclasses import replace
 from typing import Any
 
 from impl import galera as code
-from impl.galera import DEADLOCK, Database, State, WriteSet
-from impl.runtime.core.effects import Changed, Command, Receive, Request, Tick
+from impl.galera import DEADLOCK, Database, Pause, State, WriteSet
+from impl.multi_paxos import Alive
+from impl.runtime.core.effects import Changed, Command, Request, Tick
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import Step, View
-from refinement.harness.services.gateway import replies
+from refinement.harness.services.gateway import replies, sent
 from refinement.harness.services.lists import LISTS, ListClients
 from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Walk
@@ -25,11 +26,11 @@ ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
 class GaleraMapping(ListClients, OrderedMapping):
     """The mapping. Its fact `after` has each write set, the specification's verdict, and the rows that follow."""
 
-    protocol = code.PROTOCOL
-    deep = frozenset()
+    protocol, deep = code.PROTOCOL, frozenset()
     spec, role, crash, length, isolation = "galera.pspec", "Node", "crash", "MAX", "snapshot-isolation"
     sizes = {"Node": 3, "Row": len(ROWS), "Trx": 64, "MAX": 64, "Node.crashes": 1 << 20, "capacity set": 1 << 16}
     symmetric, hurried = False, {"window": 3, "retries": 1, "fc_limit": 2}
+    unusual = (*OrderedMapping.unusual, {"sync_wait": True})
     watched = frozenset({"equal_at_equal_seqno", "order_only_grows"})
     elsewhere = dict.fromkeys(("begin", "replicate", "roll_back"), "a transaction runs in one step: `arrive`")
 
@@ -94,11 +95,16 @@ class GaleraMapping(ListClients, OrderedMapping):
                 yield f"{step.node} answers {reply.results} to {walk.facts['asked', step.node, reply.ticket][0]}"
 
     def flow_control(self, walk: Walk, step: Step) -> Iterator[str]:
-        """A pause lasts until the next tick at least. Outside the primary component every client is refused."""
-        pause = isinstance(step.event, Receive) and isinstance(step.event.message, code.Pause)
-        if pause or step.event is None or isinstance(step.event, Tick):
+        """A pause lasts until the next tick at least. Outside the primary component, or long alone, a node refuses."""
+        message, options = getattr(step.event, "message", None), step.after.options
+        if (pause := isinstance(message, Pause)) or step.event is None or isinstance(step.event, Tick):
             walk.facts = walk.facts.set(("paused", step.node), pause)
-        outside = isinstance(step.event, Request) and step.before.orderer is None
+        lag = message.executed - step.after.executed if isinstance(message, Alive) else 0
+        if (options.fc_limit < lag <= options.keep_entries) != any(sent(step, Pause)):
+            yield f"{step.node} is {lag} write sets behind; flow control begins above {options.fc_limit}"
+        alone = walk.facts.get(("alone", step.node), 0) * (getattr(step.event, "sender", step.node) == step.node)
+        walk.facts = walk.facts.set(("alone", step.node), alone + isinstance(step.event, Tick))
+        outside = isinstance(step.event, Request) and (not step.before.orderer or alone > 2 * options.election_ticks)
         if outside and [reply.results[0] for reply in replies(step)] != [code.NOT_PRIMARY]:
             yield f"{step.node} serves a client outside the primary component"
 

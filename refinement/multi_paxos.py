@@ -4,16 +4,17 @@ Promises of the specification tell all votes, and a new leader proposes in all o
 leaves out what is known to be decided: these votes and proposals are in the specification only.
 """
 
-from __future__ import annotations
-
+from collections.abc import Iterator
 from typing import Any
 
 from impl import multi_paxos as code
 from impl.multi_paxos import LEADER, Accept, Accepted, Alive, Ballot, Prepare, Promise, Promised, State, Vote, Voted
-from impl.runtime.core.effects import Persist, Send
+from impl.runtime.core.effects import Persist, Receive
+from impl.runtime.services.ordered import Answer, Ask
 from impl.runtime.services.sessions import Entry, Kind
 from pyspec.model.data.values import Map, Rec, Value
 from refinement.harness.mapping import Step, View
+from refinement.harness.services import gateway
 from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Refused, Walk
 
@@ -30,6 +31,7 @@ class PaxosMapping(OrderedMapping):
     crash = "crash"
     symmetric = False  # ballots compare names
     hears = False
+    costly = frozenset({"exactly_once"})
     hurried = {"window": 3}
     options = {**OrderedMapping.options, **hurried}
 
@@ -88,11 +90,10 @@ class PaxosMapping(OrderedMapping):
     def follow(self, walk: Walk, step: Step) -> None:
         """Campaigns, promises, the end of phase 1, proposals and votes, in the order in which they are written down."""
         me, before, s = self.atom(step.node), step.before, step.after
-        for effect in step.effects:
-            if isinstance(effect, Send) and isinstance(effect.message, Prepare):
-                (prepare,) = self.says(walk, step.node, "", effect.message)
-                if not walk.was_sent(prepare):
-                    walk.take("phase1a", prepare["bal"])
+        for effect in gateway.sent(step, Prepare):
+            (prepare,) = self.says(walk, step.node, "", effect.message)
+            if not walk.was_sent(prepare):
+                walk.take("phase1a", prepare["bal"])
         if s.role == LEADER and before.role != LEADER:
             walk.take("become_leader", self.ballot(s.ballot), frozenset(map(self.atom, s.promises)))
         for record in (record for effect in step.effects if isinstance(effect, Persist) for record in effect.records):
@@ -110,6 +111,16 @@ class PaxosMapping(OrderedMapping):
             votes = [m["bal"] for m in walk.sent.pool("network.Accepted") if (m["slot"], m["command"]) == wanted]
             if 2 * max(map(votes.count, votes), default=0) <= len(self.nodes):
                 raise Refused(f"{step.node} executes in slot {slot} what was not decided", [])
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Reads go on only when a majority has heard a question that the leader asked after theirs had come."""
+        yield from super().demands(walk, step)
+        if isinstance(step.event, Receive) and isinstance(ask := step.event.message, Ask) and step.before.leads:
+            walk.facts = walk.facts.set(("round", step.node, step.event.sender, ask.number), step.before.round)
+        for sent in gateway.sent(step, Answer):
+            asked = walk.facts.get(("round", step.node, sent.to, sent.message.number), 0)
+            if 2 * len([one for one in step.after.heard.values() if one > asked]) <= len(self.nodes):
+                yield f"{step.node} lets {sent.to} read, though no majority has heard of it since round {asked}"
 
     def beyond(self, state: State) -> bool:
         """Near the end of the specification's log, or of its ballots."""

@@ -196,6 +196,16 @@ def test_files_have_at_most_500_lines() -> None:
     assert not wrong
 
 
+def test_a_protocol_in_one_file_is_short() -> None:
+    """Lines that are not blank: 350 for a core, under 120 for a mapping. The set's judges its own types."""
+    wrong = []
+    for folder, most in (("impl", 350), ("refinement", 119)):
+        for path in (ROOT / folder).glob("[a-z]*.py"):
+            count = sum(1 for line in path.read_text(encoding="utf-8").splitlines() if line.strip())
+            wrong += [f"{folder}/{path.name} has {count} lines"] * (count > most and path.stem != "crdt_set")
+    assert not wrong
+
+
 def is_plain_node(node: ast.ClassDef) -> bool:
     """A data class with nothing but fields: its name and fields say it all."""
     return bool(node.decorator_list) and all(isinstance(item, ast.AnnAssign) for item in node.body)

@@ -45,14 +45,20 @@ class PbftMapping(histories.StoreClients, PbftSteps):
         """A spare may never have got a seat."""
         return super().live_questions(history, nodes[: len(nodes) - self.options.get("spares", 0)])
 
+    def replicated(self, state: Any) -> Any:
+        """How much is executed, and the stable checkpoint."""
+        return state.replica.applied, state.low
+
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end the replicas work in one view, have executed the same, and those who ask are answered."""
         yield from histories.counted(history)
         members = max(states.values(), key=lambda state: len(state.handovers)).members
         states = {node: state for node, state in states.items() if node in members}
         for node, s in states.items():
-            if any(s.roster.can_replace(s.replica.replaced, culprit) for culprit in s.evidence) and not s.calls:
-                yield f"{node} has evidence and a spare, and asks for no replacement"
+            spare = len(s.replica.replaced) < s.options.spares
+            asking = s.calls and all(s.ticks - call.since < 40 for call in s.calls)
+            if spare and {*s.evidence} & {*members} - {*s.replica.replaced} and not asking:
+                yield f"{node} has evidence and a spare, and no replacement comes of it"
         if len({state.replica for state in states.values()}) != 1:
             yield "the replicas still differ long after the last fault"
         yield from histories.served_in_the_end(history, states, seconds)

@@ -74,7 +74,7 @@ class Forger:
         if type(value) is bytes:
             return choice((pack((proofs.UNKNOWN,)), value[:-1] + b"?"))
         if type(value) is int:
-            return value + choice((-1, 1))
+            return value + choice((-1, 1, -1, 1, -4, 5, 13))
         return choice((*self.members, "stranger")) if type(value) is str else value
 
     def reworded(self, statement: Any) -> Any:

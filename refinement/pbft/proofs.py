@@ -22,13 +22,14 @@ from impl.pbft.messages import (
     Vote,
 )
 from impl.pbft.state import State
-from impl.runtime.core.effects import Receive
+from impl.runtime.core.effects import Receive, Tick
 from impl.runtime.core.packing import Unreadable, unpack
 from impl.runtime.core.signing import digest
 from refinement.harness.mapping import Step
 from refinement.pbft.configurations import written
 
 UNKNOWN = (b"NO SUCH COMMAND",)
+VOTED = (Accepted, Prepared, ViewChange)
 
 
 def beliefs(step: Step) -> Iterator[str]:
@@ -47,12 +48,18 @@ def beliefs(step: Step) -> Iterator[str]:
                 or (vote.by, vote.view, vote.number, vote.digest) != wanted
             ):
                 yield f"{s.me} accepts what no client has asked for, or the primary has not voted for: {message}"
+            if not max(old.low, old.settled) < record.number <= old.low + 2 * old.options.checkpoint:
+                yield f"{s.me} accepts {record.number}, outside its watermarks or among what its view has begun with"
 
 
 def demands(step: Step) -> Iterator[str]:
     """What is wrong with a step."""
     old, s = step.before, step.after
     yield from beliefs(step)
+    if len(old.replica.replaced) > len(old.handovers) and any(type(one) in VOTED for one in written(step)):
+        yield f"{s.me} has handed over, and goes on voting"
+    if s.view > old.view and isinstance(step.event, Tick) and s.failures <= old.failures:
+        yield f"{s.me} has lost patience with view {old.view}, and will not wait longer for the next"
     if s.low < old.low:
         yield f"the low watermark of {s.me} goes back from {old.low} to {s.low}"
     if any(one.number <= s.replica.last(client) for client, one in s.waiting.items()):

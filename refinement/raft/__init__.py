@@ -14,7 +14,7 @@ from impl.raft.state import LEADER
 from impl.runtime.core.effects import Command
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import Step
-from refinement.harness.services import histories
+from refinement.harness.services import histories, ordered
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 from refinement.raft import copies, elections, members, serving, timing
@@ -40,7 +40,7 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         "inflight": 4,
         "give_up_ticks": 30,
     }
-    unusual = ({"small_bytes": 0, "keep_entries": 0}, {"compact_bytes": 300}, {"step_bytes": 40})
+    unusual = ({"small_bytes": 0, "keep_entries": 0}, {"compact_bytes": 300}, {"step_bytes": 40}, ordered.SHORT_LOGS)
     limits = ({"most_pending": 2}, {"step_bytes": 40})
     calm = 10.0  # elections of two candidates may fail twice, and a leader that is removed leaves when all was well
     alone = disturbing = frozenset({b"MEMBER"})
@@ -55,9 +55,16 @@ class RaftMapping(histories.StoreClients, RaftSteps):
             yield from serving.demands(walk, step)
         yield from timing.demands(walk, step)
 
+    def replicated(self, state: Any) -> Any:
+        """How much is applied."""
+        return state.applied
+
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all nodes have the same state, and those who ask are answered."""
         yield from histories.counted(history)
+        for node, s in states.items():
+            if s.applied - s.snapshot.index > s.options.compact_entries + (s.pieces.size + len(s.snapshot.data)) // 100:
+                yield f"{node} has applied {s.applied} entries, with no snapshot since {s.snapshot.index}"
         present = members.present(states)
         if present is None:
             return

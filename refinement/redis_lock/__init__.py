@@ -181,6 +181,10 @@ class LockMapping(ProtocolMapping):
         yield from leases.demands(walk, step, len(self.nodes))
         yield from timing.demands(walk, step)
 
+    def replicated(self, state: Any) -> Any:
+        """The position in the stream of changes."""
+        return state.at
+
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all copies agree, tokens never went back, and those who ask are answered."""
         return leases.finished(states, history, seconds, len(self.nodes))

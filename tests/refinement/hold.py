@@ -35,6 +35,7 @@ def simulations(mapping: ProtocolMapping, seeds: range, seconds: float = 6.0) ->
     return None
 
 
-def drills(mapping: ProtocolMapping, seeds: range) -> Rejection | None:
+def drills(mapping: ProtocolMapping, seeds: range, judged: bool = True) -> Rejection | None:
     """The first thing that is wrong in these drills."""
-    return next(filter(None, (run(mapping, random_drill(mapping, Random(seed))).rejection for seed in seeds)), None)
+    outcomes = (run(mapping, random_drill(mapping, Random(seed)), judged) for seed in seeds)
+    return next((outcome.rejection for outcome in outcomes if outcome.rejection), None)

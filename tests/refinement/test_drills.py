@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from impl.multi_paxos import MultiPaxos
 from impl.replica_set import ReplicaSet
 from impl.runtime.schedule import FullDisk, Restart
 from impl.runtime.simulator import Simulation
@@ -11,6 +12,7 @@ from refinement.__main__ import find, protocols
 from refinement.harness.following import scenario
 from refinement.harness.following.drills import FAULT, HEALED, drills
 from refinement.harness.following.scenario import Call, Scenario
+from refinement.harness.services.ordered import SHORT_LOGS
 from tests.impl.mutants import edited
 from tests.refinement import hold
 
@@ -20,6 +22,9 @@ MISTAKES = {
     "for no reason": edited("hears_nobody", ReplicaSet, "on_pull", "s.heard |= {sender}", "pass"),
     "nobody has taken over": edited("stays_secondary", ReplicaSet, "on_step_up", "self.stand(turn)", "pass"),
     "still leads": edited("leads_alone", ReplicaSet, "tick", "self.step_down(turn)", "pass"),
+    "which does not lead": edited("own_disk", ReplicaSet, "order", "turn.send(s.me, Pull(s.term, s.oplog))", "pass"),
+    "the copies differ": edited("commits_silently", ReplicaSet, "on_pull", "self.heartbeat(turn)", "pass"),
+    "has been well": edited("never_too_stale", ReplicaSet, "on_entries", "self.fetch(turn, sender)", "pass"),
 }
 
 
@@ -33,7 +38,16 @@ def test_the_code_as_it_is_passes(protocol):
 @pytest.mark.sampled(2)
 def test_a_mistake_is_found(said):
     with MISTAKES[said].planted():
-        assert said in hold.drills(find("replica_set"), range(40)).title
+        mapping = find("replica_set").given(**SHORT_LOGS)
+        assert any(said in str(hold.drills(mapping, range(seed, seed + 1), judged=False)) for seed in range(80))
+
+
+def test_a_node_that_hears_nobody_must_not_depose_the_leader():
+    mapping = find("multi_paxos")
+    deaf = [Scenario(1, HEALED + 1, drills(mapping, node)[5]) for node in mapping.nodes]
+    assert not any(scenario.run(mapping, one, judged=False).rejection for one in deaf)
+    with edited("disturbs", MultiPaxos, "on_prepare", "not s.led", "True").planted():
+        assert any("for no reason" in str(scenario.run(mapping, one, judged=False).rejection) for one in deaf)
 
 
 def test_a_node_whose_disk_is_full_acknowledges_nothing_and_comes_back():

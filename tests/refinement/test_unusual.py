@@ -6,10 +6,15 @@ from random import Random
 import pytest
 from immutables import Map
 
+from impl.causal_crdt import Accounts
+from impl.crdt_counter import Counters
 from impl.galera import REMEMBERED, Database, WriteSet, certify
-from impl.pbft import core, views
+from impl.pbft import Pbft, core, views
 from impl.raft import compaction
-from refinement import binlog, galera, pbft, raft, redis_lock, replica_set
+from impl.runtime.services.gateway import Gateway
+from impl.runtime.services.ordered import Ordered
+from impl.runtime.services.tentative import Tentative
+from refinement import binlog, causal_crdt, crdt_counter, galera, multi_paxos, pbft, raft, redis_lock, replica_set
 from refinement.harness.following.scenario import Call, Scenario, run
 from refinement.harness.following.worlds import Judged
 from refinement.harness.ways.campaign import walk_of
@@ -61,6 +66,13 @@ def test_a_read_leaves_the_copy_of_a_lock_as_it_is():
 QUIET = {
     "and applies only": (binlog, "on_position", "s.source != s.me or ", ""),
     "a secondary has told it": (replica_set, "on_pull", "not self.update_term(turn, m.term) or ", ""),
+    "has not put into its log": (
+        replica_set,
+        "request",
+        "command[0] in self.machine.reads | self.machine.local",
+        "True",
+    ),
+    "flow control begins": (galera, "on_alive", "turn.send(node, Pause(), held=False)", "pass"),
     "told it to pause": (galera, "finish", " and not s.paused", ""),
     "outside the primary component": (galera, "request", "s.orderer is None or ", ""),
 }
@@ -72,6 +84,29 @@ def test_a_mistake_that_loses_no_data_is_told(said):
     module, *change = QUIET[said]
     with edited(said, type(module.MAPPING.protocol.step.__self__), *change).planted():
         assert said in str(hold.walks(module.MAPPING, range(200)))
+
+
+ASIDE = {
+    "would carry out": (crdt_counter, Counters, "run", "max(up, down) >= LIMIT", "False"),
+    "would answer": (causal_crdt, Accounts, "parts", "command[1:]", "command[1:2]"),
+    "no majority has heard of it": (multi_paxos, Ordered, "proved", "waits <= proof", "True"),
+    "says that the answer to": (multi_paxos, Gateway, "submit", "default=1) - 1", "default=1)"),
+    "outside its watermarks": (pbft, core.Agreement, "on_pre_prepare", "inside and ", ""),
+    "will not wait longer": (pbft, Pbft, "ticked", "s.failures += 1", "pass"),
+}
+
+
+@pytest.mark.parametrize("said", ASIDE)
+@pytest.mark.sampled(3)
+def test_a_mistake_is_told_before_it_does_harm(said):
+    module, *change = ASIDE[said]
+    with edited(said, *change).planted():
+        assert said in str(hold.walks(module.MAPPING, range(200)))
+
+
+def test_a_client_is_answered_once():
+    with edited("again", Tentative, "answer", "s.owed.delete(place)", "s.owed").planted():
+        assert "for which nobody waits" in str(hold.drills(binlog.MAPPING, range(3), judged=False))
 
 
 def test_galera_fails_a_write_set_that_is_older_than_its_index():

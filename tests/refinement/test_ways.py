@@ -121,6 +121,15 @@ def test_made_up_mistakes_are_planted_and_found() -> None:
     assert "None" not in done.stdout, done.stderr
 
 
+def test_a_made_up_mistake_leaves_all_other_lines_where_they_are() -> None:
+    path = ROOT / "impl" / "xdcr.py"
+    lines = path.read_text(encoding="utf-8").splitlines()
+    for change in list(mutants.changes(path))[::7]:
+        compile(change.source, change.file, "exec")
+        made = change.source.splitlines()
+        assert len(made) == len(lines) and made[: change.line - 1] == lines[: change.line - 1] and made != lines
+
+
 def test_live_processes_keep_their_promises(tmp_path: Path) -> None:
     result = live.live(SETS, tmp_path, 1.5, 3)
     assert result.problems == []

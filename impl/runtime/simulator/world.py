@@ -98,7 +98,10 @@ class Machine:
 
 @dataclass(frozen=True, slots=True)
 class World:
-    """Everything at one moment. `left` says how often each bounded choice may still be made."""
+    """Everything at one moment. `left` says how often each bounded choice may still be made.
+
+    `asked` has the commands of each ticket.
+    """
 
     protocol: Protocol = field(compare=False)
     bounds: Bounds = field(compare=False)
@@ -106,6 +109,11 @@ class World:
     network: tuple[tuple[str, str, Any], ...] = ()
     left: Map[Any, int] = NOTHING
     replies: tuple[tuple[int, tuple[Result, ...]], ...] = ()
+    asked: Map[int, tuple[Command, ...]] = field(default=NOTHING, compare=False)
+
+    def answers(self) -> Iterator[tuple[Command, Result]]:
+        """What clients have been told."""
+        return (pair for ticket, results in self.replies for pair in zip(self.asked.get(ticket, ()), results))
 
     def key(self) -> Any:
         """What makes two worlds the same: not the parts of a state that only measure time."""
@@ -183,6 +191,8 @@ Choice: TypeAlias = Deliver | Lose | Flush | Crash | Restart | Give | Call | Pas
 
 TICK_MS = 100
 """What a tick adds to the clock of the node that has it."""
+MOST_STEPS = 1000
+"""That one choice causes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,8 +260,8 @@ def _choices_at(world: World, node: str) -> Iterator[Choice]:
             yield Call(node, command)
 
 
-def take(world: World, choice: Choice) -> tuple[World, tuple[Step, ...]]:
-    """The world after a choice, and the steps of the core that it caused."""
+def take(world: World, choice: Choice, sent: tuple[Command, ...] = ()) -> tuple[World, tuple[Step, ...]]:
+    """The world after a choice, and the steps of the core that it caused. A call may be `sent` in other words."""
     if isinstance(choice, Deliver):
         if choice.keep:
             world = _spend(world, "duplicate")
@@ -276,9 +286,9 @@ def take(world: World, choice: Choice) -> tuple[World, tuple[Step, ...]]:
         clock = clock_at_start(world.bounds, choice.node) + count * TICK_MS
         return _run(_spend(world, "tick"), choice.node, Tick(clock, number))
     ticket = sum(count - world.left["call", command] for command, count in world.bounds.calls) + 1
-    commands = commands_of(choice.command)
+    commands = sent or commands_of(choice.command)
     reads = all(command[0] in world.protocol.reads for command in commands)
-    spent = _spend(world, ("call", choice.command))
+    spent = _spend(replace(world, asked=world.asked.set(ticket, commands)), ("call", choice.command))
     return _run(spent, choice.node, Request(ticket, commands, 0, reads))
 
 
@@ -333,6 +343,8 @@ def _run(world: World, node: str, event: Event) -> tuple[World, tuple[Step, ...]
 def _go_on(world: World, node: str, events: deque[Event], steps: list[Step]) -> tuple[World, tuple[Step, ...]]:
     """Take the steps of these events and of the messages to itself that they cause."""
     while events:
+        if len(steps) > MOST_STEPS:
+            raise RuntimeError(f"{node} goes on sending to itself, last {events[0]}")
         event = events.popleft()
         machine = world.machines[node]
         state, effects = world.protocol.step(machine.state, event)

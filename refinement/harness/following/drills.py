@@ -4,24 +4,39 @@ Among dense faults, retries and elections hide a message that is never sent, or 
 answered before any timer could help, and a leader stays unless it is the one that is cut off or told to resign.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterator
+from operator import itemgetter
+from typing import Any
 
-from impl.runtime.core.effects import Failure
-from impl.runtime.schedule import Crash, Heal, Order, Partition, Schedule, Weather
+from impl.runtime.core.effects import Failure, Request
+from impl.runtime.schedule import Crash, Heal, OneWay, Order, Partition, Restart, Schedule, Weather
 from impl.runtime.simulator import SECOND, Operation
 from refinement.harness.mapping import ProtocolMapping, Step
 
 IN_ORDER = Weather(fastest=1.0, slowest=1.0)
 FAULT, HEALED = 6.0, 10.0
 """Seconds at which the fault of a drill begins, and ends."""
+BLINK = 0.15
+"""Seconds in which all messages are lost: too few for anybody to miss a leader."""
 SETTLED, PROMPT = 1.0, 0.06
 """Seconds after the first leader from which on calls count; and how long one may take: less than a tick."""
+RECOVERED = 3.5
+"""Seconds after the end of a fault, and after the election that it has caused, from which on calls count again."""
 
 
 def drills(mapping: ProtocolMapping, node: str) -> tuple[Schedule, ...]:
-    """Nothing; a node resigns; it is cut off for a while; it stops for good."""
-    alone = Partition(((node,), tuple(other for other in mapping.nodes if other != node)))
-    faults = (), ((FAULT, Order(node, "resign")),), ((FAULT, alone), (HEALED, Heal())), ((FAULT, Crash(node)),)
+    """Nothing; a node resigns; is cut off; stops for good; starts again; hears nobody; all links fail for a moment."""
+    others = tuple(other for other in mapping.nodes if other != node)
+    faults: tuple[Schedule, ...] = (
+        (),
+        ((FAULT, Order(node, "resign")),),
+        ((FAULT, Partition(((node,), others))), (HEALED, Heal())),
+        ((FAULT, Crash(node)),),
+        ((FAULT, Crash(node)), (HEALED, Restart(node))),
+        (*((FAULT, OneWay(other, node)) for other in others), (HEALED, Heal())),
+        ((FAULT, Partition(())), (FAULT + BLINK, Heal())),
+    )
     return tuple(((0.0, IN_ORDER), *events) for events in faults)
 
 
@@ -29,7 +44,13 @@ class Leaders:
     """Whom each node has taken for the leader, over time."""
 
     def __init__(self, mapping: ProtocolMapping, steps: list[tuple[float, Step]]) -> None:
-        self.told = [(at, step.node, mapping.protocol.observe(step.after).get("leader", "")) for at, step in steps]
+        self.told: list[tuple[float, str, str | None]] = []
+        last: dict[str, str | None] = {}
+        for at, step in steps:
+            leader = mapping.protocol.observe(step.after).get("leader", "")
+            if last.get(step.node, ()) != leader:
+                last[step.node] = leader
+                self.told.append((at, step.node, leader))
 
     def at(self, moment: float) -> dict[str, str | None]:
         """For each node."""
@@ -56,22 +77,52 @@ def problems(
         return
     leader, fault = leaders.at(begin)[node], schedule[1][1] if schedule[1:] else None
     yield from leaders.changes(begin, FAULT if fault else end)
-    for call in history:
-        if begin < call.invoked / SECOND < (FAULT if fault else end) - PROMPT:
-            yield from _prompt(call, call.node == leader or not leader)
-    if node != leader:
+    yield from _prompt(history, begin, FAULT if fault else end, leader, "nothing has gone wrong")
+    yield from _spread(mapping, steps, mapping.nodes, begin, FAULT if fault else end)
+    if fault == Partition(()):
+        yield from leaders.changes(FAULT, end)
+    elif node != leader:
         yield from leaders.changes(FAULT, end, without=node)
+        others = [call for call in history if call.node != node]
+        yield from _prompt(others, FAULT, HEALED, leader, f"only {node} is in trouble, which does not lead")
     elif isinstance(fault, Order) and mapping.hands_over and leaders.at(FAULT + PROMPT)[node] in (node, None):
         yield f"{node} was told to resign, and nobody has taken over at once"
-    elif isinstance(fault, Partition) and mapping.steps_down and leaders.at(HEALED)[node] == node:
+    elif isinstance(fault, Partition | OneWay) and mapping.steps_down and leaders.at(HEALED)[node] == node:
         yield f"{node} still leads, {HEALED - FAULT:g} s after it was cut off"
+    away = isinstance(schedule[-1][1], Crash) or mapping.liars()  # or it has left a leader that the others keep
+    well = tuple([other for other in mapping.nodes if other != node or not away])
+    calm = RECOVERED + max(schedule[-1][0], leaders.told[-1][0], begin)
+    calls = [call for call in history if call.node in well]
+    yield from _prompt(calls, calm, end, leaders.told[-1][2], f"all has been well for {RECOVERED} s")
+    yield from _spread(mapping, steps, well, calm, end)
 
 
-def _prompt(call: Operation, serves: bool) -> Iterator[str]:
+def _spread(
+    mapping: ProtocolMapping, steps: list[tuple[float, Step]], nodes: tuple[str, ...], begin: float, end: float
+) -> Iterator[str]:
+    """What one node has, all have before gossip or a heartbeat could bring it."""
+    own = {node: [(at, step) for at, step in steps if step.node == node] for node in nodes}
+
+    def copies(moment: float) -> dict[str, Any]:
+        last = {node: own[node][bisect_left(own[node], moment, key=itemgetter(0)) - 1][1] for node in nodes}
+        return {node: mapping.replicated(step.after) for node, step in last.items()}
+
+    for at, step in steps:
+        if isinstance(step.event, Request) and begin < at < end - 2 * PROMPT:
+            held = copies(at + PROMPT / 2)
+            if any(one != held[nodes[0]] for one in held.values()) and copies(at + 3 * PROMPT / 2) == held:
+                yield f"all is well, but from {at + PROMPT / 2:.3f} s on the copies differ for {PROMPT} s: {held}"
+
+
+def _prompt(calls: list[Operation], begin: float, end: float, leader: str | None, though: str) -> Iterator[str]:
     """Nodes that do not lead may refuse."""
-    which = f"{call.command} at {call.node}, {call.invoked / SECOND:.3f} s,"
-    refused = isinstance(call.result, Failure) and call.result.text.startswith(("BUSY", "CLUSTERDOWN", "READONLY"))
-    if call.returned is None or call.returned - call.invoked > PROMPT * SECOND:
-        yield f"nothing has gone wrong, but {which} is not answered within {PROMPT} s"
-    elif refused and serves:
-        yield f"nothing has gone wrong, but {which} is refused: {call.result}"
+    for call in calls:
+        if begin < call.invoked / SECOND < end - PROMPT:
+            which = f"{though}, but {call.command} at {call.node}, {call.invoked / SECOND:.3f} s,"
+            said = call.result.text if isinstance(call.result, Failure) else ""
+            if call.returned is None or call.returned - call.invoked > PROMPT * SECOND:
+                yield f"{which} is not answered within {PROMPT} s"
+            elif said.startswith(("BUSY", "CLUSTERDOWN", "READONLY", "UNKNOWN")) and (
+                call.node == leader or not leader
+            ):
+                yield f"{which} is refused: {call.result}"

@@ -24,12 +24,16 @@ LAST_MOVES = 12
 """How many moves of a whole run a report shows."""
 
 
+class Endless(Exception):
+    """A step of a core does not end."""
+
+
 @dataclass(eq=False)
 class Rejection(Exception):
     """A step that the specification does not allow, or that breaks a property beside it.
 
-    `kind`: step, message, hasty, recovery, invariant, demand, stopped, trace, history. `disk`: the records that did not
-    give back a state.
+    `kind`: step, message, hasty, recovery, invariant, demand, stopped, endless, trace, history. `disk`: the records
+    that did not give back a state.
     """
 
     kind: str
@@ -122,11 +126,13 @@ class Refiner:
             self._boot(walk, position, step)
         else:
             self.mapping.follow(walk, step)
-        self._compare(walk, step)
+        view = self.mapping.view(walk, step.node, step.after)
+        if lines := self.differences(walk.state, view):
+            raise self._rejection("step", f"the states differ after the step of {step.node}", lines, walk, step)
         left = self._messages(walk, step) | heard
         for problem in self.mapping.demands(walk, step):
             raise self._rejection("demand", problem, [], walk, step)
-        life = self._disk(walk, position, step)
+        life = self._disk(walk, position, step, self._stable(walk, step.node, step.after, view))
         life = replace(life, said=self._waiting(walk, position, step, life, left))
         lives = position.lives.set(step.node, life)
         return replace(walk.position(position), lives=lives)
@@ -135,12 +141,6 @@ class Refiner:
         return Rejection(kind, title, tuple(lines), tuple(walk.moves), step)
 
     # --------------------------------------------------------------------------------------- the state agrees
-
-    def _compare(self, walk: Walk, step: Step) -> None:
-        lines = self.differences(walk.state, self.mapping.view(walk, step.node, step.after))
-        if lines:
-            title = f"the states differ after the step of {step.node}"
-            raise self._rejection("step", title, lines, walk, step)
 
     def differences(self, state: State, view: View) -> list[str]:
         """Where a state of the specification is not what a node's state says."""
@@ -193,16 +193,15 @@ class Refiner:
             (life.written, message) for message in fresh - left
         )
 
-    def _disk(self, walk: Walk, position: Position, step: Step) -> Life:
+    def _disk(self, walk: Walk, position: Position, step: Step, stable: View) -> Life:
         """What was written, whether it gives back the state, and whether something left before it was durable."""
         life = position.lives.get(step.node) or Life()
         if step.event is None:
-            life = Life(step.records, 0, ((0, self._stable(walk, step.node, step.after)),))
+            life = Life(step.records, 0, ((0, stable),))
         for effect in step.effects:
             if isinstance(effect, Persist | Rewrite):
                 kept = () if isinstance(effect, Rewrite) else life.records
                 life = replace(life, records=(*kept, *effect.records), written=life.written + 1)
-        stable = self._stable(walk, step.node, step.after)
         views = tuple(pair for pair in life.views if pair[0] >= step.durable) or life.views[-1:]
         if any(isinstance(effect, Persist | Rewrite) for effect in step.effects) or views[-1][1] != stable:
             self._recover(walk, step, life, stable)
@@ -211,8 +210,8 @@ class Refiner:
             views = (*views, (life.written, stable))
         return replace(life, views=views)
 
-    def _stable(self, walk: Walk, node: str, state: Any) -> View:
-        view = self.mapping.view(walk, node, state)
+    def _stable(self, walk: Walk, node: str, state: Any, view: View | None = None) -> View:
+        view = self.mapping.view(walk, node, state) if view is None else view
         stable = {place: value for place, value in view.items() if place[0] in self.abstract.stable}
         return stable | self.mapping.kept(node, state)
 
@@ -361,12 +360,15 @@ def _what(effect: Send | Reply) -> str:
 
 def stopped(problem: Exception) -> Rejection:
     """A core that has raised something of its own."""
+    if isinstance(problem, Endless):
+        return Rejection("endless", str(problem), tuple(_places(problem)))
     return Rejection("stopped", f"a core stopped itself: {type(problem).__name__}: {problem}", tuple(_places(problem)))
 
 
 def _places(problem: Exception) -> list[str]:
     """Where in the implementation, or in the mapping, something was raised."""
     found = traceback.extract_tb(problem.__traceback__)
-    frames = [frame for frame in found if "/impl/" in frame.filename and "/runtime/" not in frame.filename]
+    ours = [frame for frame in found if "/impl/" in frame.filename]
+    frames = [frame for frame in ours if "/runtime/" not in frame.filename or "/runtime/services/" in frame.filename]
     told = frames or [frame for frame in found if "/refinement/" in frame.filename][-3:]
     return [f"{Path(frame.filename).name}:{frame.lineno} {frame.name}: {frame.line}" for frame in told]

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
 
-from impl.runtime.core.effects import Command, Effect, Event, Result, commands_of
+from impl.runtime.core.effects import Command, Effect, Event, Reply, Request, Result, commands_of
 from impl.runtime.core.protocol import Setup, Stepped
 from impl.runtime.schedule import Schedule
 from impl.runtime.simulator import SECOND, Operation, Simulation
@@ -20,6 +20,8 @@ from refinement.harness.specification.walk import Move
 
 KEPT = 400
 """How many of the last steps a report can show."""
+STORM = 2000
+"""Steps of a cluster, for each node, in one simulated second, beyond which its messages feed on each other."""
 
 
 @dataclass(frozen=True)
@@ -69,15 +71,16 @@ class Outcome:
 class _Run:
     """A simulation with a judge."""
 
-    def __init__(self, mapping: ProtocolMapping, scenario: Scenario) -> None:
-        self.mapping = mapping
-        self.outcome = Outcome(scenario)
+    def __init__(self, mapping: ProtocolMapping, scenario: Scenario, judged: bool) -> None:
+        self.mapping, self.judged = mapping, judged
+        self.outcome = Outcome(scenario, steps=deque(maxlen=KEPT if judged else None))
         self.refiner = Refiner(mapping, without=mapping.costly)
         self.position = self.refiner.start()
         self.before: dict[str, Any] = {}
         self.records: dict[str, tuple[Any, ...]] = {}
         self.steps: list[tuple[float, Step]] = []
         self.booted: dict[str, int] = {}
+        self.tickets: dict[str, set[int]] = {}
         self.early: list[tuple[str, Event | None, tuple[Effect, ...], Any]] = []
         self.simulation: Simulation | None = None
         protocol = dataclasses.replace(mapping.protocol, boot=self._boot)
@@ -92,7 +95,9 @@ class _Run:
         if self.mapping.faulty:
             self._ask_all(self.simulation, item)
         else:
-            self.simulation.call(item.client, item.node, item.command)
+            answers = [(call.command, call.result) for call in self.simulation.history if call.returned is not None]
+            sent = tuple([self.mapping.completed(command, answers) for command in commands_of(item.command)])
+            self.simulation.call(item.client, item.node, sent if len(sent) > 1 else sent[0])
 
     def _ask_all(self, simulation: Simulation, item: Call) -> None:
         """A client that trusts no single node asks all of them, again and again, until enough say the same."""
@@ -134,8 +139,9 @@ class _Run:
             outcome.rejection = rejection
         outcome.moment = simulation.now / SECOND
         outcome.history = simulation.history
-        if outcome.rejection is None:
-            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps)) or self._finished(simulation)
+        if outcome.rejection is None and self.judged:
+            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps))
+        outcome.rejection = outcome.rejection or self._finished(simulation)
         return outcome
 
     def _go(self, simulation: Simulation) -> None:
@@ -163,6 +169,17 @@ class _Run:
         found = next(problems, None)
         return None if found is None else Rejection("history", found)
 
+    def _answered_once(self, step: Step) -> None:
+        """Ticket 0 is a node's own."""
+        if step.event is None:
+            self.tickets[step.node] = set()
+        waiting = self.tickets[step.node]
+        waiting |= {step.event.ticket} if isinstance(step.event, Request) else set()
+        for ticket in (effect.ticket for effect in step.effects if isinstance(effect, Reply) and effect.ticket):
+            if ticket not in waiting and step.node not in self.mapping.faulty:
+                raise Rejection("demand", f"{step.node} answers ticket {ticket}, for which nobody waits", step=step)
+            waiting.discard(ticket)
+
     def watch(self, node: str, event: Event | None, effects: tuple[Effect, ...], state: Any) -> None:
         """One step of one node."""
         simulation = self.simulation
@@ -177,7 +194,11 @@ class _Run:
         outcome.count += 1
         outcome.steps.append((simulation.now / SECOND if simulation is not None else 0.0, step))
         self.steps.append(outcome.steps[-1])
-        if not outcome.cut:
+        self._answered_once(step)
+        most = STORM * len(self.mapping.nodes)
+        if outcome.count > most and self.steps[-1][0] - self.steps[-most][0] < 1 and not self.mapping.faulty:
+            raise Rejection("endless", f"the nodes have taken {most} steps within a second", step=step)
+        if self.judged and not outcome.cut:
             try:
                 self.position = self.refiner.check(self.position, step, outcome.moves)
             except Beyond:
@@ -185,6 +206,6 @@ class _Run:
             outcome.cut = outcome.cut or self.mapping.beyond(state)
 
 
-def run(mapping: ProtocolMapping, scenario: Scenario) -> Outcome:
-    """Run a scenario to its end, or to the first step that is wrong."""
-    return _Run(mapping.of(scenario.nodes), scenario).run()
+def run(mapping: ProtocolMapping, scenario: Scenario, judged: bool = True) -> Outcome:
+    """Run a scenario to its end, or to the first step that is wrong. Steps that are not `judged` are all kept."""
+    return _Run(mapping.of(scenario.nodes), scenario, judged).run()

@@ -10,7 +10,7 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import Persist, Rewrite
+from impl.runtime.core.effects import Persist, Rewrite, commands_of
 from impl.runtime.core.protocol import Setup
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Bounds, Call, Choice, Deliver, Flush, Give, Machine, Pass, World
@@ -59,8 +59,10 @@ class Judged:
 
     def judge(self, place: Place, choice: Choice) -> tuple[Place, tuple[Step, ...], tuple[Move, ...]]:
         """The same, with the moves of the specification that the steps were."""
+        planned = commands_of(choice.command) if isinstance(choice, Call) else ()
+        sent = tuple([self.mapping.completed(command, place.world.answers()) for command in planned])
         try:
-            world, taken = small.take(place.world, choice)
+            world, taken = small.take(place.world, choice, sent)
         except Exception as problem:
             raise stopped(problem) from problem
         position = place.position

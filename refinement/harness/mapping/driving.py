@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from random import Random
 from typing import Any, ClassVar
@@ -51,6 +51,14 @@ class Driving:
         count = random.choice((2, 2, 3)) if random.random() < 0.15 else 1
         commands = tuple(self.workload(random) for _ in range(count))
         return commands[0] if count == 1 or any(command[0] in self.alone for command in commands) else commands
+
+    def completed(self, command: Command, answers: Iterable[tuple[Command, Result]]) -> Command:
+        """A command of the workload as it is sent, where it has something in it that a client was told before."""
+        return command
+
+    def replicated(self, state: Any) -> Any:
+        """What is the same at all nodes as soon as the messages on their way have arrived."""
+        return None
 
     def liars(self) -> int:
         """How many faulty nodes, which do and say anything, the protocol promises to stand."""

@@ -98,10 +98,22 @@ class CausalMapping(ProtocolMapping):
             least = min(walk.get("delivered", self.atom(node), self.atom(self.nodes[sender])) for node in self.nodes)
             if least < count and (sender, least) not in step.after.kept:
                 yield f"{step.node} has forgotten packet {least + 1} of {self.nodes[sender]}, which not all have"
+            heard = (
+                isinstance(getattr(step.event, "message", None), Have) and len(step.after.known) == len(self.nodes) - 1
+            )
+            if (
+                heard
+                and (sender, min(count, *(have[sender] for have in step.after.known.values())) - 1) in step.after.kept
+            ):
+                yield f"{step.node} keeps a packet of {self.nodes[sender]} that all have said to have"
 
     def beyond(self, state: State) -> bool:
         """Clocks and counts are bounded in the specification."""
         return sum(state.delivered) >= self.size("MAX")
+
+    def replicated(self, state: State) -> Any:
+        """What is delivered."""
+        return state.delivered
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all replicas that are up have delivered the same, and hold the same."""

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from impl.runtime.core.effects import Reply, Request
+from impl.runtime.core.effects import Reply, Request, Send
 from impl.runtime.services.sessions import Batch, Entry, Kind, decode_batch
 from refinement.harness.mapping import Step
 from refinement.harness.specification.walk import Walk
@@ -16,6 +16,11 @@ KeysOf = Callable[[Any], Any]
 def replies(step: Step) -> list[Reply]:
     """What a step answers to clients."""
     return [effect for effect in step.effects if isinstance(effect, Reply)]
+
+
+def sent(step: Step, kind: type) -> list[Send]:
+    """Its messages of one kind."""
+    return [effect for effect in step.effects if isinstance(effect, Send) and isinstance(effect.message, kind)]
 
 
 def demands(walk: Walk, step: Step, entries: list[Entry], decided: int, keys: KeysOf) -> Iterator[str]:
@@ -41,6 +46,8 @@ def applied(step: Step, entries: list[Entry], keys: KeysOf) -> Iterator[str]:
             sessions.open(place, now)
         elif entry.kind == Kind.BATCH:
             batch = decode_batch(entry.data)
+            if batch.session and batch.acked >= batch.seq:
+                yield f"batch {batch.seq} of session {batch.session} says that the answer to {batch.acked} has come"
             if batch.session == 0 or sessions.takes(batch, now):
                 answers = tuple(redis_model.execute(model, command, now) for command in batch.commands)
                 results[batch.session, batch.seq] = answers

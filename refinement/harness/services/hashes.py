@@ -7,6 +7,7 @@ from typing import Any, ClassVar
 
 from impl.runtime.core.effects import OK, Command, Status
 from impl.runtime.services.joined import State
+from refinement.harness.services.aside import NO_AMOUNTS
 from refinement.harness.services.joined import JoinedMapping
 from refinement.harness.ways.redis_model import FAILED
 
@@ -90,6 +91,7 @@ class HashesMapping(JoinedMapping):
     }
     keys, reading = (b"h0", b"h1"), b"HGETALL"
     fields: ClassVar[tuple[bytes, ...]] = (b"f0", b"f1")
+    refused = tuple((b"HINCRBY", b"h0", b"f0", amount) for amount in NO_AMOUNTS)
 
     def workload(self, random: Random) -> Command:
         """Few keys and fields."""

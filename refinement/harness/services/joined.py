@@ -12,10 +12,12 @@ from typing import Any, ClassVar
 
 from impl.runtime.core.effects import Command, Persist, Receive, Reply, Request, Send
 from impl.runtime.core.turn import untimed
+from impl.runtime.services.gossip import Life
 from impl.runtime.services.joined import Change, Digest, Item, Joined, State
 from impl.runtime.services.keyed import Keyed
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import ProtocolMapping, Step
+from refinement.harness.services import aside
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 from refinement.harness.ways.redis_model import Model, Row
@@ -38,6 +40,8 @@ class JoinedMapping(ProtocolMapping):
     """Changes of one key, for small worlds."""
     changing: ClassVar[tuple[Any, ...]] = (Change,)
     """The classes of messages whose `items` are joined."""
+    refused: ClassVar[tuple[Command, ...]] = ()
+    """Commands that get an error in every state."""
 
     @cached_property
     def service(self) -> Joined:
@@ -63,13 +67,23 @@ class JoinedMapping(ProtocolMapping):
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """Nobody says more than it knows, and clients are told the truth."""
+        yield from self.born(step)
         for effect in step.effects:
             if isinstance(effect, Send) and isinstance(effect.message, self.changing):
                 yield from self.invented(step, effect.to, effect.message)
         if isinstance(step.event, Request):
             yield from self.answered(step, step.event)
+            yield from aside.not_refused(self.protocol, step, self.refused)
         if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
             yield from self.compared(step, step.event.message)
+
+    def born(self, step: Step) -> Iterator[str]:
+        """Each life counts under a name of its own: others may know more of the last one than a damaged disk."""
+        lives = [record.number for record in step.records if isinstance(record, Life)]
+        if step.event is None and step.effects:
+            new = Persist((Life(step.after.life),))
+            if step.after.life <= max(lives, default=0) or new not in step.effects:
+                yield f"{step.node} begins life {step.after.life}, which is not new, or not written down"
 
     def invented(self, step: Step, to: str, message: Change) -> Iterator[str]:
         """What a node tells and does not know."""
@@ -111,6 +125,14 @@ class JoinedMapping(ProtocolMapping):
     def expected(self, seen: Any, command: Command) -> Any:
         """Change what is seen as Redis would; its answer."""
         return redis_model.execute(seen, command, 0)
+
+    def replicated(self, state: State) -> Any:
+        """What clients see."""
+        return {key: shown for key, held in state.items() if (shown := self.shown(held)) is not None}
+
+    def shown(self, held: Any) -> Any:
+        """Of one key."""
+        return self.kind.shown(held) if isinstance(self.kind, Keyed) else held
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all replicas that are up know the same."""

@@ -23,12 +23,15 @@ from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 
+SHORT_LOGS = {"compact_entries": 3, "keep_entries": 0, "chunk_bytes": 60}
+"""A node that was away at all needs a snapshot, in several pieces."""
+
 
 class OrderedMapping(histories.StoreClients, ProtocolMapping):
     """A mapping gives `view`, `says` and `follow` besides, and calls `executed` for the entries of a step."""
 
     options = {"compact_entries": 30, "keep_entries": 8, "chunk_bytes": 400, "give_up_ticks": 30}
-    unusual = ({"small_bytes": 0}, {"compact_bytes": 300})
+    unusual: ClassVar[tuple[Mapping[str, Any], ...]] = ({"small_bytes": 0}, {"compact_bytes": 300}, SHORT_LOGS)
     limits = ({"most_pending": 2}, {"keep_entries": 0})
     calm = 6.0
     steps_down = hands_over = True
@@ -82,6 +85,10 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
         yield from gateway.demands(walk, step, entries, walk.facts[("most",)], self.keys)
 
     # ------------------------------------------------------------------------------------- whole runs
+
+    def replicated(self, state: State) -> Any:
+        """How much is executed."""
+        return state.executed
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end one node leads, logs are short, and those who ask are answered."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -15,6 +16,10 @@ from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Walk
 
 NOBODY: frozenset[Any] = frozenset()
+READ = {b"latest": -1, b"older": -2, b"oldest": 0}
+"""In the workload these stand for the context of an earlier read of the key, at whichever node."""
+NO_CONTEXTS = (b"?", b"AQ==", b"kpKhYgGSoWEB", b"kZKhYQA=")
+"""No base64; no vector; actors out of order; the count 0."""
 
 
 class QuorumMapping(JoinedMapping):
@@ -48,7 +53,27 @@ class QuorumMapping(JoinedMapping):
 
     def live_command(self, random: Random) -> Command:
         """Mostly reads: the specification ends at a number of writes."""
-        return self.workload(random) if random.random() < 0.1 else (self.reading, random.choice(self.keys))
+        return self.protocol.workload(random) if random.random() < 0.1 else (self.reading, random.choice(self.keys))
+
+    def workload(self, random: Random) -> Command:
+        """Most writes have a context; a few have something else in its place."""
+        command = self.protocol.workload(random)
+        if command[0] != b"SET" or random.random() < 0.25:
+            return command
+        return (*command, random.choice(NO_CONTEXTS if random.random() < 0.1 else tuple(READ)))
+
+    def completed(self, command: Command, answers: Iterable[tuple[Command, Any]]) -> Command:
+        """With the context that a client was given."""
+        if command[-1] not in READ:
+            return command
+        given = [told[0] for asked, told in answers if asked == (b"GET", command[1]) and type(told) is tuple]
+        return (*command[:-1], *given[READ[command[-1]] :][:1])
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Also with clients that read, and write over what they have read."""
+        (first,), key = super().walks(), self.keys[0]
+        calls = (((b"GET", key), 40), (self.changes[0], 8), *(((b"SET", key, which, which), 8) for which in READ))
+        return first, replace(first, calls=calls)
 
     def asked(self, step: Step) -> list[Command]:
         """What a client's commands are on single keys, in the step that carries them out."""
@@ -58,7 +83,8 @@ class QuorumMapping(JoinedMapping):
             return []
         if any(one.ticket == ask.ticket and one.results is None for one in step.after.asks.values()):
             return []
-        return [part for command in ask.commands for part in self.kind.parts(command, step.before.items)[0]]
+        commands = [command for command in ask.commands if command[-1] not in NO_CONTEXTS]
+        return [part for command in commands for part in self.kind.parts(command, step.before.items)[0]]
 
     def worlds(self) -> dict[str, Bounds]:
         """Two writes that do not know of each other; a write that has read another; a write with gossip and a crash."""
@@ -77,6 +103,7 @@ class QuorumMapping(JoinedMapping):
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """A node tells all that it knows of a key, and a client what R nodes know, and W nodes have."""
+        yield from self.born(step)
         if isinstance(step.event, Request):
             kept = tuple([walk.facts.get(("kept", key), NOBODY) for key in self.keys])
             walk.remember(("asked", *request(step)), (step.event.commands, kept))
@@ -88,6 +115,9 @@ class QuorumMapping(JoinedMapping):
                     yield f"{step.node} tells {told} of {key!r}, but knows {step.after.held(key)}"
             if isinstance(effect, Reply) and served(effect):
                 yield from self.enough(walk, step, effect)
+            elif isinstance(effect, Reply) and ("wrote", step.node, step.after.life, effect.ticket) in walk.facts:
+                denied = [one for one in effect.results if isinstance(one, Failure) and "CLUSTERDOWN" in one.text]
+                yield from (f"{step.node} says {one} of a write that it has made" for one in denied)
         yield from self.repaired(step) if step.before else ()
 
     def repaired(self, step: Step) -> Iterator[str]:
@@ -109,7 +139,7 @@ class QuorumMapping(JoinedMapping):
             if read and stale and event.sender in ask.left - told:
                 yield f"{step.node} has read that {event.sender} knows less of {stale}, and does not tell it"
 
-    def enough(self, walk: Walk, step: Step, reply: Reply) -> Iterator[str]:
+    def enough(self, walk: Walk, step: Step, reply: Any) -> Iterator[str]:
         """What is acknowledged is at W nodes; a read shows all that was acknowledged before it began."""
         name = step.node, step.after.life, reply.ticket
         for key, write in walk.facts.get(("wrote", *name), ()):
@@ -122,6 +152,12 @@ class QuorumMapping(JoinedMapping):
             read = self.covered(walk, command[1], self.clock_of(result)) if command[0] == b"GET" else None
             if read is not None and not kept[self.keys.index(command[1])] <= read:
                 yield f"{step.node} answers {command} with {result}: that misses what was acknowledged before"
+            if command[-1] in NO_CONTEXTS:
+                yield f"{step.node} answers {command} with {result}: that is no context"
+            if len(commands) == 1 and command[0] == b"GET":
+                there = [value for *_, value in step.after.held(command[1]) or () if value is not None]
+                if sorted(result[1] if result else ()) != sorted(there):
+                    yield f"{step.node} answers {command} with {result}, but has the siblings {there}"
 
 
 def answers(message: Any) -> bool:

@@ -50,7 +50,12 @@ class TentativeMapping(OrderedMapping):
             commands, logged = self.direct(asked.event), asked.after.end > asked.before.end
             if not commands:
                 continue
-            if redis_model.unserved(reply.results[0]):
+            refused = redis_model.unserved(reply.results[0])
+            if all(command[0] in self.machine.reads for command in commands) and (logged or refused):
+                yield f"{step.node} does not answer {commands} from what it has"
+            if not (refused or logged) and any(command[0] in self.machine.writes for command in commands):
+                yield f"{step.node} answers {commands}, which it has not put into its log"
+            if refused:
                 if logged and not reply.results[0].text.startswith("UNKNOWN "):
                     yield f"{step.node} says {reply.results} to {commands}, which is in its log"
                 continue

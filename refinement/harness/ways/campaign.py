@@ -22,11 +22,17 @@ from refinement.harness.following.scenario import Outcome, Scenario, run
 from refinement.harness.following.worlds import Judged, Walked
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways.chaos import random_drill, random_scenario
+from refinement.harness.ways.scouting import Scouts, Trial
 from refinement.harness.ways.shrink import smaller_scenario, smaller_walk
 from refinement.harness.ways.steering import Line, Steering
+from refinement.harness.ways.watchdog import watchdog
 
 LENGTHS = (100, 300, 900)
 """Choices in one walk: short ones are many, long ones see several leaderships."""
+SCOUTS = 10
+"""Simulated runs of which one is judged step by step: that takes about as long as all of them."""
+NEW = 8.0
+"""The weight of rare situations for which a drill is judged."""
 
 
 @dataclass
@@ -63,11 +69,13 @@ class Campaign:
     found: Found | None = None
     tried: set[Line | str] = field(default_factory=set)
     """The lines of the code, and the actions of the specification, that steered walks have come to."""
+    scouts: Scouts = field(default_factory=Scouts)
 
 
 Progress = Callable[[Campaign], None]
 
 
+@watchdog()
 def campaign(
     mapping: ProtocolMapping,
     seconds: float,
@@ -82,16 +90,17 @@ def campaign(
     began = time.monotonic()
     report = Campaign(mapping.protocol.name, seed)
     steered = partial(steering, Steering())
-    ways: list[Callable[..., None]] = [walking, steered, simulating, drilling, hypothesizing, simulating, steered]
+    ways: list[Callable[..., None]] = [walking, drilling, simulating, steered]
+    ways = [*ways * 3, hypothesizing]  # an odd number: each of two processes comes to all
     round_, step = share
     while time.monotonic() - began < seconds and report.found is None:
-        until = min(began + seconds, time.monotonic() + 0.04 * seconds + 0.5)
+        until = min(began + seconds, time.monotonic() + min(0.04 * seconds, 4.0) + 0.5)
         ways[round_ % len(ways)](mapping, report, f"{seed}/{round_}", until)
         round_ += step
         report.seconds = time.monotonic() - began
         if progress is not None:
             progress(report)
-    report.seconds = time.monotonic() - began
+    report.seconds, report.scouts = time.monotonic() - began, Scouts()
     return report
 
 
@@ -156,26 +165,43 @@ def _worlds(mapping: ProtocolMapping, random: Random) -> Iterator[Judged]:
         )
 
 
-def _one_of(groups: Sequence[Mapping[str, Any]], random: Random) -> dict[str, Any]:
-    """In one of four runs."""
-    return dict(random.choice(groups)) if groups and random.random() < 0.25 else {}
+def _one_of(groups: Sequence[Mapping[str, Any]], random: Random, chance: float = 0.25) -> dict[str, Any]:
+    return dict(random.choice(groups)) if groups and random.random() < chance else {}
 
 
 def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
     """Simulated clusters in trouble."""
     random = Random(f"simulation {name}")
-    while mapping.clustered and time.monotonic() < until and report.found is None:
+
+    def trial() -> Trial:
         suspicious = perhaps_with_liars(mapping, random)
         scenario, options = random_scenario(suspicious, random), _one_of(mapping.unusual, random)
-        chosen = suspicious.of(scenario.nodes).given(**options) if options else suspicious
-        _simulate(chosen, report, "simulation", scenario, shrink)
+        return suspicious.of(scenario.nodes).given(**options) if options else suspicious, scenario
+
+    while mapping.clustered and time.monotonic() < until and report.found is None:
+        if chosen := report.scouts.choose(_scouted(trial, report, until)):
+            _simulate(chosen[0], report, "simulation", chosen[1], shrink)
 
 
 def drilling(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
-    """Simulated clusters with one fault at most."""
+    """Simulated clusters with one fault at most. Their steps are judged if they come to something new."""
     random = Random(f"drill {name}")
+
+    def trial() -> Trial:
+        options = _one_of(mapping.unusual, random, 0.5)
+        return mapping.given(**options) if options else mapping, random_drill(mapping, random)
+
     while mapping.clustered and time.monotonic() < until and report.found is None:
-        _simulate(mapping, report, "drill", random_drill(mapping, random), shrink)
+        if chosen := report.scouts.choose(_scouted(trial, report, until), least=NEW):
+            _simulate(chosen[0], report, "drill", chosen[1], shrink)
+
+
+def _scouted(trial: Callable[[], Trial], report: Campaign, until: float) -> Iterator[Trial]:
+    for _ in range(SCOUTS):
+        report.runs["runs judged by their end"] += 1
+        yield trial()
+        if time.monotonic() > until:
+            return
 
 
 def _simulate(mapping: ProtocolMapping, report: Campaign, way: str, scenario: Scenario, shrink: bool) -> None:

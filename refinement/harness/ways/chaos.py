@@ -21,7 +21,7 @@ from impl.runtime.schedule import (
     Weather,
     random_partition,
 )
-from refinement.harness.following.drills import FAULT, HEALED, drills
+from refinement.harness.following.drills import BLINK, FAULT, HEALED, drills
 from refinement.harness.following.scenario import Call, Scenario
 from refinement.harness.mapping import ProtocolMapping
 
@@ -39,10 +39,11 @@ def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6
 
 
 def random_drill(mapping: ProtocolMapping, random: Random) -> Scenario:
-    """One fault at most, at a moment at which no call is under way; before it, several calls at once."""
+    """One fault at most, at a moment at which no call is under way; before it, and during it, several calls at once."""
     whole, node = HEALED + mapping.calm, random.choice(mapping.nodes)
     calls = [call for call in random_calls(mapping, random, 0.9 * whole, 2, 0.6) if abs(call.at - FAULT) > 0.2]
-    calls += [Call(FAULT - 0.5, client, node, mapping.call(random)) for client in range(2, 8)]
+    for at, where in ((FAULT - 0.5, node), (FAULT + BLINK / 2, random.choice(mapping.nodes))):
+        calls += [Call(at, client, where, mapping.call(random)) for client in range(2, 8)]
     usual = sorted((call for call in calls if call.command[0] not in mapping.disturbing), key=lambda call: call.at)
     schedule = random.choice(drills(mapping, node))
     return Scenario(random.getrandbits(32), whole, schedule, tuple(usual), len(mapping.nodes))
@@ -124,8 +125,11 @@ def isolation(mapping: ProtocolMapping, random: Random, now: float) -> Events:
 
 
 def nuisance(mapping: ProtocolMapping, random: Random, now: float) -> Events:
-    """A pause, a jump of a clock, ticks at another rate, a slow disk."""
+    """A pause, a jump of one wall clock or of all, ticks at another rate, a slow disk."""
     node = random.choice(mapping.nodes)
+    if random.random() < 0.15:
+        milliseconds = random.choice((-60_000, -3000, 3000, 60_000))
+        return [(now, Jump(one, milliseconds)) for one in mapping.nodes]
     makers = (
         Pause(node, random.randrange(50, 3000)),
         Jump(node, random.randrange(-3000, 3000)),

@@ -26,6 +26,7 @@ from refinement.harness.following.source import ROOT
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.ways import campaign
 from refinement.harness.ways.exhaustive import explore
+from refinement.harness.ways.watchdog import watchdog
 
 Way = Callable[[ProtocolMapping, float], str | None]
 """Looks for something wrong, for so many seconds; what it is."""
@@ -34,6 +35,7 @@ Way = Callable[[ProtocolMapping, float], str | None]
 def by(*ways: Callable[..., None]) -> Way:
     """A way of campaigns alone."""
 
+    @watchdog()
     def look(mapping: ProtocolMapping, seconds: float) -> str | None:
         report = campaign.Campaign(mapping.protocol.name, 0)
         for way in ways:
@@ -122,9 +124,6 @@ def edits(node: ast.AST) -> Iterator[tuple[str, Callable[[ast.AST], None]]]:
             yield f"condition {place + 1} dropped", lambda n, place=place: n.values.pop(place)  # type: ignore[misc]
     elif isinstance(node, ast.BinOp) and type(node.op) in SWAPS:
         yield "plus/minus", lambda n: setattr(n, "op", SWAPS[type(n.op)]())  # type: ignore[attr-defined]
-    elif isinstance(node, ast.If):
-        yield "condition always true", lambda n: setattr(n, "test", ast.Constant(True))
-        yield "condition always false", lambda n: setattr(n, "test", ast.Constant(False))
     elif isinstance(node, ast.Constant) and isinstance(node.value, bool):
         yield "other truth value", lambda n: setattr(n, "value", not n.value)  # type: ignore[attr-defined]
     elif isinstance(node, ast.Constant) and isinstance(node.value, int):
@@ -134,44 +133,49 @@ def edits(node: ast.AST) -> Iterator[tuple[str, Callable[[ast.AST], None]]]:
         yield f"{node.func.id} for {other}", lambda n: setattr(n.func, "id", other)  # type: ignore[attr-defined]
 
 
-def statements(tree: ast.Module) -> Iterator[tuple[ast.stmt, list[ast.stmt], int]]:
-    """Every statement inside a function that can be left out, with the block it stands in."""
-    for function in ast.walk(tree):
-        if not isinstance(function, ast.FunctionDef):
-            continue
-        for parent in ast.walk(function):
-            for name in ("body", "orelse"):
-                block: Any = getattr(parent, name, None)
-                for place, statement in enumerate(block if isinstance(block, list) else []):
-                    called = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call)
-                    if called or isinstance(statement, ast.Assign | ast.AugAssign):
-                        yield statement, block, place
+def _left_out(node: ast.AST) -> bool:
+    """Whether a statement can be left out; a note for the log is no part of a protocol."""
+    called = isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)
+    return (called and not ast.unparse(node).startswith("turn.note(")) or isinstance(node, ast.Assign | ast.AugAssign)
+
+
+def _spliced(lines: list[bytes], node: Any, new: str) -> str:
+    """The text with something else in place of a node. Lines keep their numbers, for reports."""
+    inside = new + "\n" * (node.end_lineno - node.lineno)
+    before = b"".join(lines[: node.lineno - 1]) + lines[node.lineno - 1][: node.col_offset]
+    after = lines[node.end_lineno - 1][node.end_col_offset :] + b"".join(lines[node.end_lineno :])
+    return f"{before.decode()}({inside}){after.decode()}"
+
+
+def _edited(node: ast.AST) -> Iterator[tuple[str, ast.AST, str]]:
+    """What is done, to which part of a node, and the text that takes its place."""
+    if _left_out(node):
+        yield f"left out: {ast.unparse(node)}", node, "None"
+    elif isinstance(node, ast.If):
+        for value in (True, False):
+            yield f"condition always {str(value).lower()}: if {ast.unparse(node.test)}", node.test, str(value)
+    for what, edit in edits(node):
+        edit(changed := copy.deepcopy(node))
+        yield f"{what}: {ast.unparse(node)} -> {ast.unparse(changed)}", node, ast.unparse(changed)
+
+
+def _inside(node: ast.AST) -> Iterator[ast.AST]:
+    """The nodes below one, but for those of texts for people and of patterns."""
+    for part in ast.iter_child_nodes(node):
+        if not isinstance(part, ast.JoinedStr | ast.pattern):
+            yield from (part, *_inside(part))
 
 
 def changes(path: Path) -> Iterator[Change]:
-    """Every made-up mistake in a module."""
-    text = path.read_text(encoding="utf-8")
-    tree = ast.parse(text)
-    file = str(path.relative_to(ROOT))
-    places = [n for f in ast.walk(tree) if isinstance(f, ast.FunctionDef) for n in ast.walk(f)]
-    for number, node in enumerate(places):
-        for index, (what, _) in enumerate(edits(node)):
-            fresh = copy.deepcopy(tree)
-            same = [n for f in ast.walk(fresh) if isinstance(f, ast.FunctionDef) for n in ast.walk(f)][number]
-            before = ast.unparse(node).splitlines()[0]
-            list(edits(same))[index][1](same)
-            after = ast.unparse(ast.fix_missing_locations(same)).splitlines()[0]
-            line = getattr(node, "lineno", 0)
-            yield Change(file, line, f"{what}: {before} -> {after}", ast.unparse(ast.fix_missing_locations(fresh)))
-    for number, (statement, _, _) in enumerate(statements(tree)):
-        fresh = copy.deepcopy(tree)
-        _, block, place = list(statements(fresh))[number]
-        block[place] = ast.Pass()
-        what = f"left out: {ast.unparse(statement).splitlines()[0]}"
-        yield Change(file, statement.lineno, what, ast.unparse(ast.fix_missing_locations(fresh)))
+    """Every made-up mistake in the functions of a module."""
+    text, file = path.read_bytes(), str(path.relative_to(ROOT))
+    functions = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
+    for node in dict.fromkeys(node for function in functions for node in _inside(function)):
+        for what, part, new in _edited(node):
+            yield Change(file, getattr(part, "lineno", 0), what, _spliced(text.splitlines(keepends=True), part, new))
 
 
-SKIPPED = ("__init__.py", "messages.py")
+SKIPPED = ("messages.py",)
 
 
 def sampled(protocol: str, count: int, seed: int) -> list[Change]:
@@ -205,7 +209,7 @@ class _Finder(importlib.abc.MetaPathFinder):
     """Finds the module that has been changed."""
 
     def __init__(self, change: Change) -> None:
-        self.name = change.file.removesuffix(".py").replace("/", ".")
+        self.name = change.file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         self.loader = _Loader(str(ROOT / change.file), change.source)
 
     def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> Any:

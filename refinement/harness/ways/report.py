@@ -37,6 +37,7 @@ KINDS = {
     "invariant": "an invariant of the specification is broken",
     "demand": "a property beside the specification is broken",
     "stopped": "the core stopped",
+    "endless": "the core does not come to an end",
     "trace": "the process did something else than its core",
     "history": "the clients saw something that cannot be",
 }

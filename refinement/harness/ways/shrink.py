@@ -13,6 +13,24 @@ from refinement.harness.following.scenario import Outcome
 from refinement.harness.mapping import ProtocolMapping
 
 T = TypeVar("T")
+STEPS = 40_000
+"""Steps that are judged to make one failure small: up to a minute's work, and the same on a busy machine."""
+
+
+class _Attempts:
+    """So many attempts, while they have not taken too many steps."""
+
+    def __init__(self, most: int, kind: str) -> None:
+        self.left, self.steps = 0 if kind == "endless" else most, 0
+
+    def __iter__(self) -> _Attempts:
+        return self
+
+    def __next__(self) -> int:
+        self.left -= 1
+        if self.left < 0 or self.steps > STEPS:
+            raise StopIteration
+        return self.left
 
 
 def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iterator[int]) -> list[T]:
@@ -36,17 +54,17 @@ def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iter
 def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, most: int = 1200) -> worlds.Walked:
     """The same failure by fewer choices, in so many attempts: a busy machine comes to the same."""
     kind = walked.rejection.kind if walked.rejection is not None else ""
-    best = walked
+    best, attempts = walked, _Attempts(most, kind)
 
     def still(choices: list[Choice]) -> bool:
         nonlocal best
         found = worlds.follow(judged, choices)
+        attempts.steps += len(found.steps)
         if found.rejection is None or found.rejection.kind != kind:
             return False
         best = found
         return True
 
-    attempts = iter(range(most))
     before = len(best.choices) + 1
     while len(best.choices) < before:
         before = len(best.choices)
@@ -58,9 +76,10 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
     """The same kind of failure by fewer faults and calls, in a shorter run."""
     assert outcome.rejection is not None
     kind = outcome.rejection.kind
-    best = outcome
+    best, attempts = outcome, _Attempts(most, kind)
+    judged = kind != "history"
     base = outcome.scenario
-    if kind != "history":
+    if judged:
         base = replace(base, seconds=round(outcome.moment + 0.001, 3))
 
     healing = tuple(event for event in base.schedule if kind == "history" and event[0] >= base.seconds - mapping.calm)
@@ -69,7 +88,8 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
         nonlocal best
         faults = (*(event for event in events if isinstance(event, tuple)), *healing)
         calls = tuple(event for event in events if not isinstance(event, tuple))
-        found = runs.run(mapping, replace(base, schedule=faults, calls=calls))  # type: ignore[arg-type]
+        found = runs.run(mapping, replace(base, schedule=faults, calls=calls), judged)  # type: ignore[arg-type]
+        attempts.steps += found.count if judged else found.count // 10
         if found.rejection is None or found.rejection.kind != kind:
             return False
         best = found
@@ -80,5 +100,5 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
 
     loose = [event for event in base.schedule if event not in healing]
     before = [event for event in (*loose, *base.calls) if moment(event) <= base.seconds]
-    smaller(before, still, iter(range(most)))
+    smaller(before, still, attempts)
     return best

@@ -20,6 +20,7 @@ from refinement.harness.following.worlds import Judged, Place, Walked
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Move
+from refinement.harness.ways.scouting import situation
 
 LONGEST = 700
 """Choices that lead to a place that is kept."""
@@ -90,9 +91,7 @@ class Steering:
                 self.tried.update((call.file, line) for line in call.lines)
                 if call.file not in source.MACHINE:
                     found.append((call.file, call.line, frozenset(pairwise(call.lines))))
-            before = vars(step.before or step.after)
-            changed = tuple(name for name, value in vars(step.after).items() if value is not before.get(name))
-            found.append((type(getattr(step.event, "message", step.event)), changed))
+            found.append(situation(step))
         return found
 
 

@@ -15,5 +15,6 @@ MUTANTS = (
     edited("asks_nobody", Binlog, "compare", "len(s.ends) == replicas", "s.ends"),
     edited("keeps_errant_transactions", Binlog, "learn", "self.truncate(turn, start)", "pass"),
     edited("reads_prepared", Binlog, "request", "s.engine", "s.end"),
+    edited("logs_reads", Binlog, "request", "if event.reads:", "if False:"),
     *SERVICE,
 )

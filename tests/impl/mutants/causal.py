@@ -12,5 +12,6 @@ SERVICE = (
     edited("deliveries_not_written", Causal, "on_packets", "self.write(turn, fresh)", "pass"),
     edited("prunes_after_one_peer", Causal, "prune", "if all(", "if any("),
     edited("prunes_one_too_many", Causal, "prune", "min(counts) - 1", "min(counts)"),
+    edited("never_prunes", Causal, "on_have", "self.prune(s)", "pass"),
     edited("snapshot_without_packets", Causal, "compact", "sorted(s.kept)", "()"),
 )

@@ -4,6 +4,8 @@ from dataclasses import replace
 from typing import Any
 
 from impl.runtime.core.effects import Persist, Reply, Send
+from impl.runtime.core.turn import Turn
+from impl.runtime.services.gossip import Life
 from impl.runtime.services.joined import Joined
 from tests.impl.mutants import Mutant, replaced
 
@@ -26,6 +28,11 @@ def unwritten(self: Any, turn: Any, event: Any) -> None:
     turn.out[:] = [effect for effect in turn.out if not isinstance(effect, Persist)]
 
 
+def without_lives(turn: Any, *records: Any) -> None:
+    """All other records are written."""
+    turn.out += [] if type(records[0]) is Life else [Persist(records)]
+
+
 def silent(self: Any, turn: Any, sender: str, message: Any) -> None:
     """Gossip is not answered."""
 
@@ -35,4 +42,5 @@ SERVICE = (
     Mutant("hasty_reply", "clients are answered too early", replaced(Joined, "request", unheld(Reply))),
     Mutant("nothing_written", "changes are not durable", replaced(Joined, "request", unwritten)),
     Mutant("no_gossip", "lost changes are never repaired", replaced(Joined, "on_digest", silent)),
+    Mutant("life_in_memory", "the name of a life is not written down", replaced(Turn, "persist", without_lives)),
 )

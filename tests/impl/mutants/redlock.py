@@ -19,4 +19,7 @@ MUTANTS = (
     edited("never_lets_go", Redlock, "release", "self._unlock()", "pass"),
     edited("extends_without_its_token", Redlock, "extend", 'self.token or ""', '""'),
     edited("keeps_quiet", Redlock, "release", "not owned", "False"),
+    edited("one_token_for_all", Redlock, "acquire", "secrets.token_hex(20)", '"token"'),
+    edited("with_keeps_the_lock", Redlock, "__exit__", "self.release()", "pass"),
+    edited("extends_from_now", Redlock, "extend", "self.validity()", "0"),
 )

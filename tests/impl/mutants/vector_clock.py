@@ -5,7 +5,7 @@ from typing import Any
 
 from impl.runtime.core.effects import Persist, Reply
 from impl.vector_clock import Quorums, Stored, Versions, context, merged
-from tests.impl.mutants import Mutant, replaced, unheld
+from tests.impl.mutants import Mutant, edited, replaced, unheld
 
 ORIGINAL_WRITTEN, ORIGINAL_ENOUGH, ORIGINAL_PERFORM = Versions.written, Quorums.enough, Quorums.perform
 
@@ -95,4 +95,6 @@ MUTANTS = (
     Mutant("hasty_store", "a node says too early that it has a write", hasty("on_store", Stored)),
     Mutant("hasty_reply", "clients are answered too early", hasty("on_stored", Reply)),
     Mutant("no_gossip", "lost changes are never repaired", replaced(Quorums, "on_digest", silent)),
+    edited("ignores_context", Versions, "answer", "len(words) > 1", "False"),
+    edited("takes_any_context", Versions, "answer", "parsed(words[1]) if", "parsed(words[1]) or () if"),
 )

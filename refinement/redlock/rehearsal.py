@@ -1,0 +1,62 @@
+"""What one Redlock client does by itself, which its world leaves out: its tokens, `with`, `extend`, and waiting."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from redis.exceptions import LockError
+
+from impl.redlock.client import Redlock
+from impl.runtime.fronts.scripts import RENEW
+
+
+@dataclass
+class Master:
+    """One that always answers, and is the clock as well: each request takes an eighth of a second."""
+
+    now: float = 0.0
+    token: str | None = None
+    until: float = 0.0
+
+    def set(self, name: str, token: str, nx: bool, px: int) -> bool:
+        """Take the key if it is free."""
+        self.now += 0.125
+        if self.now > 100:
+            raise TimeoutError("the client waits for ever")
+        if free := self.now >= self.until:
+            self.token, self.until = token, self.now + px / 1000
+        return free
+
+    def eval(self, script: Any, count: int, name: str, token: str, milliseconds: int = 0) -> bool:
+        """Renew or delete the key of an owner."""
+        self.now += 0.125
+        if owns := token == self.token and self.now < self.until:
+            self.until = self.now + milliseconds / 1000 if script == RENEW else 0.0
+        return owns
+
+
+def problems() -> Iterator[str]:
+    """Two leases one after the other, and a rival that waits."""
+    master, tokens = Master(), set[object]()
+    lock, rival = (Redlock([master], "job", 4, sleep=0, drift=0.25, clock=lambda: master.now) for _ in range(2))
+    for _ in range(2):
+        with lock:
+            tokens |= {master.token}
+            before = lock.valid_until
+            lock.extend(8)
+            if not before + 4 < lock.valid_until <= master.now + 0.75 * (master.until - master.now):
+                yield f"a lease until {before} is extended by 8 s to {lock.valid_until}; the key ends at {master.until}"
+            began = master.now
+            if rival.acquire(blocking_timeout=1) or not 1 <= master.now - began < 2:
+                yield f"a rival that is to wait for 1 s comes back after {master.now - began} s, with {rival.token}"
+        if master.until or lock.owned():
+            yield "the lock is still held after its `with`"
+    if len(tokens - {None, ""}) != 2:
+        yield f"two leases have the tokens {tokens}"
+    lock.acquire()
+    rival.blocking = False
+    try:
+        with rival:
+            yield "a rival enters its `with` without the lock"
+    except LockError:
+        return
