@@ -88,7 +88,7 @@ def test_a_mistake_that_loses_no_data_is_told(said):
 
 ASIDE = {
     "would carry out": (crdt_counter, Counters, "run", "max(up, down) >= LIMIT", "False"),
-    "would answer": (causal_crdt, Accounts, "parts", "command[1:]", "command[1:2]"),
+    "would answer": (causal_crdt, Accounts, "run", "return balance, amount", "return balance, min(amount, 1)"),
     "no majority has heard of it": (multi_paxos, Ordered, "proved", "waits <= proof", "True"),
     "says that the answer to": (multi_paxos, Gateway, "submit", "default=1) - 1", "default=1)"),
     "outside its watermarks": (pbft, core.Agreement, "on_pre_prepare", "inside and ", ""),

@@ -73,7 +73,7 @@ class QuorumMapping(JoinedMapping):
         """Also with clients that read, and write over what they have read."""
         (first,), key = super().walks(), self.keys[0]
         calls = (((b"GET", key), 40), (self.changes[0], 8), *(((b"SET", key, which, which), 8) for which in READ))
-        return first, replace(first, calls=calls)
+        return replace(first, calls=(*calls, ((*self.changes[0], NO_CONTEXTS[2]), 1))), first
 
     def asked(self, step: Step) -> list[Command]:
         """What a client's commands are on single keys, in the step that carries them out."""
