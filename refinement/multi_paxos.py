@@ -113,13 +113,17 @@ class PaxosMapping(OrderedMapping):
                 raise Refused(f"{step.node} executes in slot {slot} what was not decided", [])
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
-        """Reads go on only when a majority has heard a question that the leader asked after theirs had come."""
+        """A leader counts what was said in its ballot, and lets reads go on once a majority has heard of it since."""
         yield from super().demands(walk, step)
-        if isinstance(step.event, Receive) and isinstance(ask := step.event.message, Ask) and step.before.leads:
-            walk.facts = walk.facts.set(("round", step.node, step.event.sender, ask.number), step.before.round)
+        s, m = step.after, getattr(step.event, "message", None)
+        stale = isinstance(m, code.Heard) and m.ballot != s.ballot and s.heard is not step.before.heard
+        if stale or (s.leads and not step.before.leads and (step.before.heard or step.before.accepted)):
+            yield f"{step.node} counts for ballot {s.ballot} what was said in another: {s.heard}, {s.accepted}"
+        if isinstance(step.event, Receive) and isinstance(m, Ask) and step.before.leads:
+            walk.facts = walk.facts.set(("round", step.node, step.event.sender, m.number), step.before.round)
         for sent in gateway.sent(step, Answer):
             asked = walk.facts.get(("round", step.node, sent.to, sent.message.number), 0)
-            if 2 * len([one for one in step.after.heard.values() if one > asked]) <= len(self.nodes):
+            if 2 * len([one for one in s.heard.values() if one > asked]) <= len(self.nodes):
                 yield f"{step.node} lets {sent.to} read, though no majority has heard of it since round {asked}"
 
     def beyond(self, state: State) -> bool:

@@ -60,6 +60,8 @@ def demands(step: Step) -> Iterator[str]:
         yield f"{s.me} has handed over, and goes on voting"
     if s.view > old.view and isinstance(step.event, Tick) and s.failures <= old.failures:
         yield f"{s.me} has lost patience with view {old.view}, and will not wait longer for the next"
+    if s.begun is not old.begun and s.begun and s.low < (low := max(change.low for change in s.begun.changes)):
+        yield f"{s.me} begins view {s.view} below the stable checkpoint {low} that its NEW-VIEW shows"
     if s.low < old.low:
         yield f"the low watermark of {s.me} goes back from {old.low} to {s.low}"
     if any(one.number <= s.replica.last(client) for client, one in s.waiting.items()):

@@ -36,7 +36,7 @@ from pyspec.model.data.values import Map as Cells
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Walk
-from refinement.pbft import forgeries, proofs
+from refinement.pbft import forgeries, proofs, staged
 
 ACCEPTED, PREPARED, EXECUTED = "Replica.accepted", "Replica.prepared", "Replica.executed"
 SPEAKS_FOR: Mapping[type, frozenset[str]] = {
@@ -230,7 +230,7 @@ class PbftSteps(ProtocolMapping):
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """All replicas are the same after the same numbers; evidence is against faulty ones."""
         done = step.after.replica
-        yield from (*proofs.demands(step), *forgeries.demands(step)) if step.before else ()
+        yield from (*proofs.demands(step), *forgeries.demands(step), *staged.demands(step)) if step.before else ()
         if walk.remember(("replica", done.applied), done) != done:
             yield f"{step.node} is not what another node was after {done.applied} operations"
         if step.before is not None and done.applied < step.before.replica.applied:

@@ -9,7 +9,8 @@ from immutables import Map
 from impl.causal_crdt import Accounts
 from impl.crdt_counter import Counters
 from impl.galera import REMEMBERED, Database, WriteSet, certify
-from impl.pbft import Pbft, core, views
+from impl.multi_paxos import MultiPaxos
+from impl.pbft import Pbft, core, replica, views
 from impl.raft import compaction
 from impl.runtime.services.gateway import Gateway
 from impl.runtime.services.ordered import Ordered
@@ -92,6 +93,9 @@ ASIDE = {
     "no majority has heard of it": (multi_paxos, Ordered, "proved", "waits <= proof", "True"),
     "says that the answer to": (multi_paxos, Gateway, "submit", "default=1) - 1", "default=1)"),
     "outside its watermarks": (pbft, core.Agreement, "on_pre_prepare", "inside and ", ""),
+    "would accept": (pbft, views, "proposals", "one.votes[0].view)", "-one.votes[0].view)"),
+    "again under the next": (pbft, replica, "apply", "operation.number <= ", "operation.number < "),
+    "what was said in another": (multi_paxos, MultiPaxos, "give_up", "s.promises, s.accepted,", "s.promises, _,"),
     "will not wait longer": (pbft, Pbft, "ticked", "s.failures += 1", "pass"),
 }
 
