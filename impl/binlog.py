@@ -203,6 +203,8 @@ class Binlog(Tentative):
         for node in turn.s.members:
             turn.send(node, turn.s.position)
 
+    caught_up = tell
+
     def tick(self, turn: Turn[State], event: Tick) -> None:
         """The heartbeat."""
         self.tell(turn)

@@ -38,7 +38,7 @@ def test_the_code_as_it_is_passes(protocol):
 @pytest.mark.sampled(2)
 def test_a_mistake_is_found(said):
     with MISTAKES[said].planted():
-        mapping = find("replica_set").given(**SHORT_LOGS)
+        mapping = find("replica_set").given(**SHORT_LOGS if said == "has been well" else {})
         assert any(said in str(hold.drills(mapping, range(seed, seed + 1), judged=False)) for seed in range(80))
 
 

@@ -96,6 +96,8 @@ ASIDE = {
     "would accept": (pbft, views, "proposals", "one.votes[0].view)", "-one.votes[0].view)"),
     "again under the next": (pbft, replica, "apply", "operation.number <= ", "operation.number < "),
     "what was said in another": (multi_paxos, MultiPaxos, "give_up", "s.promises, s.accepted,", "s.promises, _,"),
+    "for its read": (multi_paxos, Gateway, "read_after", "number <= asked and ", ""),
+    "keeps the machine": (binlog, Tentative, "truncate", "turn.s.written = turn.s.shown = None", "pass"),
     "will not wait longer": (pbft, Pbft, "ticked", "s.failures += 1", "pass"),
 }
 

@@ -161,10 +161,13 @@ class _Run:
         calm = int((whole - self.mapping.calm) * SECOND)
         left = [call for call in simulation.history if call.returned is None and call.invoked < calm]
         owed = [call for call in left if call.node in states and call.invoked >= self.booted[call.node]]
+        for moment, title in drills.problems(
+            self.mapping, self.outcome.scenario.schedule, self.steps, simulation.history
+        ):
+            self.outcome.steps = deque([pair for pair in self.steps if pair[0] <= moment], KEPT)  # for the report
+            return Rejection("history", title)
         problems = chain(
-            drills.problems(self.mapping, self.outcome.scenario.schedule, self.steps, simulation.history),
-            self.mapping.finished(states, simulation.history, whole),
-            self.mapping.unanswered(states, owed),
+            self.mapping.finished(states, simulation.history, whole), self.mapping.unanswered(states, owed)
         )
         found = next(problems, None)
         return None if found is None else Rejection("history", found)

@@ -13,8 +13,8 @@ from typing import Any, ClassVar
 
 from impl.runtime.core.effects import Command
 from impl.runtime.core.turn import untimed
-from impl.runtime.services.copies import ENTRY_BYTES
-from impl.runtime.services.ordered import State
+from impl.runtime.services.copies import ENTRY_BYTES, Part
+from impl.runtime.services.ordered import Answer, State
 from impl.runtime.services.sessions import Entry, Replica
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.mapping import ProtocolMapping, Step, View
@@ -81,8 +81,21 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
         if replica.applied < step.before.executed:
             yield f"{step.node} goes back from {step.before.executed} entries to {replica.applied}"
         walk.facts = walk.facts.set(("most",), max(replica.applied, walk.facts.get(("most",), 0)))
+        yield from self.taken_for(step)
         entries = [entry for _, entry in self.executed(step)]
         yield from gateway.demands(walk, step, entries, walk.facts[("most",)], self.keys)
+
+    def taken_for(self, step: Step) -> Iterator[str]:
+        """An answer is for the reads that were there when it was asked for, a piece for the snapshot that it is of."""
+        message, old, new = getattr(step.event, "message", None), step.before, step.after
+        if isinstance(message, Answer):
+            for number, call in old.clients.reads.items():
+                told = call.index is None and new.clients.reads.get(number) != call
+                if told and not number <= message.number <= old.clients.read:
+                    yield f"{step.node} takes {message} for its read {number}; the last is {old.clients.read}"
+        other = (new.copy.donor, new.copy.received.index) != (old.copy.donor, old.copy.received.index)
+        if other and isinstance(message, Part) and len(new.copy.received.parts) > 1:
+            yield f"{step.node} joins a piece of snapshot {message.index} to those of {old.copy.received.index}"
 
     # ------------------------------------------------------------------------------------- whole runs
 

@@ -43,6 +43,11 @@ class TentativeMapping(OrderedMapping):
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """Answers are those of the node's own log, and come no sooner than they may."""
         yield from super().demands(walk, step)
+        s = step.after
+        for kept in filter(None, (s.written, s.shown)) if step.before else ():
+            was = step.before.tail.get(kept.applied)
+            if was and kept.applied > s.executed and s.tail.get(kept.applied) != was:
+                yield f"{step.node} has undone entry {kept.applied}, and keeps the machine that it has led to"
         if isinstance(step.event, Request):
             walk.facts = walk.facts.set(("asked", step.node, step.event.ticket), step)
         for reply in replies(step):
