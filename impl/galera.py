@@ -223,4 +223,5 @@ class Galera(MultiPaxos):
         return {**super().observe(s), "seqno": s.copy.replica.value.seqno}
 
 
-PROTOCOL = Galera(CERTIFIED).protocol()
+PROTOCOL = replace(Galera(CERTIFIED).protocol(), alone=STORE.writes)
+"""A request is one transaction. Several in one write set would share a snapshot, which is older than some may have."""

@@ -218,14 +218,7 @@ class Zab(Leading):
         s.tail = kept.update(dict(enumerate(entries, first)))
         turn.persist(Propose(s.epoch, first, entries, s.initial, s.executed))
 
-    def fetch(self, turn: Turn[State], node: str) -> None:
-        """Ask the leader for what follows: once until the answer, or the next tick."""
-        copy = turn.s.copy
-        if not copy.asked:
-            turn.s.copy = replace(copy, asked=True)
-            turn.send(node, Missing(self.end(turn.s), copy.received.index, copy.received.size), held=False)
-
-    def end(self, s: State) -> int:
+    def known(self, s: State) -> int:
         """How much of its leader's history a node has."""
         if self.synchronized(s, s.sync.epoch):
             return s.length
@@ -288,16 +281,16 @@ class Zab(Leading):
         s.quiet = 0
         if s.sync.epoch != m.epoch or s.sync.base.index > m.committed:
             s.sync = Sync(m.epoch, s.sync.base if s.sync.base.index <= m.committed else Snapshot())
-        end = self.end(s)
+        end = self.known(s)
         fresh = m.entries[end + 1 - m.first :] if m.first <= end + 1 else ()
         if not self.synchronized(s, m.epoch):
             s.sync = replace(s.sync, entries=(*s.sync.entries, *fresh))
-            if self.end(s) >= m.initial:
+            if self.known(s) >= m.initial:
                 self.synchronize(turn, m)
         elif fresh:
             self.store(turn, end + 1, fresh)
         s.copy = replace(s.copy, asked=s.copy.asked and not fresh)
-        if m.first + len(m.entries) > self.end(s) + 1 or (fresh and len(m.entries) > 1):
+        if m.first + len(m.entries) > self.known(s) + 1 or (fresh and len(m.entries) > 1):
             self.fetch(turn, sender)
         if m.epoch == s.epoch:
             self.execute(turn, min(m.committed, s.length))

@@ -26,7 +26,7 @@ ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
 class GaleraMapping(ListClients, OrderedMapping):
     """The mapping. Its fact `after` has each write set, the specification's verdict, and the rows that follow."""
 
-    protocol, deep = code.PROTOCOL, frozenset()
+    protocol, alone, deep = code.PROTOCOL, code.PROTOCOL.alone, frozenset()
     spec, role, crash, length, isolation = "galera.pspec", "Node", "crash", "MAX", "snapshot-isolation"
     sizes = {"Node": 3, "Row": len(ROWS), "Trx": 64, "MAX": 64, "Node.crashes": 1 << 20, "capacity set": 1 << 16}
     symmetric, hurried = False, {"window": 3, "retries": 1, "fc_limit": 2}

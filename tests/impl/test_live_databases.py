@@ -122,6 +122,9 @@ def test_transfers_at_all_nodes_of_galera_lose_no_update(tmp_path):
     with running(tmp_path, "galera", options={"sync_wait": True}) as live, ThreadPoolExecutor(3) as pool:
         done = sum(pool.map(transfer, live.nodes))
         with live.blunt("n3") as client:
+            before = cluster.status(tmp_path)["n3"]["seqno"] if client.get("a") else None
+            assert client.pipeline(transaction=False).set("x", 1).get("x").incr("x").execute() == [True, b"1", 2]
+            assert cluster.status(tmp_path)["n3"]["seqno"] == before + 2, "each command is a transaction"
             assert done >= 40 and client.mget("a", "b") == [b"%d" % -done, b"%d" % done]
             cut_off(live, "n3")
             until(lambda: cluster.status(tmp_path)["n3"]["leader"] is None)

@@ -4,7 +4,11 @@ import time
 
 import pytest
 
+from impl.runtime.core.effects import Receive, Send, Tick
+from impl.runtime.core.protocol import Setup
+from impl.runtime.services.copies import Missing, Part
 from impl.runtime.simulator.world import Bounds
+from impl.zab import Propose
 from refinement.harness.following.worlds import Judged
 from refinement.harness.ways.campaign import walk_of
 from refinement.harness.ways.exhaustive import Search
@@ -87,3 +91,12 @@ def test_walks_see_every_action_of_the_specification() -> None:
                 place, _, moves = judged.judge(place, choice)
                 seen |= {move.action for move in moves}
     assert {runner.name for runner in MAPPING.abstract.machine.runners} <= seen | MAPPING.elsewhere.keys()
+
+
+def test_a_follower_asks_a_new_leader_for_a_snapshot_from_its_beginning() -> None:
+    """Pieces of the old leader's have other bytes: it would refuse the rest for ever."""
+    s, _ = MAPPING.protocol.boot(Setup("n1", MAPPING.nodes), (), 0, 1)
+    for event in (Receive("n2", Propose(1, 16, (), 15, 14)), Receive("n2", Part(13, 0, 100, b"piece")), Tick(100, 0)):
+        s, _ = MAPPING.protocol.step(s, event)
+    _, effects = MAPPING.protocol.step(s, Receive("n3", Propose(2, 16, (), 15, 14)))
+    assert Send("n3", Missing(0, 0, 0), False) in effects

@@ -162,12 +162,14 @@ class Connection(asyncio.Protocol):
 
     def _take_run(self) -> tuple[list[Command], bool, int]:
         """The longest run of commands for the core, whether all of them only read, and its size."""
-        backlog, protocol = self._backlog, self.front.protocol
+        backlog, protocol, alone = self._backlog, self.front.protocol, self.front.protocol.alone
         commands: list[Command] = []
         only_reads, size = True, 0
         most = 1 if self.muted > 0 else self._run
         while backlog and len(commands) < most and size < LARGE_RUN:
             command = backlog[0]
+            if alone and commands and (command[0] in alone or commands[0][0] in alone):
+                break
             if command[0] in protocol.writes:
                 only_reads = False
             elif command[0] not in protocol.reads:

@@ -196,14 +196,17 @@ class Copies:
 
     # ------------------------------------------------------------------------------------------ catching up
 
+    def known(self, s: Any) -> int:
+        """How much of the order a node need not be sent."""
+        return int(s.copy.replica.applied)
+
     def fetch(self, turn: Turn[Any], node: str) -> None:
         """Ask a node for what we lack: once until the answer, or the next tick."""
         copy: Copy = turn.s.copy
         if not copy.asked:
             turn.s.copy = replace(copy, asked=True)
-            known = copy.received if node == copy.donor else Snapshot()
-            message = Missing(copy.replica.applied, known.index, known.size)
-            turn.send(node, message, held=False)
+            received = copy.received if node == copy.donor else Snapshot()
+            turn.send(node, Missing(self.known(turn.s), received.index, received.size), held=False)
 
     def on_missing(self, turn: Turn[Any], sender: str, message: Missing) -> None:
         """Entries, or, where they are gone, a piece of the snapshot."""
