@@ -143,8 +143,8 @@ class State:
 
     @property
     def size(self) -> int:
-        """The bytes of the operations between the watermarks."""
-        return sum([len(accepted.operation.data) for accepted in self.accepted.values()])
+        """The bytes of this view's operations between the watermarks. What an earlier one has left may never go."""
+        return sum([len(one.operation.data) for one in self.accepted.values() if one.view == self.view])
 
     @property
     def primary(self) -> str:

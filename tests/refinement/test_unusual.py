@@ -11,7 +11,10 @@ from impl.crdt_counter import Counters
 from impl.galera import REMEMBERED, Database, WriteSet, certify
 from impl.multi_paxos import MultiPaxos
 from impl.pbft import Pbft, core, replica, views
+from impl.pbft.messages import Accepted, Operation
 from impl.raft import compaction
+from impl.runtime.core.effects import Nudge
+from impl.runtime.core.protocol import Setup
 from impl.runtime.services.gateway import Gateway
 from impl.runtime.services.ordered import Ordered
 from impl.runtime.services.tentative import Tentative
@@ -50,6 +53,13 @@ def test_pbft_waits_for_no_operation_below_the_floor_of_forgotten_clients():
     bounds = pbft.MAPPING.walks()[1]
     judged = Judged(pbft.MAPPING, replace(bounds, options=(*bounds.options, ("most_clients", 1))))
     assert not any(walk_of(judged, seed).rejection for seed in range(6))
+
+
+def test_a_large_operation_that_an_earlier_view_has_left_does_not_fill_the_window_of_pbft():
+    protocol = pbft.MAPPING.protocol
+    s, _ = protocol.boot(Setup("n2", pbft.MAPPING.nodes, {"checkpoint_bytes": 40}), (), 0, 1)
+    s = replace(s, view=1, accepted=Map({1: Accepted(0, 1, Operation("client", b"", 1, bytes(200)))}))
+    assert protocol.step(s, Nudge("propose"))[0].accepted[1].view == 1
 
 
 def test_large_snapshots_are_judged(monkeypatch):
