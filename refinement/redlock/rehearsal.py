@@ -18,11 +18,16 @@ class Master:
     token: str | None = None
     until: float = 0.0
 
+    def clock(self) -> float:
+        """Time passes for a client that asks nobody, too."""
+        self.now += 1 / 256
+        if self.now > 30:
+            raise TimeoutError("the client waits for ever")
+        return self.now
+
     def set(self, name: str, token: str, nx: bool, px: int) -> bool:
         """Take the key if it is free."""
         self.now += 0.125
-        if self.now > 100:
-            raise TimeoutError("the client waits for ever")
         if free := self.now >= self.until:
             self.token, self.until = token, self.now + px / 1000
         return free
@@ -38,7 +43,7 @@ class Master:
 def problems() -> Iterator[str]:
     """Two leases one after the other, and a rival that waits."""
     master, tokens = Master(), set[object]()
-    lock, rival = (Redlock([master], "job", 4, sleep=0, drift=0.25, clock=lambda: master.now) for _ in range(2))
+    lock, rival = (Redlock([master], "job", 4, sleep=0, drift=0.25, clock=master.clock) for _ in range(2))
     for _ in range(2):
         with lock:
             tokens |= {master.token}
