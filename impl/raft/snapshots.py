@@ -50,6 +50,8 @@ def install(turn: Turn, snapshot: Snapshot) -> None:
     s.replica = machine.load(snapshot.data, snapshot.index, snapshot.time)
     s.commit = snapshot.index
     s.applied_bytes = 0
+    if s.ahead is not None:  # else the time of the log would stand still until this node's had caught up
+        s.ahead = max(s.ahead, s.log.last_time - s.clock)
     config.refresh(turn)
     turn.note("install", index=snapshot.index)
     turn.out.append(compaction.rewrite(s))

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from impl.raft.messages import Append, Appended
+from impl.raft.messages import Append
 from impl.raft.state import LEADER
-from impl.runtime.core.effects import Persist, Receive
+from impl.runtime.core.effects import Receive
 from refinement.harness.mapping import Step
 from refinement.harness.specification.walk import Walk
 
@@ -45,9 +45,11 @@ def paced(walk: Walk, step: Step) -> Iterator[str]:
         sure = walk.facts.get(("time", node)) is not None and not free
         if s.role == LEADER and not told and (entry.time < time or (sure and entry.time != time)):
             yield f"{node} appends an entry at {entry.time}, when the time of the log is {time}"
-    written = [record for one in step.effects if isinstance(one, Persist) for record in one.records]
-    if s.ahead is not None and any(isinstance(record, Appended) for record in written):
+    fresh = (s.log.last, s.log.last_term) != (before.log.last, before.log.last_term)  # not merely compacted
+    if s.ahead is not None and fresh and (told or s.role == LEADER):
         walk.facts = walk.facts.set(("time", node), (s.log.last_time, s.clock))
+    elif fresh and walk.facts.get(("time", node)) is not None:  # a snapshot may be old, or show that it is later
+        walk.facts = walk.facts.set(("time", node), (expected(walk, step, s.log.last_time), s.clock))
 
 
 def timely(walk: Walk, step: Step) -> Iterator[str]:

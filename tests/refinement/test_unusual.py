@@ -12,8 +12,10 @@ from impl.galera import REMEMBERED, Database, WriteSet, certify
 from impl.multi_paxos import MultiPaxos
 from impl.pbft import Pbft, core, replica, views
 from impl.pbft.messages import Accepted, Operation
-from impl.raft import compaction
-from impl.runtime.core.effects import Nudge
+from impl.raft import compaction, machine
+from impl.raft.messages import Install, Snapshot
+from impl.raft.state import log_time
+from impl.runtime.core.effects import Nudge, Receive
 from impl.runtime.core.protocol import Setup
 from impl.runtime.services.gateway import Gateway
 from impl.runtime.services.ordered import Ordered
@@ -68,6 +70,14 @@ def test_large_snapshots_are_judged(monkeypatch):
     assert run(mapping, scenario).rejection is None
     monkeypatch.setattr(compaction, "pieces", lambda header, whole, rest: PIECES(header, whole, rest[1:]))
     assert run(mapping, scenario).rejection.kind == "recovery"
+
+
+def test_the_time_of_rafts_log_goes_on_from_a_snapshot_that_is_later():
+    s, _ = raft.MAPPING.protocol.boot(Setup("n1", raft.MAPPING.nodes), (), 0, 1)
+    data = machine.dump(s.replica)
+    install = Install(1, Snapshot(3, 1, 2000, s.members, data), 0, len(data), 0)
+    s, _ = raft.MAPPING.protocol.step(replace(s, ahead=0), Receive("n2", install, 100))
+    assert log_time(replace(s, clock=600)) == 2500
 
 
 def test_a_read_leaves_the_copy_of_a_lock_as_it_is():
