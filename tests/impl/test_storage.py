@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from impl.raft.messages import CODEC, Appended, Entry, Hard
+from impl.runtime.storage import store as storage
 from impl.runtime.storage.claim import Taken, claim
 from impl.runtime.storage.disk import SECTOR, FileDisk
 from impl.runtime.storage.store import HEADER, MOST_KEPT, Corrupt, Store, Write
@@ -210,3 +211,9 @@ def test_a_folder_is_for_one_process_of_one_node(tmp_path: Path) -> None:
         with pytest.raises(Taken, match=f"has the records of raft n1, not of {protocol} {node}"):
             claim(tmp_path, protocol, node)
     os.close(claim(tmp_path, "raft", "n1"))
+
+
+def test_a_write_of_which_only_the_magic_has_reached_the_disk_is_torn():
+    whole = storage.frame(bytes([1]) * (SECTOR - storage.HEADER.size - len(storage.MAGIC)))
+    data = whole + storage.MAGIC + bytes(40)
+    assert storage.sound_length(data) == len(whole) and storage.torn(data, len(whole))

@@ -73,12 +73,15 @@ def frame(payload: bytes) -> bytes:
 
 
 def sound_frame(data: bytes, offset: int) -> bytes | None:
-    """The payload of the frame that starts at `offset`, or None if there is no sound one."""
+    """The payload of the frame that starts at `offset`, or None if there is no sound one.
+
+    No payload is empty. Zeros after the magic, which a lost sector leaves, would pass for one: its checksum is 0.
+    """
     if offset + HEADER.size > len(data):
         return None
     magic, length, checksum = HEADER.unpack_from(data, offset)
     start = offset + HEADER.size
-    if magic != MAGIC or length > LARGEST or start + length > len(data):
+    if magic != MAGIC or not 0 < length <= LARGEST or start + length > len(data):
         return None
     payload = data[start : start + length]
     return payload if zlib.crc32(payload) == checksum else None
