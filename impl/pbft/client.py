@@ -18,12 +18,12 @@ from typing import Any, Protocol
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from impl.pbft.clients import SIGNED
-from impl.pbft.members import MEMBERS
-from impl.pbft.messages import Operation
 from impl.runtime.core.effects import Command
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import CURVE, PrivateKey, name_of, signature_of
+from impl.runtime.services.signed.clients import SIGNED
+from impl.runtime.services.signed.members import MEMBERS
+from impl.runtime.services.signed.messages import Operation
 from impl.runtime.services.timeless import STORE
 
 PAUSE = 0.2

@@ -1,99 +1,103 @@
-"""The normal case, checkpoints and watermarks (sections 4.2 and 4.3 of the paper)."""
+"""Practical Byzantine Fault Tolerance: three phases give each operation a number; a view change deposes a primary.
 
-import hashlib
-from collections.abc import Sequence
-from dataclasses import replace
-from typing import Any, TypeVar
+Castro and Liskov, OSDI 1999, sections 4.2 and 4.4; TOCS 20(4), 2002. The names are those of specs/pbft_messages.pspec;
+clients, checkpoints, evidence and the replacement of replicas are those of `impl.runtime.services.signed`.
+"""
 
-from impl.pbft import replica
-from impl.pbft.members import contradict, convicts
-from impl.pbft.messages import (
-    Accepted,
+from dataclasses import dataclass, field
+from typing import Any
+
+from immutables import Map
+
+from impl.runtime.core.signing import Signed, digest
+from impl.runtime.core.turn import Turn, timer
+from impl.runtime.services.sessions import NONE
+from impl.runtime.services.signed import state
+from impl.runtime.services.signed.checkpoints import after
+from impl.runtime.services.signed.messages import (
+    NULL,
     Checkpoint,
     Commit,
     Committed,
     Evidence,
     Operation,
     Prepare,
-    Prepared,
-    PrePrepare,
     Stable,
-    Vote,
 )
-from impl.pbft.state import State
-from impl.runtime.core.effects import Rewrite
-from impl.runtime.core.signing import digest
-from impl.runtime.core.turn import Core, Turn
-from impl.runtime.services.machine import StateMachine
-from impl.runtime.services.sessions import NONE
-
-V = TypeVar("V", Prepare, Commit, Checkpoint)
+from impl.runtime.services.signed.service import SignedOrder
 
 
-class Agreement(Core):
-    """How replicas agree on an operation for each number, and forget what all of them need no longer."""
+@dataclass(frozen=True, slots=True)
+class PrePrepare:
+    """PRE-PREPARE: an operation, and the vote of the primary, which gives it a number."""
 
-    def __init__(self, machine: StateMachine) -> None:
-        super().__init__()
-        self.machine = machine
+    operation: Operation
+    vote: Prepare
 
-    def executed(self, turn: Turn[State], *clients: str) -> None:
-        """Operations of these clients may have been executed."""
-        raise NotImplementedError
 
-    def records(self, s: State) -> tuple[Any, ...]:
-        """What a disk must hold besides the stable checkpoint."""
-        raise NotImplementedError
+@dataclass(frozen=True, slots=True)
+class Accepted:
+    """Record: the operation for which this replica has voted in a view."""
 
-    # ---------------------------------------------------------------------------------------------- votes
+    view: int
+    number: int
+    operation: Operation
 
-    def vote(self, turn: Turn[State], kind: type[V], view: int, number: int, mark: bytes) -> V:
-        """A vote of this replica, signed, and counted here."""
-        vote = turn.s.keys.sign(kind(turn.s.me, b"", view, number, mark))
-        turn.s.votes = turn.s.votes.set((kind.__name__, number, vote.by), vote)
-        return vote
 
-    def count(self, turn: Turn[State], vote: Prepare | Commit | Checkpoint) -> None:
-        """Keep a vote, the latest one of its replica. Two of one view that differ are evidence against it."""
-        s, key = turn.s, (type(vote).__name__, vote.number, vote.by)
-        old = s.votes.get(key)
-        near = min(s.low, s.replica.applied) < vote.number <= s.high + 2 * s.options.checkpoint
-        if old == vote or not near or not s.current(vote.view) or vote.by not in s.members or not s.keys.genuine(vote):
-            return
-        if old is None or old.view < vote.view:
-            s.votes = s.votes.set(key, vote)
-        elif contradict(old, vote):
-            self.accuse(turn, Evidence(old, vote))
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """A certificate: 2f + 1 votes to prepare an operation."""
 
-    def quorum(self, s: State, vote: V) -> tuple[V, ...]:
-        """2f + 1 votes like this one, if there are so many."""
-        found = [s.votes.get((type(vote).__name__, vote.number, node)) for node in s.members]
-        same = [one for one in found if one is not None and (one.view, one.digest) == (vote.view, vote.digest)]
-        return tuple(same) if len(same) >= s.quorum else ()  # type: ignore[arg-type]  # they are of one kind
+    operation: Operation
+    votes: tuple[Prepare, ...]
 
-    def proved(self, s: State, votes: Sequence[Vote]) -> bool:
-        """Whether these are votes of 2f + 1 replicas for the same."""
-        return (
-            len({vote.by for vote in votes} & {*s.members}) >= s.quorum
-            and len({(type(vote), vote.view, vote.number, vote.digest) for vote in votes}) == 1
-            and s.current(votes[0].view)
-            and all(map(s.keys.genuine, votes))
-        )
 
-    def accuse(self, turn: Turn[State], evidence: Evidence) -> None:
-        """Remember that a replica is faulty, and show it to the others."""
-        s, culprit = turn.s, evidence.one.by
-        if culprit not in s.evidence:
-            s.evidence = s.evidence.set(culprit, evidence)
-            turn.persist(evidence)
-            turn.note("faulty", replica=culprit, said=type(evidence.one).__name__, number=evidence.one.number)
-            turn.broadcast(evidence)
+@dataclass(frozen=True, slots=True)
+class ViewChange(Signed):
+    """VIEW-CHANGE: the stable checkpoint with its proof, and the certificates for the numbers after it."""
 
-    def on_evidence(self, turn: Turn[State], sender: str, m: Evidence) -> None:
-        """Whoever sees it can check it."""
-        s = turn.s
-        if m.one.by in s.members and convicts(s.keys, m):
-            self.accuse(turn, m)
+    view: int
+    proof: tuple[Checkpoint, ...]
+    prepared: tuple[Prepared, ...]
+
+    @property
+    def low(self) -> int:
+        """The number of the checkpoint."""
+        return self.proof[0].number if self.proof else 0
+
+
+@dataclass(frozen=True, slots=True)
+class NewView(Signed):
+    """NEW-VIEW: what 2f + 1 replicas have told about the views before; what is proposed again follows from that."""
+
+    view: int
+    changes: tuple[ViewChange, ...]
+
+
+@dataclass
+class State(state.State):
+    """The log, by number; who has left which view. Up to `settled` numbers are what the view has `begun` with."""
+
+    begun: NewView | None = None
+    settled: int = 0
+    accepted: Map[int, Accepted] = NONE
+    prepared: Map[int, Prepared] = NONE
+    changes: Map[str, ViewChange] = NONE
+    patient: int = timer()
+    failures: int = timer()
+    watched: Operation | None = field(default=None, compare=False)
+
+    @property
+    def size(self) -> int:
+        """The bytes of this view's operations between the watermarks. What an earlier one has left may never go."""
+        return sum([len(one.operation.data) for one in self.accepted.values() if one.view == self.view])
+
+
+class Pbft(SignedOrder[State]):
+    """The core."""
+
+    state = State
+    orders = {"change_view": "change_view", "propose": "write", "heartbeat": "report"}
 
     # -------------------------------------------------------------------------------------- the three phases
 
@@ -133,10 +137,6 @@ class Agreement(Core):
         if ours and free and inside and counted and self.asked(s, m.operation):
             self.accept(turn, vote.number, m.operation)
 
-    def asked(self, s: State, operation: Operation) -> bool:
-        """Whether a client has signed this, and every replica can execute it."""
-        return s.keys.genuine(operation) and replica.valid(self.machine, s.keys, operation)
-
     def on_prepare(self, turn: Turn[State], sender: str, m: Prepare) -> None:
         """Another replica has accepted something."""
         self.count(turn, m)
@@ -170,89 +170,185 @@ class Agreement(Core):
             if votes:
                 self.decide(turn, Committed(accepted.operation, votes))
 
-    def on_committed(self, turn: Turn[State], sender: str, m: Committed) -> None:
-        """What another replica has executed, with its proof."""
-        if self.proved(turn.s, m.votes) and digest(m.operation) == m.votes[0].digest:
-            self.decide(turn, m)
+    # ------------------------------------------------------------------------------------------ view changes
 
-    def decide(self, turn: Turn[State], committed: Committed) -> None:
-        """Execute what is committed, in the order of the numbers."""
-        s, number = turn.s, committed.votes[0].number
-        if number in s.committed or not s.replica.applied < number <= s.high + 2 * s.options.checkpoint:
+    def tick(self, turn: Turn[State]) -> None:
+        """Who waits too long, for the same operation or for a new view, wants the next view."""
+        s = turn.s
+        if s.active and (s.watched is None or s.watched not in s.waiting.values()):
+            s.watched, s.patient = next((one for _, one in sorted(s.waiting.items())), None), 0
+        asked = [change for change in s.changes.values() if change.view >= s.view]
+        if s.watched is not None if s.active else len(asked) >= s.quorum:
+            s.patient += 1
+        if s.patient > s.options.patience << min(s.failures, 6):
+            s.failures += 1
+            self.change_view(turn)
+
+    def executed(self, turn: Turn[State], *clients: str) -> None:
+        """This view works."""
+        turn.s.failures = 0
+        super().executed(turn, *clients)
+
+    def change_view(self, turn: Turn[State], view: int = 0) -> None:
+        """VIEW-CHANGE: no more votes in the old view; tell what is prepared. Without a number, into the next view."""
+        s = turn.s
+        if not s.voting:
             return
-        s.committed = s.committed.set(number, committed)
-        turn.persist(committed)
-        self.execute(turn)
+        s.view, s.active, s.patient = view or s.view + 1, False, 0
+        prepared = tuple([one for _, one in sorted(s.prepared.items())])
+        change = s.keys.sign(ViewChange(s.me, b"", s.view, s.stable.proof, prepared))
+        s.changes = s.changes.set(s.me, change)
+        turn.persist(change)
+        turn.note("change_view", view=s.view)
+        turn.broadcast(change)
+        self.lead(turn)
+
+    def accuse(self, turn: Turn[State], evidence: Evidence) -> None:
+        """A primary that contradicts itself is not waited for."""
+        super().accuse(turn, evidence)
+        if turn.s.active and turn.s.primary == evidence.one.by:
+            self.change_view(turn)
+
+    def sound(self, s: State, change: ViewChange) -> bool:
+        """Whether all that a VIEW-CHANGE tells is proved. Where the configuration has begun is known."""
+        return (
+            change.by in s.members
+            and s.keys.genuine(change)
+            and s.current(change.view)
+            and (change.low == s.start or self.proved(s, change.proof))
+            and all(self.certified(s, change, one) for one in change.prepared)
+        )
+
+    def certified(self, s: State, change: ViewChange, one: Prepared) -> bool:
+        """Whether a certificate is one, of an earlier view, for a number in the window."""
+        if not self.proved(s, one.votes):
+            return False
+        vote = one.votes[0]
+        inside = change.low < vote.number <= change.low + 2 * s.options.checkpoint
+        return inside and vote.view < change.view and vote.digest == digest(one.operation)
+
+    def on_view_change(self, turn: Turn[State], sender: str, m: ViewChange) -> None:
+        """Another replica has left a view. If f + 1 have, at least one of them is correct: follow them."""
+        s = turn.s
+        known = s.changes.get(m.by)
+        if (known is not None and m.view <= known.view) or not self.sound(s, m):
+            return
+        s.changes = s.changes.set(m.by, m)
+        ahead = sorted([change.view for change in s.changes.values() if change.view > s.view])
+        if len(ahead) >= s.some:
+            self.change_view(turn, ahead[0])
+        self.lead(turn)
+
+    def lead(self, turn: Turn[State]) -> None:
+        """NEW-VIEW, by its primary, once 2f + 1 replicas have asked for it."""
+        s = turn.s
+        changes = tuple([change for _, change in sorted(s.changes.items()) if change.view == s.view])
+        if s.primary == s.me and not s.active and len(changes) >= s.quorum:
+            begun = s.keys.sign(NewView(s.me, b"", s.view, changes[: s.quorum]))
+            self.begin(turn, begun)
+
+    def on_new_view(self, turn: Turn[State], sender: str, m: NewView) -> None:
+        """The primary shows why it may begin, and with what."""
+        s = turn.s
+        if m.view < s.view or (m.view == s.view and s.active) or m.by != s.primary_of(m.view):
+            return
+        whose = {change.by for change in m.changes if change.view == m.view}
+        enough = len(whose) >= s.quorum and len(whose) == len(m.changes) and s.keys.genuine(m)
+        if enough and all(s.changes.get(change.by) == change or self.sound(s, change) for change in m.changes):
+            if m.view > s.view:
+                self.change_view(turn, m.view)
+            self.begin(turn, m)
+
+    def begin(self, turn: Turn[State], begun: NewView) -> None:
+        """Vote for what the view changes tell, and go on after it."""
+        s = turn.s
+        first, operations = proposals(begun)
+        s.active, s.begun, s.settled, s.patient = True, begun, settled(begun), 0
+        turn.persist(begun)
+        if s.primary == s.me:
+            turn.broadcast(begun)
+        turn.note("new_view", view=s.view, primary=s.primary)
+        if first > s.low:
+            newest = max(begun.changes, key=lambda change: change.low)
+            self.advance(turn, Stable(newest.proof, s.states.get(first, b"")))
+        for number, operation in enumerate(operations, first + 1):
+            if number > s.low and s.voting:
+                self.accept(turn, number, operation)
         self.propose(turn)
 
-    def execute(self, turn: Turn[State]) -> None:
-        """Execute all that comes next."""
+    # ------------------------------------------------------------------------------ what was lost, and the disk
+
+    def repeat_view(self, turn: Turn[State], node: str) -> None:
+        """This replica's VIEW-CHANGE, and the NEW-VIEW."""
         s = turn.s
-        while s.replica.applied + 1 in s.committed and not s.stopped:
-            operation, floor = s.committed[s.replica.applied + 1].operation, s.replica.floor
-            s.replica = replica.apply(self.machine, s.replica, operation, s.options.most_clients, s.roster)
-            self.executed(turn, operation.by, *(s.waiting if s.replica.floor != floor else ()))
-            large = s.replica.size >= s.options.checkpoint_bytes
-            if s.replica.applied % s.options.checkpoint == 0 or large or s.stopped:
-                self.checkpoint(turn)
+        if s.me in s.changes:
+            turn.send(node, s.changes[s.me])
+            if s.active and s.begun is not None:
+                turn.send(node, s.begun)
 
-    # ------------------------------------------------------------------------------------------ checkpoints
-
-    def checkpoint(self, turn: Turn[State]) -> None:
-        """CHECKPOINT: what the state is now."""
+    def repeat_votes(self, turn: Turn[State], node: str, executed: int) -> None:
+        """Each operation as its primary has proposed it, and this replica's votes."""
         s = turn.s
-        s.replica = replace(s.replica, size=0)
-        data = replica.dump(self.machine, s.replica)
-        s.states = s.states.set(s.replica.applied, data)
-        vote = self.vote(turn, Checkpoint, s.first_view, s.replica.applied, hashlib.sha256(data).digest())
-        turn.broadcast(vote)
-        self.settle(turn, vote)
+        for number in sorted({*after(s.accepted, executed)} - {*s.committed}):
+            one = s.accepted[number]
+            proposed = s.votes.get((Prepare.__name__, number, s.primary_of(one.view)))
+            if type(proposed) is Prepare and (proposed.view, proposed.digest) == (one.view, digest(one.operation)):
+                turn.send(node, PrePrepare(one.operation, proposed))
+            for kind in (Prepare, Commit):
+                if (kind.__name__, number, s.me) in s.votes:
+                    turn.send(node, s.votes[kind.__name__, number, s.me])
 
-    def on_checkpoint(self, turn: Turn[State], sender: str, m: Checkpoint) -> None:
-        """Another replica's state."""
-        self.count(turn, m)
-        self.settle(turn, m)
+    def forget(self, s: State) -> None:
+        """The log begins after the stable checkpoint."""
+        s.accepted, s.prepared = after(s.accepted, s.low), after(s.prepared, s.low)
 
-    def settle(self, turn: Turn[State], vote: Checkpoint) -> None:
-        """2f + 1 replicas had the same state: it is stable, and what led to it can be forgotten."""
-        s, proof = turn.s, self.quorum(turn.s, vote)
-        proof = s.stable.proof if vote.number == s.low else proof
-        data = s.states.get(vote.number, b"")
-        if proof and s.lacks(vote.number) and hashlib.sha256(data).digest() == proof[0].digest:
-            self.advance(turn, Stable(proof, data))
-            self.propose(turn)
+    def begin_anew(self, s: State) -> None:
+        """What the replicas before a replacement have prepared is void."""
+        s.accepted = s.prepared = s.changes = NONE
+        s.begun, s.settled, s.patient = None, 0, 0
 
-    def advance(self, turn: Turn[State], stable: Stable) -> None:
-        """Move the watermarks. What is known to be stable, but not here, has yet to be fetched."""
-        s, low = turn.s, stable.proof[0].number
-        s.stable = stable
-        s.accepted, s.prepared = after(s.accepted, low), after(s.prepared, low)
-        s.states = after(s.states, low)
-        s.votes = NONE.update({key: vote for key, vote in s.votes.items() if key[1] > min(low, s.replica.applied)})
-        if stable.data:
-            s.committed = after(s.committed, low)
-            turn.note("stable", number=low)
-            turn.out.append(Rewrite((stable, *self.records(s))))
-        else:
-            turn.persist(stable)
+    def records(self, s: State) -> tuple[Any, ...]:
+        """What was said in this view, and is not stable."""
+        views = [record for record in (s.begun, s.changes.get(s.me)) if record is not None]
+        logs = [record for log in (s.accepted, s.prepared) for _, record in sorted(log.items())]
+        return (*super().records(s), *views, *logs)
 
-    def on_stable(self, turn: Turn[State], sender: str, m: Stable) -> None:
-        """The state that this replica lacks: its digest has 2f + 1 signatures, so it does not matter who sends it."""
+    def restore(self, turn: Turn[State], records: tuple[Any, ...]) -> None:
+        """What this replica has signed, it has signed."""
+        super().restore(turn, records)
         s = turn.s
-        if not m.proof or not self.proved(s, m.proof) or hashlib.sha256(m.data).digest() != m.proof[0].digest:
-            return
-        number = m.proof[0].number
-        if not s.lacks(number):
-            return
-        if number > s.replica.applied:
-            s.replica = replica.load(self.machine, m.data)
-            turn.note("install", number=number)
-        self.advance(turn, m)
-        self.executed(turn, *s.waiting)
-        self.execute(turn)
-        self.propose(turn)
+        for record in records:
+            if type(record) is Accepted:
+                s.accepted = s.accepted.set(record.number, record)
+            elif type(record) is Prepared:
+                s.prepared = s.prepared.set(record.votes[0].number, record)
+            elif type(record) is ViewChange:
+                s.view, s.changes = record.view, s.changes.set(s.me, record)
+            elif type(record) is NewView:
+                s.begun = record
+        if s.view > s.first_view:
+            s.active = s.begun is not None and s.begun.view == s.view
+            s.settled = settled(s.begun) if s.begun is not None and s.active else 0
+        self.forget(s)
+        for number, accepted in s.accepted.items():
+            if accepted.view == s.view:
+                self.vote(turn, Prepare, s.view, number, digest(accepted.operation))
+        for number, prepared in s.prepared.items():
+            self.vote(turn, Commit, prepared.votes[0].view, number, prepared.votes[0].digest)
 
 
-def after(log: Any, number: int) -> Any:
-    """What a log holds after a number."""
-    return NONE.update({place: one for place, one in log.items() if place > number})
+def proposals(begun: NewView) -> tuple[int, list[Operation]]:
+    """What a new view begins with: the newest stable checkpoint, and the operations of the numbers after it.
+
+    For each the certificate of the newest view counts; a number without one gets the null request.
+    """
+    first = max([change.low for change in begun.changes])
+    certificates = [one for change in begun.changes for one in change.prepared]
+    newest = {one.votes[0].number: one.operation for one in sorted(certificates, key=lambda one: one.votes[0].view)}
+    return first, [newest.get(number, NULL) for number in range(first + 1, max(newest, default=0) + 1)]
+
+
+def settled(begun: NewView) -> int:
+    """The last number that a new view begins with."""
+    first, operations = proposals(begun)
+    return first + len(operations)

@@ -9,13 +9,10 @@ from random import Random
 from typing import Any
 
 from impl.pbft.client import believed, request
-from impl.pbft.clients import SIGNED, operation_of
-from impl.pbft.messages import (
-    Commit,
-    Prepare,
-    PrePrepare,
-)
+from impl.pbft.core import PrePrepare
 from impl.runtime.core.effects import Command, Result, commands_of
+from impl.runtime.services.signed.clients import SIGNED, operation_of
+from impl.runtime.services.signed.messages import Commit, Prepare
 from impl.runtime.simulator.world import Bounds
 from refinement.harness.services import histories
 from refinement.harness.ways import redis_model

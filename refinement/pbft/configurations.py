@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from impl.pbft.messages import NULL, Accepted, Committed, Prepared, Stable, ViewChange
-from impl.pbft.state import State
+from impl.pbft.core import Accepted, Prepared, State, ViewChange
 from impl.runtime.core.effects import Persist, Rewrite
 from impl.runtime.core.signing import digest
+from impl.runtime.services.signed.messages import NULL, Committed, Stable
 from pyspec.model.data.values import Map
 from refinement.harness.mapping import Step
 from refinement.harness.mapping.coarse import VALUES, CoarseMapping

@@ -12,12 +12,13 @@ from random import Random
 from typing import Any
 
 from impl.pbft import PROTOCOL
-from impl.pbft.clients import SIGNED
-from impl.pbft.members import command_of
-from impl.pbft.messages import Committed, Evidence, NewView, Operation, PrePrepare, Stable, ViewChange, Vote
+from impl.pbft.core import NewView, PrePrepare, ViewChange
 from impl.runtime.core.effects import Receive, Request
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import Keys, Signed, digest, public_key
+from impl.runtime.services.signed.clients import SIGNED
+from impl.runtime.services.signed.members import command_of
+from impl.runtime.services.signed.messages import Committed, Evidence, Operation, Stable, Vote
 from refinement.harness.mapping import Step
 from refinement.pbft import proofs
 

@@ -5,9 +5,10 @@ The number is that of the evidence, in the view that has committed it first. A c
 
 from typing import Any
 
-from impl.pbft.messages import Accepted, Checkpoint, Committed, Prepared
+from impl.pbft.core import Accepted, Prepared
 from impl.runtime.core.effects import Send
 from impl.runtime.core.signing import digest
+from impl.runtime.services.signed.messages import Checkpoint, Committed
 from refinement.harness.mapping import Step
 from refinement.harness.mapping.coarse import CoarseMapping
 from refinement.pbft.configurations import written

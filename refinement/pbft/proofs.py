@@ -8,23 +8,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from impl.pbft.members import evidence_in
-from impl.pbft.messages import (
-    Accepted,
-    Committed,
-    Evidence,
-    NewView,
-    Operation,
-    Prepared,
-    PrePrepare,
-    Stable,
-    ViewChange,
-    Vote,
-)
-from impl.pbft.state import State
+from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange
 from impl.runtime.core.effects import Receive, Tick
 from impl.runtime.core.packing import Unreadable, unpack
 from impl.runtime.core.signing import digest
+from impl.runtime.services.signed.members import evidence_in
+from impl.runtime.services.signed.messages import Committed, Evidence, Operation, Stable, Vote
 from refinement.harness.mapping import Step
 from refinement.pbft.configurations import written
 

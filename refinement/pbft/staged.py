@@ -6,11 +6,11 @@ from random import Random
 from typing import Any
 
 from impl.pbft import PROTOCOL
-from impl.pbft.messages import NULL, Commit, Committed, NewView, Operation, Prepare, Prepared, ViewChange
-from impl.pbft.state import State
+from impl.pbft.core import NewView, Prepared, State, ViewChange
 from impl.runtime.core.effects import Receive
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import Keys, digest
+from impl.runtime.services.signed.messages import NULL, Commit, Committed, Operation, Prepare
 from refinement.harness.mapping import Step
 from refinement.pbft.configurations import written
 

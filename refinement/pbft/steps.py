@@ -12,25 +12,19 @@ from functools import lru_cache
 from typing import Any
 
 from impl import pbft as code
-from impl.pbft.messages import (
+from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange, proposals
+from impl.runtime.core.effects import Persist, Reply
+from impl.runtime.core.signing import digest
+from impl.runtime.services.signed.messages import (
     NULL,
-    Accepted,
     Checkpoint,
     Commit,
     Committed,
     Evidence,
-    NewView,
     Operation,
     Prepare,
-    Prepared,
-    PrePrepare,
-    ViewChange,
     Vote,
 )
-from impl.pbft.state import State
-from impl.pbft.views import proposals
-from impl.runtime.core.effects import Persist, Reply
-from impl.runtime.core.signing import digest
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.data.values import Map as Cells
 from refinement.harness.mapping import ProtocolMapping, Step, View

@@ -6,10 +6,10 @@ from pathlib import Path
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from impl.pbft.client import believed, request
-from impl.pbft.clients import operation_of
-from impl.pbft.messages import Commit, Prepare
 from impl.runtime.core.signing import CURVE, Keys
 from impl.runtime.processes import certs
+from impl.runtime.services.signed.clients import operation_of
+from impl.runtime.services.signed.messages import Commit, Prepare
 
 
 def test_a_node_signs_with_the_key_of_its_certificate(tmp_path: Path) -> None:

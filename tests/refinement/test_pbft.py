@@ -8,12 +8,13 @@ from random import Random
 import pytest
 
 from impl.pbft.client import request
-from impl.pbft.clients import operation_of
-from impl.pbft.messages import Checkpoint, Operation, Prepare, Prepared, PrePrepare, Stable, ViewChange
-from impl.pbft.replica import Replica, dump
+from impl.pbft.core import Prepared, PrePrepare, ViewChange
 from impl.runtime.core.effects import Receive
 from impl.runtime.core.protocol import Setup
 from impl.runtime.core.signing import Keys, digest
+from impl.runtime.services.signed.clients import operation_of
+from impl.runtime.services.signed.messages import Checkpoint, Operation, Prepare, Stable
+from impl.runtime.services.signed.replica import Replica, dump
 from impl.runtime.services.timeless import STORE
 from impl.runtime.simulator import world as small
 from impl.runtime.simulator.world import Bounds

@@ -10,8 +10,8 @@ from impl.causal_crdt import Accounts
 from impl.crdt_counter import Counters
 from impl.galera import REMEMBERED, Database, WriteSet, certify
 from impl.multi_paxos import MultiPaxos
-from impl.pbft import Pbft, core, replica, views
-from impl.pbft.messages import Accepted, Operation
+from impl.pbft import core
+from impl.pbft.core import Accepted, Pbft
 from impl.raft import compaction, machine
 from impl.raft.messages import Install, Snapshot
 from impl.raft.state import log_time
@@ -19,6 +19,8 @@ from impl.runtime.core.effects import Nudge, Receive
 from impl.runtime.core.protocol import Setup
 from impl.runtime.services.gateway import Gateway
 from impl.runtime.services.ordered import Ordered
+from impl.runtime.services.signed import replica, votes
+from impl.runtime.services.signed.messages import Operation
 from impl.runtime.services.tentative import Tentative
 from refinement import binlog, causal_crdt, crdt_counter, galera, multi_paxos, pbft, raft, redis_lock, replica_set
 from refinement.harness.following.scenario import Call, Scenario, run
@@ -28,16 +30,16 @@ from refinement.harness.ways.chaos import random_drill
 from tests.impl.mutants import edited
 from tests.refinement import hold
 
-PROVED, SOUND, PIECES = core.Agreement.proved, views.Views.sound, compaction.pieces
+PROVED, SOUND, PIECES = Pbft.proved, Pbft.sound, compaction.pieces
 FORGEABLE = {
-    "evidence without a contradiction": (core, "convicts", lambda keys, m: keys.genuine(m.one)),
+    "evidence without a contradiction": (votes, "convicts", lambda keys, m: keys.genuine(m.one)),
     "one vote counted twice": (
-        core.Agreement,
+        Pbft,
         "proved",
         lambda self, s, votes: PROVED(self, s, votes) or len(votes) > len(set(votes)),
     ),
     "a view change without its signature": (
-        views.Views,
+        Pbft,
         "sound",
         lambda self, s, change: SOUND(self, s, s.keys.sign(change)),
     ),
@@ -112,13 +114,13 @@ ASIDE = {
     "would answer": (causal_crdt, Accounts, "run", "return balance, amount", "return balance, min(amount, 1)"),
     "no majority has heard of it": (multi_paxos, Ordered, "proved", "waits <= proof", "True"),
     "says that the answer to": (multi_paxos, Gateway, "submit", "default=1) - 1", "default=1)"),
-    "outside its watermarks": (pbft, core.Agreement, "on_pre_prepare", "inside and ", ""),
-    "would accept": (pbft, views, "proposals", "one.votes[0].view)", "-one.votes[0].view)"),
+    "outside its watermarks": (pbft, Pbft, "on_pre_prepare", "inside and ", ""),
+    "would accept": (pbft, core, "proposals", "one.votes[0].view)", "-one.votes[0].view)"),
     "again under the next": (pbft, replica, "apply", "operation.number <= ", "operation.number < "),
     "what was said in another": (multi_paxos, MultiPaxos, "give_up", "s.promises, s.accepted,", "s.promises, _,"),
     "for its read": (multi_paxos, Gateway, "read_after", "number <= asked and ", ""),
     "keeps the machine": (binlog, Tentative, "truncate", "turn.s.written = turn.s.shown = None", "pass"),
-    "will not wait longer": (pbft, Pbft, "ticked", "s.failures += 1", "pass"),
+    "will not wait longer": (pbft, Pbft, "tick", "s.failures += 1", "pass"),
 }
 
 

@@ -4,15 +4,15 @@ from dataclasses import replace
 
 import pytest
 
-from impl.pbft import Pbft
-from impl.pbft.members import Roster, command_of
-from impl.pbft.messages import Evidence, Operation, Prepare
+from impl.pbft.core import Pbft
 from impl.replica_set import ReplicaSet as Core
 from impl.runtime.core.effects import Receive
 from impl.runtime.core.packing import pack
 from impl.runtime.core.protocol import Setup
 from impl.runtime.core.signing import Keys
 from impl.runtime.schedule import Crash, Restart
+from impl.runtime.services.signed.members import Roster, command_of
+from impl.runtime.services.signed.messages import Evidence, Operation, Prepare
 from impl.runtime.simulator import Simulation
 from refinement import pbft, replica_set, zab
 from refinement.harness.following.liars import Habits, with_liars

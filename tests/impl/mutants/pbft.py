@@ -3,19 +3,18 @@
 from dataclasses import replace
 from typing import Any
 
-from impl.pbft import Pbft, views
-from impl.pbft import replica as replicas
-from impl.pbft.core import Agreement
-from impl.pbft.messages import Accepted, Commit, Committed, Prepare, Prepared, Stable, ViewChange
-from impl.pbft.replica import Replica
-from impl.pbft.state import State
+from impl.pbft import core
+from impl.pbft.core import Accepted, Pbft, Prepared, State, ViewChange
 from impl.runtime.core.effects import Persist
 from impl.runtime.core.signing import digest
 from impl.runtime.core.turn import Turn
+from impl.runtime.services.signed import replica as replicas
+from impl.runtime.services.signed.messages import Commit, Committed, Prepare, Stable
+from impl.runtime.services.signed.replica import Replica
 from refinement import pbft as mapping
 from tests.impl.mutants import Mutant, replaced
 
-ACCEPT, PREPARE, CHANGE_VIEW, PROPOSALS = Agreement.accept, Agreement.prepare, Pbft.change_view, views.proposals
+ACCEPT, PREPARE, CHANGE_VIEW, PROPOSALS = Pbft.accept, Pbft.prepare, Pbft.change_view, core.proposals
 APPLY = replicas.apply
 
 
@@ -157,18 +156,18 @@ def gullible(answers: Any, replicas: int) -> Any:
 
 MUTANTS = (
     Mutant("quorum_of_2f", "2f votes are enough", replaced(State, "quorum", property(weak))),
-    Mutant("no_third_phase", "what is prepared is executed", replaced(Agreement, "prepare", two_phases)),
-    Mutant("accepts_again", "two votes for one number", replaced(Agreement, "on_pre_prepare", accepts_again)),
-    Mutant("accepts_after_leaving", "a view goes on after its end", replaced(Agreement, "on_pre_prepare", goes_on)),
-    Mutant("unsigned_operations", "operations need no client", replaced(Agreement, "asked", unsigned)),
-    Mutant("unsigned_votes", "votes are not checked", replaced(Agreement, "count", first_comes)),
-    Mutant("unchecked_certificate", "certificates are not checked", replaced(views.Views, "certified", uncertified)),
+    Mutant("no_third_phase", "what is prepared is executed", replaced(Pbft, "prepare", two_phases)),
+    Mutant("accepts_again", "two votes for one number", replaced(Pbft, "on_pre_prepare", accepts_again)),
+    Mutant("accepts_after_leaving", "a view goes on after its end", replaced(Pbft, "on_pre_prepare", goes_on)),
+    Mutant("unsigned_operations", "operations need no client", replaced(Pbft, "asked", unsigned)),
+    Mutant("unsigned_votes", "votes are not checked", replaced(Pbft, "count", first_comes)),
+    Mutant("unchecked_certificate", "certificates are not checked", replaced(Pbft, "certified", uncertified)),
     Mutant("forgets_prepared", "a view change tells nothing", replaced(Pbft, "change_view", forgetful)),
-    Mutant("ignores_view_changes", "a new view begins empty", replaced(views, "proposals", ignores_changes)),
+    Mutant("ignores_view_changes", "a new view begins empty", replaced(core, "proposals", ignores_changes)),
     Mutant("keeps_voting", "the old view goes on", replaced(Pbft, "change_view", keeps_voting)),
     Mutant("no_high_watermark", "the log has no end", replaced(State, "high", property(no_window))),
     Mutant("repeats_operations", "an operation takes effect twice", replaced(replicas, "apply", repeats)),
-    Mutant("trusts_states", "a state needs no proof", replaced(Agreement, "on_stable", trusts_states)),
+    Mutant("trusts_states", "a state needs no proof", replaced(Pbft, "on_stable", trusts_states)),
     Mutant("hasty_votes", "votes leave before they are durable", replaced(Turn, "broadcast", unheld(Prepare))),
     Mutant("hasty_commits", "COMMIT leaves before it is durable", replaced(Turn, "broadcast", unheld(Commit))),
     Mutant("forgets_votes", "votes are not written", replaced(Pbft, "finish", unwritten(Accepted))),

@@ -1,19 +1,20 @@
-"""Clients (sections 4.1 and 4.2): who signs an operation sends it to all replicas, and believes f + 1 equal answers.
+"""Clients: who signs an operation sends it to all replicas, and believes f + 1 equal answers.
 
-`SIGNED name number data signature` brings such an operation to a node; `impl.pbft.client` does that. Who sends plain
-commands to one node trusts that node: it signs for them, and is the client.
+`SIGNED name number data signature` brings such an operation to a node. Who sends plain commands to one node trusts that
+node: it signs for them, and is the client.
 """
 
 from dataclasses import replace
 from typing import Any
 
-from impl.pbft.core import Agreement
-from impl.pbft.messages import Operation
-from impl.pbft.replica import LARGEST
-from impl.pbft.state import Call, State
 from impl.runtime.core.effects import BUSY, UNKNOWN, Command, Failure, Request
 from impl.runtime.core.packing import pack
 from impl.runtime.core.turn import Turn
+from impl.runtime.services.signed import replica
+from impl.runtime.services.signed.checkpoints import Checkpoints
+from impl.runtime.services.signed.messages import Operation
+from impl.runtime.services.signed.replica import LARGEST
+from impl.runtime.services.signed.state import Call, S, State
 
 SIGNED = b"SIGNED"
 FORGED = Failure("ERR this is not signed by its client, or no command")
@@ -33,10 +34,10 @@ def operation_of(command: Command) -> Operation | None:
         return None
 
 
-class Clients(Agreement):
+class Clients(Checkpoints[S]):
     """What clients ask for, and what they are told."""
 
-    def request(self, turn: Turn[State], event: Request) -> None:
+    def request(self, turn: Turn[S], event: Request) -> None:
         """Commands of this node's clients, or an operation that a client has signed."""
         s = turn.s
         call = Call(event.ticket, s.name, 0, event.commands, since=s.ticks)
@@ -59,7 +60,7 @@ class Clients(Agreement):
                 self.admit(turn, operation)
                 self.answer(turn)
 
-    def submit(self, turn: Turn[State]) -> None:
+    def submit(self, turn: Turn[S]) -> None:
         """Ask for what this node's clients want, as their client: one operation at a time."""
         s = turn.s
         new = [call for call in s.calls if not call.number]
@@ -79,12 +80,16 @@ class Clients(Agreement):
         turn.broadcast(operation, held=False)
         self.admit(turn, operation)
 
-    def on_operation(self, turn: Turn[State], sender: str, m: Operation) -> None:
+    def asked(self, s: State, operation: Operation) -> bool:
+        """Whether a client has signed this, and every replica can execute it."""
+        return s.keys.genuine(operation) and replica.valid(self.machine, s.keys, operation)
+
+    def on_operation(self, turn: Turn[S], sender: str, m: Operation) -> None:
         """REQUEST, from another node."""
         if self.asked(turn.s, m):
             self.admit(turn, m)
 
-    def admit(self, turn: Turn[State], operation: Operation) -> None:
+    def admit(self, turn: Turn[S], operation: Operation) -> None:
         """An operation waits until it is executed: the primary shall give it a number."""
         s = turn.s
         waiting = s.waiting.get(operation.by)
@@ -93,16 +98,15 @@ class Clients(Agreement):
             s.waiting = s.waiting.set(operation.by, operation)
             self.propose(turn)
 
-    def executed(self, turn: Turn[State], *clients: str) -> None:
+    def executed(self, turn: Turn[S], *clients: str) -> None:
         """REPLY, to those who wait here."""
         s = turn.s
         for client in clients:
             if client in s.waiting and s.waiting[client].number <= s.replica.last(client):
                 s.waiting = s.waiting.delete(client)
-        s.failures = 0
         self.answer(turn)
 
-    def answer(self, turn: Turn[State]) -> None:
+    def answer(self, turn: Turn[S]) -> None:
         """Answer every call whose operation was executed."""
         s = turn.s
         left = []
@@ -121,7 +125,7 @@ class Clients(Agreement):
             s.calls = tuple(left)
             self.submit(turn)
 
-    def give_up(self, turn: Turn[State]) -> None:
+    def give_up(self, turn: Turn[S]) -> None:
         """Tell those who have waited too long. What was asked for may still be executed."""
         s = turn.s
         late = [call for call in s.calls if s.ticks - call.since >= s.options.give_up_ticks]

@@ -3,10 +3,10 @@
 from dataclasses import astuple, dataclass
 from typing import Any
 
-from impl.pbft.messages import Checkpoint, Commit, Evidence, Prepare, Vote
 from impl.runtime.core.codec import check_of
 from impl.runtime.core.effects import Command
 from impl.runtime.core.signing import Keys
+from impl.runtime.services.signed.messages import Checkpoint, Commit, Evidence, Prepare, Vote
 
 MEMBERS, REPLACE = b"MEMBERS", b"REPLACE"
 KINDS = {kind.__name__: kind for kind in (Prepare, Commit, Checkpoint)}

@@ -1,30 +1,26 @@
 """A replica as a value."""
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, TypeVar
 
 from immutables import Map
 
-from impl.pbft.members import Roster
-from impl.pbft.messages import (
+from impl.runtime.core.signing import Keys
+from impl.runtime.core.turn import timer
+from impl.runtime.services.sessions import NONE
+from impl.runtime.services.signed.members import Roster
+from impl.runtime.services.signed.messages import (
     NOTHING,
-    Accepted,
     Checkpoint,
     Commit,
     Committed,
     Evidence,
     Handover,
-    NewView,
     Operation,
     Prepare,
-    Prepared,
     Stable,
-    ViewChange,
 )
-from impl.pbft.replica import Replica
-from impl.runtime.core.signing import Keys
-from impl.runtime.core.turn import timer
-from impl.runtime.services.sessions import NONE
+from impl.runtime.services.signed.replica import Replica
 
 VIEWS = 1 << 32
 """Each configuration has so many views."""
@@ -63,10 +59,10 @@ class Call:
 
 @dataclass
 class State:
-    """A node. The log: what it has accepted, what is prepared and committed, by number; the latest votes of all.
+    """A node: what is committed, by number; the latest votes of all; the operations that wait, by client.
 
-    `settled`: up to here the numbers of this view are what the new view says. `name` is that under which this life of
-    the node is a client itself, for those who send it plain commands. `members` are the replicas now.
+    `name` is that under which this life of the node is a client itself, for those who send it plain commands. `members`
+    are the replicas now. A replica is not `active` between two views.
     """
 
     me: str
@@ -79,15 +75,10 @@ class State:
     handovers: tuple[Handover, ...] = ()
     view: int = 0
     active: bool = True
-    begun: NewView | None = None
-    settled: int = 0
     stable: Stable = NOTHING
-    accepted: Map[int, Accepted] = NONE
-    prepared: Map[int, Prepared] = NONE
     committed: Map[int, Committed] = NONE
     votes: Map[tuple[str, int, str], Prepare | Commit | Checkpoint] = NONE
     states: Map[int, bytes] = NONE
-    changes: Map[str, ViewChange] = NONE
     waiting: Map[str, Operation] = NONE
     evidence: Map[str, Evidence] = NONE
     calls: tuple[Call, ...] = ()
@@ -95,9 +86,6 @@ class State:
     clock: int = timer()
     wall: int = timer()
     ticks: int = timer()
-    patient: int = timer()
-    failures: int = timer()
-    watched: Operation | None = field(default=None, compare=False)
 
     @property
     def first_view(self) -> int:
@@ -142,11 +130,6 @@ class State:
         return self.low + 2 * self.options.checkpoint
 
     @property
-    def size(self) -> int:
-        """The bytes of this view's operations between the watermarks. What an earlier one has left may never go."""
-        return sum([len(one.operation.data) for one in self.accepted.values() if one.view == self.view])
-
-    @property
     def primary(self) -> str:
         """Who gives numbers in this view."""
         return self.primary_of(self.view)
@@ -160,3 +143,7 @@ class State:
     def some(self) -> int:
         """f + 1: one of them is correct."""
         return (len(self.members) - 1) // 3 + 1
+
+
+S = TypeVar("S", bound=State)
+"""The state of a protocol on this service."""

@@ -5,13 +5,13 @@ from typing import Any
 
 from immutables import Map
 
-from impl.pbft.members import MEMBERS, Roster, convicts, evidence_in
-from impl.pbft.messages import NULL, Operation
 from impl.runtime.core.effects import OK, Command
 from impl.runtime.core.packing import Unreadable, pack, unpack
 from impl.runtime.core.signing import Keys
 from impl.runtime.services.machine import Results, StateMachine
 from impl.runtime.services.sessions import NONE, pack_result, unpack_result
+from impl.runtime.services.signed.members import MEMBERS, Roster, convicts, evidence_in
+from impl.runtime.services.signed.messages import NULL, Operation
 
 LARGEST = 6 << 20
 """Bytes of one operation."""

@@ -1,4 +1,4 @@
-"""What replicas say to each other and write down, with the names of the paper."""
+"""What replicas say to each other and write down, whatever orders their operations."""
 
 from dataclasses import dataclass, field
 
@@ -43,31 +43,6 @@ class Checkpoint(Vote):
 
 
 @dataclass(frozen=True, slots=True)
-class PrePrepare:
-    """PRE-PREPARE: an operation, and the vote of the primary, which gives it a number."""
-
-    operation: Operation
-    vote: Prepare
-
-
-@dataclass(frozen=True, slots=True)
-class Accepted:
-    """Record: the operation for which this replica has voted in a view."""
-
-    view: int
-    number: int
-    operation: Operation
-
-
-@dataclass(frozen=True, slots=True)
-class Prepared:
-    """A certificate: 2f + 1 votes to prepare an operation."""
-
-    operation: Operation
-    votes: tuple[Prepare, ...]
-
-
-@dataclass(frozen=True, slots=True)
 class Committed:
     """Message and record: 2f + 1 votes to commit an operation. Whoever sees them executes it."""
 
@@ -92,28 +67,6 @@ class Handover:
     """Record: the checkpoint with which a configuration has ended."""
 
     stable: Stable
-
-
-@dataclass(frozen=True, slots=True)
-class ViewChange(Signed):
-    """VIEW-CHANGE: the stable checkpoint with its proof, and the certificates for the numbers after it."""
-
-    view: int
-    proof: tuple[Checkpoint, ...]
-    prepared: tuple[Prepared, ...]
-
-    @property
-    def low(self) -> int:
-        """The number of the checkpoint."""
-        return self.proof[0].number if self.proof else 0
-
-
-@dataclass(frozen=True, slots=True)
-class NewView(Signed):
-    """NEW-VIEW: what 2f + 1 replicas have told about the views before; what is proposed again follows from that."""
-
-    view: int
-    changes: tuple[ViewChange, ...]
 
 
 @dataclass(frozen=True, slots=True)
