@@ -21,7 +21,7 @@ class Accounts(Operations):
     """A balance under each key; an operation is the amount by which it changes."""
 
     reads = frozenset((b"GET", b"MGET"))
-    writes = frozenset(SIGNS)
+    writes, compound = frozenset(SIGNS), frozenset((b"MGET",))
 
     def run(self, held: int | None, actor: str, command: Command, now: int) -> tuple[Result, int | None]:
         """Answers and refusals go by the balance at this site."""

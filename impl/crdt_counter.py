@@ -4,6 +4,8 @@ What is known of a counter is, for each actor, how much it has added and how muc
 the larger number is the newer one. See specs/crdt_counter.pspec.
 """
 
+from bisect import bisect_left
+from itertools import pairwise
 from random import Random
 from typing import Any
 
@@ -29,11 +31,12 @@ class Counters(DataType):
 
     def join(self, a: Counter, b: Counter) -> Counter:
         """For each actor the larger of both."""
-        known = {actor: (up, down) for actor, up, down in a}
         for actor, up, down in b:
-            old = known.get(actor, (0, 0))
-            known[actor] = (max(old[0], up), max(old[1], down))
-        return tuple([(actor, *counts) for actor, counts in sorted(known.items())])
+            at = end = bisect_left(a, (actor,))
+            if at < len(a) and a[at][0] == actor:
+                up, down, end = max(a[at][1], up), max(a[at][2], down), at + 1
+            a = (*a[:at], (actor, up, down), *a[end:])
+        return a
 
     def run(self, held: Counter | None, actor: str, command: Command, now: int) -> tuple[Result, Counter | None]:
         """An answer is what this replica knows."""
@@ -43,24 +46,27 @@ class Counters(DataType):
             amount = SIGNS[command[0]] * (int(command[2]) if len(command) > 2 else 1)
         except ValueError:
             return Failure("ERR value is not an integer or out of range"), None
-        up, down = next(((up, down) for name, up, down in held or () if name == actor), (0, 0))
-        up, down = up + max(amount, 0), down - min(amount, 0)
-        if max(up, down) >= LIMIT:
+        total, up, down = (amount, amount, 0) if amount > 0 else (amount, 0, -amount)
+        known = False
+        for name, added, taken in held or ():
+            total += added - taken
+            if name == actor:
+                up, down, known = up + added, down + taken, True
+        if up >= LIMIT or down >= LIMIT:
             return Failure("ERR increment or decrement would overflow"), None
-        row = (actor, up, down)
-        return value(held) + amount, None if row in (held or ()) else (row,)
+        return total, None if known and not amount else ((actor, up, down),)
 
     def valid(self, data: Any) -> bool:
         """Whether data from a peer is a counter."""
-        return type(data) is tuple and all(
+        rows = type(data) is tuple and all(
             type(row) is tuple and tuple(map(type, row)) == (str, int, int) and min(row[1:]) >= 0 for row in data
         )
+        return rows and all(one[0] < other[0] for one, other in pairwise(data))
 
     def check(self, command: Command) -> str | None:
         """Each command has its key, some an amount."""
-        name = command[0].decode()
-        right = len(command) == (3 if name.endswith("BY") else 2)
-        return None if right else f"ERR wrong number of arguments for '{name.lower()}' command"
+        right = len(command) == (3 if command[0] in (b"INCRBY", b"DECRBY") else 2)
+        return None if right else f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
 
     def workload(self, random: Random) -> Command:
         """A few counters."""

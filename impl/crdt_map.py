@@ -66,7 +66,10 @@ def integer(text: bytes) -> int | None:
 
 def absent(rows: Rows) -> bool:
     """Whether all updates of a field are undone."""
-    return not [row for row in rows if row.updates != row.undone]
+    for row in rows:  # noqa: SIM110  # a third of the time that `all` takes
+        if row.updates != row.undone:
+            return False
+    return True
 
 
 def value(rows: Rows) -> bytes | None:
@@ -81,14 +84,16 @@ def value(rows: Rows) -> bytes | None:
 
 def written(rows: Rows, actor: str, field: bytes, text: bytes, now: int) -> list[tuple[Any, ...]]:
     """Undo what has been seen of a field, and make one more update of it."""
-    found, updates, added, stamp = [], 0, 0, max(now, 1)
+    found, updates, added, stamp = [], 0, 0, now or 1
     for row in rows:
-        stamp = max(stamp, row.stamp + 1)
+        if stamp <= row.stamp:
+            stamp = row.stamp + 1
         if row.actor == actor:
             updates, added = row.updates, row.added
         else:
             found.append(tuple(cleared(row)))
-    return [*found, (field, actor, updates + 1, added, updates + 1, stamp, text, updates, added)]
+    found.append((field, actor, updates + 1, added, updates + 1, stamp, text, updates, added))
+    return found
 
 
 class Maps(Keyed):
@@ -116,13 +121,15 @@ class Maps(Keyed):
 
     def merge(self, held: Held, data: tuple[tuple[Any, ...], ...]) -> Held:
         """Each row is joined with that of its actor, or gets its place."""
-        for row in map(Row._make, data):
-            rows = held.get(row.field, ())
-            at = bisect_left(rows, row[:2])
+        for plain in data:
+            row = tuple.__new__(Row, plain)
+            rows = list(held.get(row.field, ()))
+            at = bisect_left(rows, plain[:2])
             if at < len(rows) and rows[at].actor == row.actor:
-                held = held.set(row.field, (*rows[:at], joined(rows[at], row), *rows[at + 1 :]))
+                rows[at] = joined(rows[at], row)
             else:
-                held = held.set(row.field, (*rows[:at], row, *rows[at:]))
+                rows.insert(at, row)
+            held = held.set(row.field, tuple(rows))
         return held
 
     def load(self, data: tuple[tuple[Any, ...], ...]) -> Held:
@@ -144,7 +151,7 @@ class Maps(Keyed):
 
     def answer(self, held: Held | None, actor: str, command: Command, now: int) -> tuple[Result, Any]:
         """What this replica knows."""
-        name, _, *words = command
+        name, words = command[0], command[2:]
         known: Held = Map() if held is None else held
         if name in self.reads:
             return self.told(name, known, words), None
@@ -159,7 +166,7 @@ class Maps(Keyed):
             rows += written(old, actor, field, text, now)
         return OK if name == b"HMSET" else fresh, tuple(rows)
 
-    def increment(self, rows: Rows, actor: str, words: list[bytes]) -> tuple[Result, Any]:
+    def increment(self, rows: Rows, actor: str, words: Command) -> tuple[Result, Any]:
         """Add to a field."""
         amount, start = integer(words[1]), integer(value(rows) or b"0")
         if amount is None:
@@ -171,7 +178,7 @@ class Maps(Keyed):
             return Failure("ERR increment or decrement would overflow"), None
         return start + amount, (tuple(own._replace(updates=own.updates + 1, added=own.added + amount)),)
 
-    def told(self, name: bytes, known: Held, words: list[bytes]) -> Result:
+    def told(self, name: bytes, known: Held, words: Command) -> Result:
         """The answer to a command that reads."""
         if words:
             texts = tuple([value(known.get(field, ())) for field in words])

@@ -7,6 +7,7 @@ one with the greatest stamp. A deleted key leaves no tombstone. See specs/crdt_o
 from typing import Any
 
 from impl.runtime.services.causal.broadcast import Causal, Operations
+from impl.runtime.services.joined import FIRST
 from impl.runtime.services.strings import Strings
 
 Stamp = tuple[int, str]
@@ -26,7 +27,7 @@ class ObservedRemoveMap(Strings, Operations):
 
     def written(self, held: Writes | None, actor: str, value: bytes | None, now: int) -> Update:
         """Prepare an update where the client is."""
-        return (now, actor), value, tuple([stamp for stamp, _ in held or ()])
+        return (now, actor), value, tuple(map(FIRST, held or ()))
 
     def effect(self, held: Writes | None, operation: Update) -> Writes | None:
         """Apply it, there and everywhere else."""

@@ -20,7 +20,7 @@ class Registers(Strings):
 
     def join(self, a: Write, b: Write) -> Write:
         """The last writer wins."""
-        return max(a, b, key=lambda write: write[:2])
+        return b if b[:2] > a[:2] else a
 
     def shown(self, held: Write) -> bytes | None:
         """The value."""

@@ -41,7 +41,7 @@ class Documents(Strings):
 
     def join(self, a: Document, b: Document) -> Document:
         """Conflict resolution."""
-        return max(a, b, key=self.order)
+        return b if self.order(b) > self.order(a) else a
 
     def shown(self, held: Document) -> bytes | None:
         """The value."""
@@ -49,7 +49,7 @@ class Documents(Strings):
 
     def written(self, held: Document | None, actor: str, value: bytes | None, now: int) -> Document:
         """An update; one over a tombstone goes on counting, or the tombstone would win."""
-        revision, cas, *_ = held or self.floor
+        revision, cas = (held or self.floor)[:2]
         return revision + 1, max(now, cas + 1), actor, value
 
     def valid(self, data: Any) -> bool:

@@ -1,9 +1,10 @@
 """Redis commands over a replicated set; each gives its reply and the deltas that it makes."""
 
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Callable, Sequence
 
 from impl.crdt_set.messages import Piece, piece_of
-from impl.crdt_set.orset import EMPTY, add, remove
+from impl.crdt_set.orset import EMPTY, Dot, Element, add, remove
 from impl.crdt_set.state import State
 from impl.runtime.core.effects import OK, Command, Failure, Result, Status
 
@@ -26,14 +27,30 @@ def keys(s: State) -> list[bytes]:
     return sorted({key for shard in s.shards.values() for key in shard.keys})
 
 
-def _sadd(s: State, command: Command) -> Ran:
-    key, fresh, deltas = command[1], 0, []
-    for member in command[2:]:
-        number = s.number_of(key, member)
-        shard, dot, old = add(s.shard(number), s.actor, (key, member))
+def additions(s: State, commands: Sequence[Command]) -> tuple[list[Result], Deltas]:
+    """Several SADD in a row, with one delta for each shard. An element gets one dot, however often it is named."""
+    first: dict[Element, int] = {}
+    for place, command in enumerate(commands):
+        for member in command[2:]:
+            first.setdefault((command[1], member), place)
+    wanted: dict[int, list[Element]] = defaultdict(list)
+    for element in first:
+        wanted[s.number_of(*element)].append(element)
+    fresh, deltas, actor = [0] * len(commands), [], s.actor
+    for number, elements in wanted.items():
+        shard, added = add(s.shard(number), actor, elements)
         s.put(number, shard)
-        fresh += not old
-        deltas.append(Piece(number, (), (*sorted(old), dot), ((key, member, (dot,)),), False))
+        seen, rows = list[Dot](), []
+        for element, dot, old in added:
+            fresh[first[element]] += not old
+            seen += (*old, dot)
+            rows.append((*element, (dot,)))
+        deltas.append(Piece(number, (), tuple(sorted(seen)), tuple(rows), False))
+    return [*fresh], deltas
+
+
+def _sadd(s: State, command: Command) -> Ran:
+    (fresh,), deltas = additions(s, (command,))
     return fresh, deltas
 
 

@@ -1,5 +1,7 @@
 """The replicated set on `impl.runtime.services.gossip`: what its shards and messages are."""
 
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
 from impl.crdt_set import commands
@@ -19,11 +21,17 @@ class Sets(Gossip):
 
     def run(self, turn: Turn[State], calls: tuple[Command, ...], wall: int) -> tuple[tuple[Result, ...], Changes]:
         """Commands of our clients."""
-        results, pieces = [], []
-        for command in calls:
-            result, deltas = commands.run(turn.s, command)
-            results.append(result)
-            pieces += deltas
+        results, pieces = list[Result](), list[Piece]()
+        for name, run in groupby(calls, itemgetter(0)):
+            if name == b"SADD":
+                counts, deltas = commands.additions(turn.s, list(run))
+                results += counts
+                pieces += deltas
+                continue
+            for command in run:
+                result, deltas = commands.run(turn.s, command)
+                results.append(result)
+                pieces += deltas
         self.write(turn, tuple(pieces))
         return tuple(results), tuple(pieces)
 

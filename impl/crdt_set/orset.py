@@ -8,6 +8,7 @@ have, or that one side has and the other has never seen; a dot the other has see
 Values are never changed. Their classes are not frozen only because that makes them three times as slow to build.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -103,12 +104,17 @@ class Delta:
     whole: bool = False
 
 
-def add(shard: Shard, actor: str, element: Element) -> tuple[Shard, Dot, frozenset[Dot]]:
-    """Add an element: the fresh dot, and those whose place it takes. All of them are the context of the change."""
-    (key, member), dot = element, shard.context.next(actor)
-    members, context = shard.keys.get(key, EMPTY), Context(shard.context.upto.set(*dot), shard.context.beyond)
-    keys = shard.keys.set(key, members.set(member, frozenset((dot,))))
-    return Shard(context, keys), dot, members.get(member, NO_DOTS)
+def add(
+    shard: Shard, actor: str, elements: Iterable[Element]
+) -> tuple[Shard, list[tuple[Element, Dot, frozenset[Dot]]]]:
+    """Add elements: for each the fresh dot, and those whose place it takes. All are the context of the change."""
+    keys, (_, first), added = shard.keys, shard.context.next(actor), []
+    for number, element in enumerate(elements, first):
+        (key, member), dot = element, (actor, number)
+        members = keys.get(key, EMPTY)
+        keys = keys.set(key, members.set(member, frozenset((dot,))))
+        added.append((element, dot, members.get(member, NO_DOTS)))
+    return Shard(Context(shard.context.upto.set(*dot), shard.context.beyond), keys), added
 
 
 def remove(shard: Shard, element: Element) -> tuple[Shard, Delta]:

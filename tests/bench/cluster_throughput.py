@@ -39,11 +39,14 @@ def percentile(values: list[float], share: float) -> float:
     return 1000 * statistics.quantiles(values, n=1000)[int(share * 1000) - 1] if len(values) > 1 else float("nan")
 
 
-def our_client(address: str, command: tuple[bytes, ...], pipeline: int, seconds: float, answers: Answers) -> None:
-    """A command in batches of `pipeline`, each answered before the next is sent."""
+def our_client(
+    first: int, address: str, command: tuple[bytes, ...], pipeline: int, seconds: float, answers: Answers
+) -> None:
+    """A command on `pipeline` keys of its own at once; each batch is answered before the next is sent."""
     host, port = plan.parse_address(address)
     link = socket.create_connection((host, port))
-    batch = b"".join(encode((command[0], b"key%d" % (number % KEYS), *command[1:])) for number in range(pipeline))
+    keys = [b"key%d" % (number % KEYS) for number in range(first, first + pipeline)]
+    batch = b"".join(encode((command[0], key, *command[1:])) for key in keys)
     count, latencies = 0, []
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -73,7 +76,9 @@ def measure_ours(protocol: str, seconds: float, clients: int, pipeline: int) -> 
             leader = next(view.get("leader", "n1") for view in cluster.status(folder).values())
             answers: multiprocessing.Queue[tuple[int, list[float]]] = multiprocessing.Queue()
             arguments = (made.clients[leader], DATA_TYPES.get(protocol, SET), pipeline, seconds, answers)
-            workers = [multiprocessing.Process(target=our_client, args=arguments) for _ in range(clients)]
+            workers = [
+                multiprocessing.Process(target=our_client, args=(n * pipeline, *arguments)) for n in range(clients)
+            ]
             return gather(workers, answers, seconds)
         finally:
             cluster.stop(folder)

@@ -184,7 +184,7 @@ def hunt_orset(seed: int) -> None:
         seen = frozenset(pair for pair in added - gone if pair[0] == element)
         kind = random.randrange(4)
         if kind == 0:
-            shards[node], dot, old = commands.add(shards[node], f"actor{node}", element)
+            shards[node], ((_, dot, old),) = commands.add(shards[node], f"actor{node}", [element])
             delta = orset.Delta(orset.Context(beyond=old | {dot}), ((element, frozenset({dot})),))
             change = (frozenset(((element, number),)) | seen, seen)
         elif kind == 1:

@@ -110,7 +110,7 @@ def test_a_mistake_that_loses_no_data_is_told(said):
 
 
 ASIDE = {
-    "would carry out": (crdt_counter, Counters, "run", "max(up, down) >= LIMIT", "False"),
+    "would carry out": (crdt_counter, Counters, "run", "up >= LIMIT or down >= LIMIT", "False"),
     "would answer": (causal_crdt, Accounts, "run", "return balance, amount", "return balance, min(amount, 1)"),
     "no majority has heard of it": (multi_paxos, Ordered, "proved", "waits <= proof", "True"),
     "says that the answer to": (multi_paxos, Gateway, "submit", "default=1) - 1", "default=1)"),

@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import Any
 
 from impl.runtime.core.layout import Layout, Shape, defaults_of, extended, recorded
-from impl.runtime.core.packing import Unreadable, extension, pack, unpack
+from impl.runtime.core.packing import Unreadable, extension, pack, packer, unpack
 
 Check = Callable[[Any], bool]
 
@@ -175,8 +175,9 @@ class Codec:
                 if type(value) in self._own:
                     raise TooNew(type(value).__name__)
                 raise TypeError(f"{type(value).__name__} is not one of the codec's types")
-            return extension(writer.number, pack(writer.values(value), write))
+            return extension(writer.number, packed(writer.values(value)))
 
+        packed = packer(write)
         return write
 
     def encode(self, value: Any, version: int | None = None) -> bytes:

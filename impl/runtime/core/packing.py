@@ -5,6 +5,9 @@ from typing import Any
 
 import msgpack  # type: ignore[import-untyped]  # the library has no annotations
 
+SMALL = 1 << 16
+"""Bytes of a value whose buffer is kept."""
+
 
 class Unreadable(Exception):
     """Bytes that are no packed value."""
@@ -18,6 +21,23 @@ def extension(code: int, data: bytes) -> Any:
 def pack(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     """The bytes of a value; `default` turns what is not plain data into an `extension`."""
     packed: bytes = msgpack.Packer(default=default).pack(value)
+    return packed
+
+
+def packer(default: Callable[[Any], Any]) -> Callable[[Any], bytes]:
+    """`pack` for many small values, also from `default` and from several threads: it uses its buffers again."""
+    idle: list[Any] = []
+
+    def packed(value: Any) -> bytes:
+        try:
+            one = idle.pop()
+        except IndexError:
+            one = msgpack.Packer(default=default)
+        data: bytes = one.pack(value)
+        if len(data) < SMALL:
+            idle.append(one)
+        return data
+
     return packed
 
 

@@ -10,7 +10,8 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from itertools import count
+from itertools import chain, count, repeat
+from operator import itemgetter
 from typing import Any
 
 from impl.runtime.core.effects import Command, Failure, Result
@@ -31,6 +32,7 @@ LARGE_RUN = 1 << 20
 """Bytes of commands above which a run is cut: it becomes a part of one entry of a log, and of one message."""
 
 MOST_WAITING = 8192
+NAME = itemgetter(0)
 NO_AUTH = Failure("NOAUTH Authentication required.")
 
 
@@ -49,11 +51,13 @@ class Front:
     scripts: dict[bytes, Any] = field(default_factory=dict)
     numbers: "count[int]" = field(default_factory=lambda: count(1))
     names: frozenset[bytes] = frozenset()
+    plain: frozenset[bytes] = frozenset()
     addresses: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        """Know the names of the commands there are."""
+        """Know the names of the commands there are, and of those that go to the core with any others."""
         self.names = local.offered(self.protocol)
+        self.plain = (self.protocol.reads | self.protocol.writes).difference(self.protocol.alone, local.SPECIAL)
 
 
 class Connection(asyncio.Protocol):
@@ -118,11 +122,24 @@ class Connection(asyncio.Protocol):
 
     def _admit(self, commands: list[Command]) -> None:
         """Let commands wait for their turn, unless they are an HTTP request: then nothing of it is carried out."""
-        if any(name.upper() in local.ATTACKS for name in {command[0] for command in commands}):
+        names = set(map(NAME, commands))
+        if any(name.upper() in local.ATTACKS for name in names):
             self.end()
             self.abort()
-        else:
+        elif not self._at_once(commands, names):
             self._backlog.extend(commands)
+
+    def _at_once(self, commands: list[Command], names: set[bytes]) -> bool:
+        """The quick way: if nothing is before them, and they are one run, commands go to the core as they have come."""
+        free = self.trusted and self.queued is None and not (self._backlog or self._reads or self._paused or self.muted)
+        protocol = self.front.protocol
+        if not (free and 0 < len(commands) <= self._run and names <= self.front.plain):
+            return False
+        size = sum(map(len, chain.from_iterable(commands)))
+        if size >= LARGE_RUN or any(map(protocol.check, commands)):
+            return False
+        self._dispatch(tuple(commands), names.isdisjoint(protocol.writes), size)
+        return True
 
     def pause_writing(self) -> None:
         """The client does not read its replies: read no more of its commands."""
@@ -183,7 +200,7 @@ class Connection(asyncio.Protocol):
     def _dispatch(self, commands: tuple[Command, ...], reads: bool, size: int) -> None:
         def answer(results: Results) -> bytes:
             version = self.version
-            reply = b"".join([encode(result, version) for result in results])
+            reply = b"".join(map(encode, results, repeat(version)))
             self._run = min(2 * self._run, MOST_IN_RUN) if len(reply) < LARGE_REPLY else max(1, self._run // 8)
             return reply
 

@@ -37,6 +37,8 @@ class DataType:
 
     reads: ClassVar[frozenset[bytes]]
     writes: ClassVar[frozenset[bytes]]
+    compound: ClassVar[frozenset[bytes]] = frozenset()
+    """Commands that are not simply on the key that is their first argument: see `parts`."""
 
     def join(self, a: Any, b: Any) -> Any:
         """What is known by two replicas together."""
@@ -63,7 +65,7 @@ class DataType:
         raise NotImplementedError
 
     def parts(self, command: Command, items: Callable[[], Iterable[Item]]) -> Parts:
-        """What a client's command is on single keys; `items` gives all there are."""
+        """What a client's command is on single keys; `items` gives all there are. Only `compound` ones have several."""
         return (command,), FIRST
 
     def valid(self, data: Any) -> bool:
@@ -171,21 +173,30 @@ class Joined(Gossip):
         self, turn: Turn[State], commands: tuple[Command, ...], wall: int
     ) -> tuple[tuple[Result, ...], tuple[Item, ...]]:
         """The results of commands on what is known here, and what they change, which is written down."""
-        results, changes = [], list[Item]()
-        s, kind, actor = turn.s, self.kind_of(turn.s), turn.s.actor
-        for command in commands:
-            parts, together = self.kind.parts(command, turn.s.items)
-            found = []
-            for part in parts:
-                shard = s.shards.get(number := s.shard(key := part[1]), NONE)
-                result, more = kind.run(held := shard.get(key), actor, part, wall)
-                found.append(result)
-                if more is not None:
-                    s.put(number, shard.set(key, kind.load(more) if held is None else kind.merge(held, more)))
-                    changes.append((key, more))
-            results.append(together(found))
+        results, changes = list[Result](), list[Item]()
+        if self.kind.compound.isdisjoint(map(FIRST, commands)):
+            results = self.each(turn.s, commands, wall, changes)
+        else:
+            for command in commands:
+                parts, together = self.kind.parts(command, turn.s.items)
+                results.append(together(self.each(turn.s, parts, wall, changes)))
         self.write(turn, tuple(changes))
         return tuple(results), tuple(changes)
+
+    def each(self, s: State, commands: Iterable[Command], wall: int, changes: list[Item]) -> list[Result]:
+        """The results of commands on one key each. A shard is put back once, however many of them change it."""
+        results, touched, kind, actor = [], dict[int, Map[bytes, Any]](), self.kind_of(s), s.actor
+        for command in commands:
+            number = s.shard(key := command[1])
+            shard = touched[number] if number in touched else s.shards.get(number, NONE)
+            result, more = kind.run(held := shard.get(key), actor, command, wall)
+            results.append(result)
+            if more is not None:
+                touched[number] = shard.set(key, kind.load(more) if held is None else kind.merge(held, more))
+                changes.append((key, more))
+        for number, shard in touched.items():
+            s.put(number, shard)
+        return results
 
     def on_change(self, turn: Turn[State], sender: str, message: Change) -> None:
         """What another node knows."""

@@ -34,6 +34,7 @@ class Keyed(DataType):
     """What TYPE says."""
     usages: ClassVar[Mapping[bytes, Usage]]
     """The type's own commands."""
+    compound = frozenset(GENERAL) - {b"TYPE"}
 
     def __init_subclass__(cls) -> None:
         """Know which commands write."""

@@ -15,6 +15,7 @@ class Strings(Keyed):
     """One string under each key. A type says how it is `written`, and what is `shown`."""
 
     word = "string"
+    compound = Keyed.compound | {b"MGET", b"MSET"}
     usages = {
         b"GET": (1, 1, False),
         b"MGET": (1, None, False),
@@ -35,6 +36,8 @@ class Strings(Keyed):
 
     def answer(self, held: Any, actor: str, command: Command, now: int) -> tuple[Result, Any]:
         """What this replica knows."""
+        if len(command) == 3 and command[0] == b"SET":
+            return OK, self.written(held, actor, command[2], now)
         name, old = command[0], self.shown(held) if held else None
         if name == b"STRLEN":
             return len(old or b""), None
@@ -42,10 +45,9 @@ class Strings(Keyed):
             return old, None
         if name == b"GETDEL":
             return old, self.written(held, actor, None, now)
-        options = [word.upper() for word in command[3:]]
-        if options not in ([], [b"GET"]):
+        if name == b"SET" and [word.upper() for word in command[3:]] != [b"GET"]:
             return UNORDERED, None
-        return old if name == b"GETSET" or options else OK, self.written(held, actor, command[2], now)
+        return old, self.written(held, actor, command[2], now)
 
     def parts(self, command: Command, items: Callable[[], Iterable[Item]]) -> Parts:
         """MGET and MSET are several of GET and SET."""
@@ -58,7 +60,7 @@ class Strings(Keyed):
     def check(self, command: Command) -> str | None:
         """MSET wants pairs."""
         odd = command[0] == b"MSET" and len(command) % 2 == 0
-        return "ERR wrong number of arguments for 'mset' command" if odd else super().check(command)
+        return "ERR wrong number of arguments for 'mset' command" if odd else Keyed.check(self, command)
 
     def workload(self, random: Random) -> Command:
         """Few keys, so that writers meet."""

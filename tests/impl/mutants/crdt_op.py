@@ -8,7 +8,7 @@ from tests.impl.mutants.causal import SERVICE
 MUTANTS = (
     edited("keeps_the_greatest", ObservedRemoveMap, "effect", "(stamp, value)])", "(stamp, value)])[-1:]"),
     edited("deletes_unseen", ObservedRemoveMap, "effect", "tuple(unseen if", "tuple(() if"),
-    edited("removes_only_the_shown", ObservedRemoveMap, "written", "in held or ()", "in (held or ())[-1:]"),
+    edited("removes_only_the_shown", ObservedRemoveMap, "written", "held or ()", "(held or ())[-1:]"),
     edited("clock_goes_back", Causal, "deliver", "max(s.time, time)", "time"),
     *SERVICE,
 )

@@ -41,11 +41,11 @@ def remove_all_seen(shard: Shard, element: Any) -> tuple[Shard, Delta]:
     return orset.join(shard, delta), delta
 
 
-def add_once(shard: Shard, actor: str, element: Any) -> Any:
+def add_once(shard: Shard, actor: str, elements: Any) -> Any:
     """Adding what is there gives no fresh dot."""
-    if shard.dots(element):
-        return shard, min(shard.dots(element)), shard.dots(element)
-    return ORIGINAL_ADD(shard, actor, element)
+    if all(map(shard.dots, elements)):
+        return shard, [(one, min(shard.dots(one)), shard.dots(one)) for one in elements]
+    return ORIGINAL_ADD(shard, actor, elements)
 
 
 @property

@@ -5,7 +5,7 @@ its sender had delivered. Every node keeps a packet until all have it, and passe
 loss of its sender loses nothing that another node has seen. See specs/lib/causal_broadcast.pspec.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from operator import le
 from typing import Any, ClassVar
@@ -13,11 +13,11 @@ from typing import Any, ClassVar
 from immutables import Map
 
 from impl.runtime.core.codec import Codec
-from impl.runtime.core.effects import Peers, Request, Rewrite, Tick
+from impl.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
 from impl.runtime.core.packing import pack
 from impl.runtime.core.protocol import Protocol, Setup, Stepped
 from impl.runtime.core.turn import Core, Turn, timer, untimed
-from impl.runtime.services.joined import NONE, DataType
+from impl.runtime.services.joined import FIRST, NONE, DataType
 
 Vector = tuple[int, ...]
 """For each member, in their order, a number of its packets."""
@@ -131,22 +131,28 @@ class Causal(Core):
 
     def request(self, turn: Turn[State], event: Request) -> None:
         """Commands take effect here at once, and are answered when that is durable."""
-        s, results, made = turn.s, [], list[Packet]()
-        me = s.members.index(s.me)
-        for command in event.commands:
-            parts, together = self.kind.parts(command, s.data.items)
-            found = []
-            for part in parts:
-                result, operation = self.kind.run(s.data.get(part[1]), s.me, part, s.time + 1)
-                found.append(result)
-                if operation is not None:
-                    made.append((me, s.delivered, s.time + 1, part[1], operation))
-                    self.deliver(s, made[-1])
-            results.append(together(found))
+        s, results, made = turn.s, list[Result](), list[Packet]()
+        if self.kind.compound.isdisjoint(map(FIRST, event.commands)):
+            results = self.each(s, event.commands, made)
+        else:
+            for command in event.commands:
+                parts, together = self.kind.parts(command, s.data.items)
+                results.append(together(self.each(s, parts, made)))
         self.write(turn, made)
         for node in s.others if made else ():
             turn.send(node, Packets(tuple(made)))
         turn.reply(event.ticket, tuple(results), held=True)
+
+    def each(self, s: State, commands: Iterable[Command], made: list[Packet]) -> list[Result]:
+        """The results of commands on one key each."""
+        me, results = s.members.index(s.me), []
+        for command in commands:
+            result, operation = self.kind.run(s.data.get(command[1]), s.me, command, s.time + 1)
+            results.append(result)
+            if operation is not None:
+                made.append(packet := (me, s.delivered, s.time + 1, command[1], operation))
+                self.deliver(s, packet)
+        return results
 
     def ready(self, s: State, packet: Packet) -> bool:
         """Whether it is the next one of its sender, and nothing is missing before it."""
@@ -161,8 +167,9 @@ class Causal(Core):
             s.data = s.data.set(key, held)
         elif key in s.data:
             s.data = s.data.delete(key)
-        s.delivered = (*s.delivered[:sender], needs[sender] + 1, *s.delivered[sender + 1 :])
-        s.time = max(s.time, time)
+        delivered = list(s.delivered)
+        delivered[sender] = needs[sender] + 1
+        s.delivered, s.time = tuple(delivered), max(s.time, time)
         if len(s.members) > 1:
             s.kept = s.kept.set((sender, needs[sender]), packet)
 
