@@ -103,10 +103,10 @@ class VersionMapping(QuorumMapping):
 
     def restarted(self, walk: Walk, step: Step) -> None:
         """What the disk held has been seen."""
-        super().restarted(walk, step)
         for key in self.keys:
             seen = self.past(walk, key, context(step.after.held(key) or ()))
             walk.choose("the disk held it", Replica__seen=walk.cell("Replica.seen", self.site(key, step.node), seen))
+        super().restarted(walk, step)
 
     def has(self, walk: Walk, node: str, key: bytes, write: Any) -> bool:
         """Whether a node has seen a write."""

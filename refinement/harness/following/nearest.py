@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
+from collections.abc import Iterator
 
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.values import Atom, Rec
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Atom, Rec, Value
+from pyspec.model.interpreter.machine import Runner
 from refinement.harness.following.refiner import Refiner, Rejection
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Position, Walk
@@ -32,18 +36,27 @@ def nearest(mapping: ProtocolMapping, position: Position, rejection: Rejection) 
 def _searched(mapping: ProtocolMapping, position: Position, step: Step) -> list[str]:
     walk = Walk(mapping.abstract, position, mapping.free)
     refiner = Refiner(mapping)
-    view = mapping.view(walk, step.node, step.after)
+    try:
+        view = mapping.view(walk, step.node, step.after)
+    except Exception:  # noqa: BLE001  # the state that is rejected may be one that the mapping cannot read
+        return []
     me = mapping.atom(step.node) if mapping.role is not None else None
     best: tuple[tuple[int, int], list[str]] | None = None
     full = refiner.full(position)
     for runner in mapping.abstract.machine.runners:
-        for args in itertools.islice(mapping.abstract.machine.each_arguments(runner, full), TRIED):
+        for args in _arguments(mapping, runner, full):
             if runner.action.kind == "fault" or (me is not None and not _acts(me, args)):
                 continue
             found = _how_near(mapping, refiner, walk, runner.name, args, view)
             if best is None or found[0] < best[0]:
                 best = found
     return best[1] if best is not None else []
+
+
+def _arguments(mapping: ProtocolMapping, runner: Runner, state: State) -> Iterator[tuple[Value, ...]]:
+    """The first ones; none of a range that is too large to be listed."""
+    with contextlib.suppress(EvaluationError):
+        yield from itertools.islice(mapping.abstract.machine.each_arguments(runner, state), TRIED)
 
 
 def _acts(me: Atom, args: tuple[object, ...]) -> bool:

@@ -97,7 +97,11 @@ class QuorumMapping(JoinedMapping):
         }
 
     def restarted(self, walk: Walk, step: Step) -> None:
-        """A life of which nothing was durable is lived again."""
+        """A life of which nothing was durable is lived again. An answer that waited for a lost write never left."""
+        own = [one for one in walk.facts.get(("kept",), ()) if one[1][0].partition(".")[0] == step.node]
+        lost = {(key, write) for key, write in own if not self.has(walk, step.node, key, write)}
+        for name in [name for name in walk.facts if name[0] == "kept"] if lost else ():
+            walk.facts = walk.facts.set(name, walk.facts[name] - lost)
         for name in [name for name in walk.facts if name[1:3] == (step.node, step.after.life)]:
             walk.facts = walk.facts.delete(name)
 
@@ -105,8 +109,8 @@ class QuorumMapping(JoinedMapping):
         """A node tells all that it knows of a key, and a client what R nodes know, and W nodes have."""
         yield from self.born(step)
         if isinstance(step.event, Request):
-            kept = tuple([walk.facts.get(("kept", key), NOBODY) for key in self.keys])
-            walk.remember(("asked", *request(step)), (step.event.commands, kept))
+            walk.remember(("asked", *request(step)), step.event.commands)
+            walk.remember(("kept", *request(step)), walk.facts.get(("kept",), NOBODY))
         if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
             yield from self.compared(step, step.event.message)
         for effect in step.effects:
@@ -146,11 +150,11 @@ class QuorumMapping(JoinedMapping):
             holders = [node for node in self.nodes if self.has(walk, node, key, write)]
             if len(holders) < step.after.options.writes:
                 yield f"{step.node} acknowledges a write of {key!r} that only {holders} have"
-            walk.facts = walk.facts.set(("kept", key), walk.facts.get(("kept", key), NOBODY) | {write})
-        commands, kept = walk.facts["asked", *name]
+            walk.facts = walk.facts.set(("kept",), walk.facts.get(("kept",), NOBODY) | {(key, write)})
+        commands, kept = walk.facts["asked", *name], walk.facts["kept", *name]
         for command, result in zip(commands, reply.results, strict=True):
-            read = self.covered(walk, command[1], self.clock_of(result)) if command[0] == b"GET" else None
-            if read is not None and not kept[self.keys.index(command[1])] <= read:
+            read = self.covered(walk, command[1], self.clock_of(result)) if command[0] in (b"GET", b"GETSET") else None
+            if read is not None and not {write for key, write in kept if key == command[1]} <= read:
                 yield f"{step.node} answers {command} with {result}: that misses what was acknowledged before"
             if command[-1] in NO_CONTEXTS:
                 yield f"{step.node} answers {command} with {result}: that is no context"
