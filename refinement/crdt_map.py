@@ -6,10 +6,10 @@ which the node takes it at once: others may know some updates of a node and not 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-from impl.crdt_map import PROTOCOL, Maps, Row
+from impl.crdt_map import PROTOCOL, Held, Maps, Row
 from impl.runtime.core.effects import Request
 from impl.runtime.services.joined import State
 from pyspec.model.data.values import Atom, Map, Rec
@@ -102,6 +102,19 @@ class MapMapping(HashesMapping):
             walk.facts = walk.facts.set((key, row.field, row.actor, row.updates), (row.added, text))
             walk.take("increment", giver, frozenset({field}))
             walk.take("merge_from", me, giver)
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Also what fields show."""
+        yield from super().demands(walk, step)
+        yield from (f"{step.node} {wrong}" for _, held in step.after.items() for wrong in self.misread(held))
+
+    def misread(self, held: Held) -> Iterator[str]:
+        """A field shows the value that was set last, with the increments that are not undone."""
+        for field, shown in (self.kind.shown(held) or {}).items():
+            rows = sorted(held[field], key=lambda row: (bool(row.at), row.stamp, row.actor))
+            text, added = rows[-1].text or b"0", sum(row.added - row.less for row in rows)
+            if shown != (b"%d" % (int(text) + added) if text.lstrip(b"-").isdigit() else text):
+                yield f"shows {shown!r} for {rows}"
 
     def know(self, walk: Walk, role: str, who: Atom, rows: Iterable[tuple[bytes, Row]]) -> None:
         """Somebody knows these rows, and nothing else."""

@@ -8,8 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from impl import galera as code
-from impl.galera import DEADLOCK, Database, Pause, State, WriteSet
+from impl.galera import DEADLOCK, NOT_PRIMARY, PROTOCOL, Database, Pause, State, WriteSet
 from impl.multi_paxos import Alive
 from impl.runtime.core.effects import Changed, Command, Request, Tick
 from impl.runtime.simulator.world import Bounds
@@ -26,11 +25,11 @@ ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
 class GaleraMapping(ListClients, OrderedMapping):
     """The mapping. Its fact `after` has each write set, the specification's verdict, and the rows that follow."""
 
-    protocol, alone, deep = code.PROTOCOL, code.PROTOCOL.alone, frozenset()
+    protocol, alone, deep = PROTOCOL, PROTOCOL.alone, frozenset()
     spec, role, crash, length, isolation = "galera.pspec", "Node", "crash", "MAX", "snapshot-isolation"
     sizes = {"Node": 3, "Row": len(ROWS), "Trx": 64, "MAX": 64, "Node.crashes": 1 << 20, "capacity set": 1 << 16}
     symmetric, hurried = False, {"window": 3, "retries": 1, "fc_limit": 2}
-    unusual = (*OrderedMapping.unusual, {"sync_wait": True})
+    unusual, limits = ((*some, {"sync_wait": True}) for some in (OrderedMapping.unusual, OrderedMapping.limits))
     watched = frozenset({"equal_at_equal_seqno", "order_only_grows"})
     elsewhere = dict.fromkeys(("begin", "replicate", "roll_back"), "a transaction runs in one step: `arrive`")
 
@@ -99,13 +98,15 @@ class GaleraMapping(ListClients, OrderedMapping):
         message, options = getattr(step.event, "message", None), step.after.options
         if (pause := isinstance(message, Pause)) or step.event is None or isinstance(step.event, Tick):
             walk.facts = walk.facts.set(("paused", step.node), pause)
+        if isinstance(step.event, Tick) and step.after.paused >= step.before.paused > 0:
+            yield f"the pause of {step.node} comes no nearer to its end"
         lag = message.executed - step.after.executed if isinstance(message, Alive) else 0
         if (options.fc_limit < lag <= options.keep_entries) != any(sent(step, Pause)):
             yield f"{step.node} is {lag} write sets behind; flow control begins above {options.fc_limit}"
         alone = walk.facts.get(("alone", step.node), 0) * (getattr(step.event, "sender", step.node) == step.node)
         walk.facts = walk.facts.set(("alone", step.node), alone + isinstance(step.event, Tick))
         outside = isinstance(step.event, Request) and (not step.before.orderer or alone > 2 * options.election_ticks)
-        if outside and [reply.results[0] for reply in replies(step)] != [code.NOT_PRIMARY]:
+        if outside and [reply.results[0] for reply in replies(step)] != [NOT_PRIMARY]:
             yield f"{step.node} serves a client outside the primary component"
 
     def true(self, walk: Walk, seqno: int, ws: WriteSet | None, told: Any, commands: Any, least: int) -> bool:

@@ -35,17 +35,13 @@ class PaxosMapping(OrderedMapping):
     hurried = {"window": 3}
     options = {**OrderedMapping.options, **hurried}
 
-    def __init__(self) -> None:
-        self._numbers: dict[Entry, int] = {}
-
     def ballot(self, ballot: Ballot) -> int | None:
         """Rounds and nodes as one number."""
         return len(self.nodes) * (ballot[0] - 1) + self.nodes.index(ballot[1]) if ballot[0] else None
 
     def command(self, entry: Entry) -> Value:
-        """Every entry is its own value, as long as there are enough; a no-op is none."""
-        number = self._numbers.setdefault(entry, len(self._numbers)) % self.size("Value")
-        return None if entry.kind == Kind.NOOP else self.abstract.atom("Value", f"Value{number + 1}")
+        """A no-op is none."""
+        return None if entry.kind == Kind.NOOP else self.value(entry)
 
     def vote(self, vote: Vote | None) -> Value:
         """A vote in a slot."""
@@ -116,7 +112,7 @@ class PaxosMapping(OrderedMapping):
         """A leader counts what was said in its ballot, and lets reads go on once a majority has heard of it since."""
         yield from super().demands(walk, step)
         s, m = step.after, getattr(step.event, "message", None)
-        stale = isinstance(m, code.Heard) and m.ballot != s.ballot and s.heard is not step.before.heard
+        stale = isinstance(m, code.Heard | Accepted | Promise) and m.ballot != s.ballot and s != step.before
         if stale or (s.leads and not step.before.leads and (step.before.heard or step.before.accepted)):
             yield f"{step.node} counts for ballot {s.ballot} what was said in another: {s.heard}, {s.accepted}"
         if isinstance(step.event, Receive) and isinstance(m, Ask) and step.before.leads:

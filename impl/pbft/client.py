@@ -11,19 +11,16 @@ The connections are those of redis-py. An operation that is sent again takes eff
 
 import threading
 import time
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from typing import Any, Protocol
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from impl.runtime.core.effects import Command
-from impl.runtime.core.packing import pack
-from impl.runtime.core.signing import CURVE, PrivateKey, name_of, signature_of
-from impl.runtime.services.signed.clients import SIGNED
+from impl.runtime.core.signing import CURVE, PrivateKey
+from impl.runtime.services.signed.clients import believed, request
 from impl.runtime.services.signed.members import MEMBERS
-from impl.runtime.services.signed.messages import Operation
 from impl.runtime.services.timeless import STORE
 
 PAUSE = 0.2
@@ -39,18 +36,6 @@ class Node(Protocol):
 
 class Undecided(Exception):
     """Too few replicas agreed on an answer in time. The operation may have taken effect, or may still."""
-
-
-def request(key: PrivateKey, number: int, commands: tuple[Command, ...]) -> Command:
-    """Commands as an operation under a client's signature. Each number is larger than the client's last."""
-    plain = Operation(name_of(key.public_key()), b"", number, pack(commands))
-    return (SIGNED, plain.by.encode(), b"%d" % number, plain.data, signature_of(key, plain))
-
-
-def believed(answers: Iterable[Any], replicas: int) -> Any:
-    """The answer that f + 1 of the replicas give, or None."""
-    ((answer, count), *_) = [*Counter(answers).most_common(1), (None, 0)]
-    return answer if count >= (replicas - 1) // 3 + 1 else None
 
 
 class Call:

@@ -5,78 +5,25 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from random import Random
 from typing import Any
 
-from impl.pbft.client import believed, request
 from impl.pbft.core import PrePrepare
-from impl.runtime.core.effects import Command, Result, commands_of
-from impl.runtime.services.signed.clients import SIGNED, operation_of
+from impl.runtime.services.signed.clients import operation_of, request
 from impl.runtime.services.signed.messages import Commit, Prepare
 from impl.runtime.simulator.world import Bounds
-from refinement.harness.services import histories
-from refinement.harness.ways import redis_model
+from refinement.harness.services.signed import mark
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
-from refinement.pbft.steps import PbftSteps, mark
+from refinement.pbft.steps import PbftSteps
 
 
-class PbftMapping(histories.StoreClients, PbftSteps):
+class PbftMapping(PbftSteps):
     """The mapping."""
 
     coarse = (Numbers, Checkpoints, Handover)
-    others = (5, 6)
     options = {"checkpoint": 6, "patience": 8, "status_ticks": 2, "give_up_ticks": 60}
-    unusual = ({"checkpoint_bytes": 40},)
-    limits = ({"checkpoint_bytes": 20}, {"most_clients": 1}, {"most_waiting": 2})
     calm = 8.0
-    alone = frozenset({SIGNED})
     deep = frozenset({"views", "deposed"})
-
-    def resized(self, count: int) -> dict[str, Any]:
-        """Of six nodes two are spares."""
-        spares = 2 if count == 6 else 0
-        return super().resized(count - spares) | {"options": {**self.options, "spares": spares}}
-
-    def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
-        """A spare may never have got a seat."""
-        return super().live_questions(history, nodes[: len(nodes) - self.options.get("spares", 0)])
-
-    def replicated(self, state: Any) -> Any:
-        """How much is executed, and the stable checkpoint."""
-        return state.replica.applied, state.low
-
-    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
-        """In the end the replicas work in one view, have executed the same, and those who ask are answered."""
-        yield from histories.counted(history)
-        members = max(states.values(), key=lambda state: len(state.handovers)).members
-        states = {node: state for node, state in states.items() if node in members}
-        for node, s in states.items():
-            spare = len(s.replica.replaced) < s.options.spares
-            asking = s.calls and all(s.ticks - call.since < 40 for call in s.calls)
-            if spare and {*s.evidence} & {*members} - {*s.replica.replaced} and not asking:
-                yield f"{node} has evidence and a spare, and no replacement comes of it"
-        if len({state.replica for state in states.values()}) != 1:
-            yield "the replicas still differ long after the last fault"
-        yield from histories.served_in_the_end(history, states, seconds)
-
-    def workload(self, random: Random) -> Command:
-        """One counter."""
-        return (random.choice((b"INCR", b"GET")), b"counter")
-
-    def liars(self) -> int:
-        """f of 3f + 1."""
-        return (len(self.nodes) - 1) // 3
-
-    def signed(self, client: str, command: Command) -> Command:
-        """An operation of a client from outside."""
-        return request(self.signing.private(client), 1, commands_of(command))
-
-    def believed(self, answers: dict[str, tuple[Result, ...]]) -> tuple[Result, ...] | None:
-        """f + 1 equal answers."""
-        sure = [results for results in answers.values() if not redis_model.unserved(results[0])]
-        found = believed(sure, len(self.nodes))
-        return None if found is None else found[0]
 
     def walks(self) -> tuple[Bounds, ...]:
         """Everything in any order; few faults, so that much is executed."""

@@ -19,6 +19,7 @@ from impl.runtime.core.signing import Keys, Signed, digest, public_key
 from impl.runtime.services.signed.clients import SIGNED
 from impl.runtime.services.signed.members import command_of
 from impl.runtime.services.signed.messages import Committed, Evidence, Operation, Stable, Vote
+from refinement.harness.following.refiner import Rejection
 from refinement.harness.mapping import Step
 from refinement.pbft import proofs
 
@@ -39,8 +40,10 @@ def demands(step: Step) -> Iterator[str]:
     for number in range(TRIES.get(type(event.message), seed % SELDOM == 0)):
         forged = replace(event, message=Forger(s.keys, s.members, Random(seed + number)).message(event.message))
         with suppress(ValueError):  # by which a core refuses a message
-            for problem in proofs.beliefs(Step(step.node, forged, s, *PROTOCOL.step(s, forged))):
-                yield f"given a forged {type(forged.message).__name__} instead, {problem}"
+            aside = Step(step.node, forged, s, *PROTOCOL.step(s, forged))
+            for problem in proofs.beliefs(aside):  # with this step, so that the report shows the code that believes it
+                title = f"given a forged {type(forged.message).__name__} instead, {problem}"
+                raise Rejection("demand", title, step=aside)
 
 
 class Forger:

@@ -8,15 +8,12 @@ hold a client's operation a second time, without effect.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from functools import lru_cache
 from typing import Any
 
 from impl import pbft as code
 from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange, proposals
 from impl.runtime.core.effects import Persist, Reply
-from impl.runtime.core.signing import digest
 from impl.runtime.services.signed.messages import (
-    NULL,
     Checkpoint,
     Commit,
     Committed,
@@ -27,7 +24,8 @@ from impl.runtime.services.signed.messages import (
 )
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.data.values import Map as Cells
-from refinement.harness.mapping import ProtocolMapping, Step, View
+from refinement.harness.mapping import Step, View
+from refinement.harness.services.signed import SignedMapping, mark
 from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Walk
 from refinement.pbft import forgeries, proofs, staged
@@ -44,11 +42,7 @@ SPEAKS_FOR: Mapping[type, frozenset[str]] = {
 }
 
 
-mark = lru_cache(maxsize=1 << 12)(digest)
-"""The digest of an operation."""
-
-
-class PbftSteps(ProtocolMapping):
+class PbftSteps(SignedMapping):
     """The mapping."""
 
     protocol = code.PROTOCOL
@@ -76,19 +70,6 @@ class PbftSteps(ProtocolMapping):
         return Abstract(SPECS / self.spec, self.model, sizes, unwatched, {"primary": Cells(turns)}, hears)
 
     # ------------------------------------------------------------------------------------------- the state
-
-    def request(self, walk: Walk, operation: Operation) -> Value:
-        """Every operation is its own request, as long as there are enough; the null request is none."""
-        return None if operation == NULL else self.named(walk, mark(operation))
-
-    def named(self, walk: Walk, name: bytes) -> Value:
-        """The request with a digest."""
-        if name == mark(NULL):
-            return None
-        if ("request", name) not in walk.facts:
-            known = walk.facts.get(("requests",), 0)
-            walk.facts = walk.facts.set(("requests",), known + 1).set(("request", name), known % self.size("Request"))
-        return self.abstract.atom("Request", f"Request{walk.facts['request', name] + 1}")
 
     def log(self, walk: Walk, node: str, variable: str, low: int, entries: dict[int, tuple[int, Operation]]) -> Cells:
         """What a replica has for each number; what it has forgotten is what it was."""
@@ -222,19 +203,9 @@ class PbftSteps(ProtocolMapping):
             walk.facts = walk.facts.set(("views", vote.number), views | {vote.view})
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
-        """All replicas are the same after the same numbers; evidence is against faulty ones."""
-        done = step.after.replica
+        """What is believed has its proof."""
         yield from (*proofs.demands(step), *forgeries.demands(step), *staged.demands(step)) if step.before else ()
-        if walk.remember(("replica", done.applied), done) != done:
-            yield f"{step.node} is not what another node was after {done.applied} operations"
-        if step.before is not None and done.applied < step.before.replica.applied:
-            yield f"{step.node} goes back from {step.before.replica.applied} operations to {done.applied}"
-        for client, (number, results) in done.clients.items():
-            if walk.remember(("answer", client, number), results) != results:
-                yield f"{step.node} has executed operation {number} of {client} once more"
-        wrong = sorted(set(step.after.evidence) - self.faulty)
-        if wrong:
-            yield f"{step.node} holds {', '.join(wrong)} for faulty, which is not"
+        yield from super().demands(walk, step)
         if max(step.after.accepted, default=0) > step.after.low + 2 * step.after.options.checkpoint:
             yield f"{step.node} accepts {max(step.after.accepted)}, above its high watermark"
 

@@ -49,6 +49,8 @@ def gathered(walk: Walk, step: Step) -> Iterator[str]:
     received = step.after.received
     if received is None or (step.before is not None and received == step.before.received):
         return
+    if received[0].index <= step.after.commit:
+        yield f"{step.node} gathers the snapshot at {received[0].index}, though it has committed {step.after.commit}"
     header, data = received[0], b"".join(received[1])
     whole: bytes | None = walk.facts.get(("machine", header.index))
     if whole is not None and data != whole[: len(data)]:

@@ -16,6 +16,7 @@ def demands(walk: Walk, step: Step) -> Iterator[str]:
     """Everything that is wrong with a step, as far as clients are concerned."""
     yield from confirmed(walk, step)
     yield from kept_waiting(step)
+    yield from indexed(step)
     s = step.after
     entries = [*map(machine.ordered, s.log.between(max(step.before.applied, s.log.base) + 1, s.applied))]
     decided = len(walk.get("decided")) if isinstance(step.event, Request) else 0
@@ -39,6 +40,14 @@ def confirmed(walk: Walk, step: Step) -> Iterator[str]:
             if 2 * len(sure) <= len(voters):
                 yield f"{node} lets a read of {effect.to} go on; of {voters} only {sure} have obeyed since"
     yield from rounds(walk, step)
+
+
+def indexed(step: Step) -> Iterator[str]:
+    """Only a leader that has committed an entry of its term knows how far the log is committed."""
+    s = step.after
+    fixed = [read.index for read in s.reads if read.index is not None]
+    if fixed and s.role == LEADER and s.log.term_at(s.commit) != s.term:
+        yield f"{step.node} fixes {fixed} for reads before it has committed an entry of term {s.term}"
 
 
 def rounds(walk: Walk, step: Step) -> Iterator[str]:

@@ -1,30 +1,21 @@
-"""How impl/redlock/client.py, in its `world`, reads as specs/redlock.pspec; and real clients of real masters."""
+"""How impl/redlock/client.py, in its `world`, reads as specs/redlock.pspec."""
 
-import contextlib
-import time
-from collections.abc import Iterator, Mapping
-from itertools import pairwise
-from typing import Any
+from collections.abc import Iterator
 
-import redis
-from redis.backoff import NoBackoff
-from redis.retry import Retry
-
-from impl.redlock.client import Redlock
 from impl.runtime.core.effects import Note, Nudge
-from impl.runtime.processes.plan import parse_address
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Walk
 from refinement.redlock import rehearsal
+from refinement.redlock.live import Contenders
 from refinement.redlock.world import CLIENTS, DRIFT, MASTERS, TTL, WORLD, State
 
 CLIENT = tuple(Atom("Client", place, f"Client{place + 1}") for place in range(CLIENTS))
 MASTER = tuple(Atom("Master", place, f"Master{place + 1}") for place in range(MASTERS))
 
 
-class RedlockMapping(ProtocolMapping):
+class RedlockMapping(Contenders, ProtocolMapping):
     """The mapping."""
 
     protocol, spec, nodes, clustered = WORLD, "redlock.pspec", ("n1",), False
@@ -120,24 +111,6 @@ class RedlockMapping(ProtocolMapping):
             "lease": (("request 0", 4), ("reacquire 0", 1), ("release 0", 1), ("tick", TTL)),
         }
         return {name: Bounds(self.nodes, some) for name, some in orders.items()}
-
-    def live_call(self, addresses: Mapping[str, str]) -> str:
-        """Try for the lock: from when to when it was held."""
-        options: dict[str, Any] = {"socket_timeout": 0.1, "retry": Retry(NoBackoff(), 0)}
-        with contextlib.ExitStack() as stack:
-            masters = [stack.enter_context(redis.Redis(*parse_address(one), **options)) for one in addresses.values()]
-            lock, held = Redlock(masters, "job", 0.5, blocking=False), ""
-            with contextlib.suppress(redis.exceptions.LockError), lock:
-                begin = time.monotonic()
-                time.sleep(0.05)
-                held = f"{begin} {min(time.monotonic(), lock.valid_until)}" if begin < lock.valid_until else ""
-        return held
-
-    def live_problems(self, history: list[Any]) -> list[str]:
-        """Mutual exclusion."""
-        held = sorted(tuple(map(float, seen.result.split())) for seen in history if seen.result)
-        both = [f"two clients hold the lock for {a[1] - b[0]:.3f} s" for a, b in pairwise(held) if b[0] < a[1]]
-        return both[:1] if held else ["nobody has got the lock"]
 
 
 MAPPING = RedlockMapping()

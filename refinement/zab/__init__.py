@@ -8,25 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from random import Random
 from typing import Any
 
 from impl import zab as code
-from impl.runtime.core.effects import Command, Receive
-from impl.runtime.services import tree
-from impl.runtime.services.sessions import Entry
+from impl.runtime.core.effects import Receive
 from impl.runtime.simulator.world import Bounds
 from impl.zab import Ack, AckEpoch, NewEpoch, Propose, State
-from pyspec.model.data.values import Value
 from refinement.harness.mapping import Step, View
-from refinement.harness.services.ordered import OrderedMapping
+from refinement.harness.services.tree import TreeMapping
 from refinement.harness.specification.walk import Walk
 from refinement.zab.epochs import Epochs
 
 ONCE = (("campaign", 1),)
 
 
-class ZabMapping(OrderedMapping):
+class ZabMapping(TreeMapping):
     """The mapping."""
 
     protocol = code.PROTOCOL
@@ -46,20 +42,8 @@ class ZabMapping(OrderedMapping):
     )
     elsewhere = {"elect": "promises come one by one", "write_epoch": "an epoch is written with its history"}
     hurried = {"window": 3}
-    options = {**OrderedMapping.options, **hurried}
+    options = {**TreeMapping.options, **hurried}
     deep = frozenset({"elections", "small"})
-
-    def __init__(self) -> None:
-        self._numbers: dict[Entry, int] = {}
-
-    def keys(self, value: Any) -> Any:
-        """They stand beside the tree."""
-        return value.first
-
-    def command(self, entry: Entry) -> Value:
-        """Every entry is its own value, as long as there are enough."""
-        number = self._numbers.setdefault(entry, len(self._numbers)) % self.size("Value")
-        return self.abstract.atom("Value", f"Value{number + 1}")
 
     def kept(self, node: str, state: Any) -> View:
         """Promise, epoch and history are on the disk, and the snapshot."""
@@ -93,17 +77,13 @@ class ZabMapping(OrderedMapping):
         added = dict(self.executed(step)) | dict(s.tail)
         if s.leads:
             for place in range(before.length + 1, s.length + 1):
-                walk.take("request", me, self.command(added[self.place(place)]))
+                walk.take("request", me, self.value(added[self.place(place)]))
         if (walk.get("source", me), walk.get("length", me)) != (s.epoch, s.length):
             walk.take("store", me, s.epoch, self.place(s.length))
         if s.epoch and walk.get("acked", (me, s.epoch)) != s.length:
             walk.take("acknowledge", me, s.epoch, s.length)
         if s.executed > max(before.executed, walk.facts.get(("most",), 0)):  # else it was delivered in an earlier epoch
             walk.take("deliver", me, s.epoch, s.executed)
-
-    def workload(self, random: Random) -> Command:
-        """Clients of both kinds."""
-        return tree.random_command(random) if random.random() < 0.3 else super().workload(random)
 
     def promised(self, walk: Walk, step: Step) -> None:
         """To this node itself, to another one that still wants to lead, or to nobody who could use it."""
@@ -129,21 +109,16 @@ class ZabMapping(OrderedMapping):
             walk.take("restart", me)
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
-        """The history is the beginning of what the leader of its epoch has broadcast. Above it, ephemeral nodes have a
-        session (specs/zookeeper_sessions.pspec)."""
+        """The history is the beginning of what the leader of its epoch has broadcast."""
         s = step.after
         if step.before is None or s.tail is not step.before.tail:
             broadcast = walk.get("broadcast", s.epoch)
             for place, entry in s.tail.items():
-                if broadcast[place - 1].value != self.command(entry):
+                if broadcast[place - 1].value != self.value(entry):
                     yield f"{step.node} has something else in place {place} than the leader of epoch {s.epoch}"
         for node, upto in s.acked.items():
             if (told := walk.get("acked", (self.atom(node), s.epoch))) is None or upto > told:
                 yield f"{step.node} believes that {node} has acknowledged {upto} of epoch {s.epoch}, not {told}"
-        znodes = s.copy.replica.value.second
-        owned = {path: node.owner for path, node in znodes.nodes.items() if node.owner}
-        if owned != {path: number for number, session in znodes.sessions.items() for path in session.nodes}:
-            yield f"{step.node} has ephemeral nodes {owned}, which are not those of its sessions"
         yield from super().demands(walk, step)
 
     def worlds(self) -> dict[str, Bounds]:

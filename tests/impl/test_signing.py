@@ -5,10 +5,9 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from impl.pbft.client import believed, request
 from impl.runtime.core.signing import CURVE, Keys
 from impl.runtime.processes import certs
-from impl.runtime.services.signed.clients import operation_of
+from impl.runtime.services.signed.clients import believed, operation_of, request
 from impl.runtime.services.signed.messages import Commit, Prepare
 
 

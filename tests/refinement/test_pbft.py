@@ -7,12 +7,11 @@ from random import Random
 
 import pytest
 
-from impl.pbft.client import request
 from impl.pbft.core import Prepared, PrePrepare, ViewChange
 from impl.runtime.core.effects import Receive
 from impl.runtime.core.protocol import Setup
 from impl.runtime.core.signing import Keys, digest
-from impl.runtime.services.signed.clients import operation_of
+from impl.runtime.services.signed.clients import operation_of, request
 from impl.runtime.services.signed.messages import Checkpoint, Operation, Prepare, Stable
 from impl.runtime.services.signed.replica import Replica, dump
 from impl.runtime.services.timeless import STORE
@@ -56,7 +55,7 @@ def test_simulated_clusters_take_steps_of_the_specification() -> None:
     ("name", "kind", "title"),
     [
         ("quorum_of_2f", "step", "prepare(1) is not possible"),
-        ("no_third_phase", "demand", "believes without proof"),
+        ("no_third_phase", "step", "execute("),
         ("forgets_prepared", "message", "sends ViewChange"),
         ("ignores_view_changes", "demand", "would accept"),
         ("keeps_voting", "step", "the states differ"),

@@ -178,7 +178,7 @@ def test_processes_share_a_campaign() -> None:
     )
     for done in (alone, shared):
         assert done.exit_code == 0 and json.loads(done.stdout)["verdict"] == "unknown"
-    assert json.loads(shared.stdout)["runs"]["walks"] > 0
+    assert json.loads(shared.stdout)["runs"]["episodic walks"] > 0
 
 
 def test_a_process_that_dies_is_no_result() -> None:

@@ -328,7 +328,7 @@ def clock_at_start(bounds: Bounds, node: str) -> int:
 def _boot(world: World, node: str) -> tuple[World, tuple[Step, ...]]:
     setup = Setup(node, world.bounds.nodes, dict(world.bounds.options))
     nodes, crashes = world.bounds.nodes, world.bounds.crashes - world.left["crash"]
-    number = 1 + nodes.index(node) + len(nodes) * crashes  # each life has its own
+    number = 1 + nodes.index(node) + len(nodes) * (crashes * 617 % 1009)  # each life has its own, in no order
     clock = clock_at_start(world.bounds, node)
     state, effects = world.protocol.boot(setup, world.machines[node].durable, clock, number)
     machine = replace(world.machines[node], state=state, key=Key(world.protocol.canonical(state)))

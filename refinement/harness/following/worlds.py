@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from random import Random
 from typing import Any
 
@@ -30,16 +30,16 @@ class Place:
 
 
 class Judged:
-    """A small world with the judge at its side."""
+    """A small world with the judge at its side, `without` some invariants."""
 
-    def __init__(self, mapping: ProtocolMapping, bounds: Bounds) -> None:
+    def __init__(self, mapping: ProtocolMapping, bounds: Bounds, without: frozenset[str] = frozenset()) -> None:
         self.mapping = mapping.of(len(bounds.nodes))
         if bounds.faulty:
             self.mapping = with_liars(self.mapping, frozenset(bounds.faulty), 0, Habits(1, silent=1.0))
         self.bounds = bounds
         if self.mapping.abstract.links and not bounds.ordered:
             raise ValueError(f"{self.mapping.spec} has a network fifo: its worlds must be ordered")
-        self.refiner = Refiner(self.mapping, dict(bounds.options))
+        self.refiner = Refiner(self.mapping, dict(bounds.options), without)
 
     def start(self) -> Place:
         """Every node has just started for the first time."""
@@ -272,14 +272,31 @@ def walk(
     never: Jam | None = None,
 ) -> Walked:
     """Take choices by number, each from those there are, until the numbers, the choices or the steps run out."""
+    return walk_by(judged, by_numbers(numbers, weights, jammed, never), most)
+
+
+Chooser = Callable[[World], Choice | None]
+"""Gives the next choice of a walk; None ends it."""
+
+
+def by_numbers(
+    numbers: Iterator[int], weights: Weights, jammed: Iterator[Jam | None] | None, never: Jam | None
+) -> Chooser:
+    """Each number stands for one of the choices that are left."""
+
+    def choose(world: World) -> Choice | None:
+        number, jam = next(numbers, None), next(jammed, None) if jammed is not None else None
+        return None if number is None else pick(reachable(small.choices(world), never, jam), weights, number)
+
+    return choose
+
+
+def walk_by(judged: Judged, choose: Chooser, most: int) -> Walked:
+    """Take at most so many choices."""
     found = Walked([], [])
     try:
         place = judged.start()
-        for number in numbers:
-            jam = next(jammed, None) if jammed is not None else None
-            choice = pick(reachable(small.choices(place.world), never, jam), weights, number)
-            if choice is None or len(found.choices) >= most:
-                break
+        while len(found.choices) < most and (choice := choose(place.world)) is not None:
             found.choices.append(choice)
             place, steps = judged.take(place, choice)
             found.steps += [(float(len(found.choices)), step) for step in steps]
@@ -299,13 +316,15 @@ def random_numbers(random: Random) -> Iterator[int]:
         yield random.getrandbits(30)
 
 
-def follow(judged: Judged, choices: list[Choice]) -> Walked:
-    """Take these choices, leaving out those that are not there."""
+def follow(judged: Judged, choices: list[Choice], loosely: bool = False) -> Walked:
+    """Take these choices, leaving out those that are not there. `loosely`: a like message may stand in."""
     found = Walked([], [])
     try:
         place = judged.start()
-        for choice in choices:
-            if choice in small.choices(place.world):
+        for wanted in choices:
+            options = small.choices(place.world)
+            choice = wanted if wanted in options else _likest(wanted, options) if loosely else None
+            if choice is not None:
                 found.choices.append(choice)
                 place, steps = judged.take(place, choice)
                 found.steps += [(float(len(found.choices)), step) for step in steps]
@@ -315,3 +334,19 @@ def follow(judged: Judged, choices: list[Choice]) -> Walked:
         found.choices.pop()
     found.rejection = found.rejection or whole_run(judged.mapping, (step for _, step in found.steps))
     return found
+
+
+def _likest(wanted: Choice, options: list[Choice]) -> Choice | None:
+    """Of the messages of the same kind on the same link the one with most equal fields; of those the latest."""
+    if not isinstance(wanted, Deliver):
+        return None
+    way = (wanted.source, wanted.target, type(wanted.message), wanted.keep)
+    same = [
+        one for one in options if type(one) is Deliver and (one.source, one.target, type(one.message), one.keep) == way
+    ]
+    names = [one.name for one in fields(wanted.message)]
+
+    def equal(one: Deliver) -> int:
+        return sum([getattr(one.message, name) == getattr(wanted.message, name) for name in names])
+
+    return max(reversed(same), key=equal, default=None)

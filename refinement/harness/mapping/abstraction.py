@@ -65,7 +65,7 @@ class Abstraction:
     hears: ClassVar[bool] = True
     """Whether properties about messages are evaluated on the way. Where `free` is empty, they follow from the steps."""
     costly: ClassVar[frozenset[str]] = frozenset()
-    """Invariants that cost too much in long runs: in simulations they are not evaluated."""
+    """Invariants that cost too much in long runs: they are evaluated in worlds, and in some walks."""
     live_sizes: ClassVar[Mapping[str, object]] = {}
     """Sizes, where the traces of real processes need larger ones."""
     live_unwatched: ClassVar[frozenset[str]] = frozenset()

@@ -17,6 +17,7 @@ from impl.runtime.services.copies import ENTRY_BYTES, Part
 from impl.runtime.services.ordered import Answer, State
 from impl.runtime.services.sessions import Entry, Replica
 from impl.runtime.simulator.world import Bounds
+from pyspec.model.data.values import Atom
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.services import gateway, histories
 from refinement.harness.specification.abstract import Beyond
@@ -32,7 +33,7 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
 
     options = {"compact_entries": 30, "keep_entries": 8, "chunk_bytes": 400, "give_up_ticks": 30}
     unusual: ClassVar[tuple[Mapping[str, Any], ...]] = ({"small_bytes": 0}, {"compact_bytes": 300}, SHORT_LOGS)
-    limits = ({"most_pending": 2}, {"keep_entries": 0})
+    limits: ClassVar[tuple[Mapping[str, Any], ...]] = ({"most_pending": 2}, {"keep_entries": 0})
     calm = 6.0
     steps_down = hands_over = True
     others = (4, 5)
@@ -43,6 +44,14 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
     hurried: ClassVar[Mapping[str, Any]] = {}
     """Options of the protocol's own with which much happens in a walk."""
     deep = frozenset({"small"})
+
+    def __init__(self) -> None:
+        self._numbers: dict[Entry, int] = {}
+
+    def value(self, entry: Entry) -> Atom:
+        """Every entry is its own element of the sort Value, as long as there are enough."""
+        number = self._numbers.setdefault(entry, len(self._numbers)) % self.size("Value")
+        return self.abstract.atom("Value", f"Value{number + 1}")
 
     def place(self, number: int) -> int:
         """A place in the order, as far as the specification's reaches."""

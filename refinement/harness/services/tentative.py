@@ -48,6 +48,9 @@ class TentativeMapping(OrderedMapping):
             was = step.before.tail.get(kept.applied)
             if was and kept.applied > s.executed and s.tail.get(kept.applied) != was:
                 yield f"{step.node} has undone entry {kept.applied}, and keeps the machine that it has led to"
+        for place in s.owed if step.before else ():
+            if place > s.executed and place in step.before.tail and s.tail.get(place) != step.before.tail[place]:
+                yield f"{step.node} has undone entry {place}, and its client still waits for the answer to it"
         if isinstance(step.event, Request):
             walk.facts = walk.facts.set(("asked", step.node, step.event.ticket), step)
         for reply in replies(step):

@@ -1,4 +1,4 @@
-"""Campaigns: random and steered walks, Hypothesis, and simulated clusters, in turn, until time is up."""
+"""Campaigns: random, episodic and steered walks, Hypothesis, and simulated clusters, in turn, until time is up."""
 
 from __future__ import annotations
 
@@ -15,7 +15,9 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import seed as hypothesis_seed
 from hypothesis import strategies as st
 
+from impl.runtime.simulator.world import Bounds
 from refinement.harness.following import worlds
+from refinement.harness.following.episodes import Episodes
 from refinement.harness.following.liars import perhaps_with_liars
 from refinement.harness.following.refiner import Rejection
 from refinement.harness.following.scenario import Outcome, Scenario, run
@@ -29,6 +31,8 @@ from refinement.harness.ways.watchdog import watchdog
 
 LENGTHS = (100, 300, 900)
 """Choices in one walk: short ones are many, long ones see several leaderships."""
+COPIES, CRASHES = 50, 3
+"""How many times as many of them a walk in episodes may have."""
 SCOUTS = 10
 """Simulated runs of which one is judged step by step: that takes about as long as all of them."""
 NEW = 8.0
@@ -70,6 +74,7 @@ class Campaign:
     tried: set[Line | str] = field(default_factory=set)
     """The lines of the code, and the actions of the specification, that steered walks have come to."""
     scouts: Scouts = field(default_factory=Scouts)
+    openings: Counter[object] = field(default_factory=Counter)
 
 
 Progress = Callable[[Campaign], None]
@@ -90,8 +95,8 @@ def campaign(
     began = time.monotonic()
     report = Campaign(mapping.protocol.name, seed)
     steered = partial(steering, Steering())
-    ways: list[Callable[..., None]] = [walking, drilling, simulating, steered]
-    ways = [*ways * 3, hypothesizing]  # an odd number: each of two processes comes to all
+    ways: list[Callable[..., None]] = [playing, drilling, simulating, walking, steered, playing]
+    ways = [*ways * 3, hypothesizing]  # a prime number: each of several processes comes to all
     round_, step = share
     while time.monotonic() - began < seconds and report.found is None:
         until = min(began + seconds, time.monotonic() + min(0.04 * seconds, 4.0) + 0.5)
@@ -100,7 +105,7 @@ def campaign(
         report.seconds = time.monotonic() - began
         if progress is not None:
             progress(report)
-    report.seconds, report.scouts = time.monotonic() - began, Scouts()
+    report.seconds, report.scouts, report.openings = time.monotonic() - began, Scouts(), Counter()
     return report
 
 
@@ -110,16 +115,29 @@ def walking(mapping: ProtocolMapping, report: Campaign, name: str, until: float,
     while time.monotonic() < until:
         for judged in _worlds(mapping, random):
             seed = random.getrandbits(48)
-            walked = walk_of(judged, seed)
-            report.runs["walks"] += 1
-            report.steps += len(walked.steps)
-            if walked.rejection is not None:
-                small = smaller_walk(judged, walked) if shrink else walked
-                assert small.rejection is not None
-                report.found = Found(
-                    "walk", str(seed), small.rejection, small, judged, None, len(walked.choices), judged.mapping
-                )
+            if _failed(report, "walk", str(seed), judged, walk_of(judged, seed), shrink):
                 return
+
+
+def playing(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
+    """Walks in episodes."""
+    random = Random(f"episodes {name}")
+    while time.monotonic() < until:
+        for judged in _worlds(mapping, random, episodic=True):
+            walked = worlds.walk_by(judged, Episodes(random, report.openings), random.choice(LENGTHS))
+            if _failed(report, "episodic walk", name, judged, walked, shrink):
+                return
+
+
+def _failed(report: Campaign, way: str, seed: str, judged: Judged, walked: Walked, shrink: bool = True) -> bool:
+    """Count a walk; whether something was wrong in it."""
+    report.runs[f"{way}s"] += 1
+    report.steps += len(walked.steps)
+    if walked.rejection is not None:
+        small = smaller_walk(judged, walked) if shrink else walked
+        assert small.rejection is not None
+        report.found = Found(way, seed, small.rejection, small, judged, None, len(walked.choices), judged.mapping)
+    return report.found is not None
 
 
 def steering(known: Steering, mapping: ProtocolMapping, report: Campaign, name: str, until: float) -> None:
@@ -132,11 +150,7 @@ def steering(known: Steering, mapping: ProtocolMapping, report: Campaign, name: 
             judged, walked = start.judged, known.walk(start, random)
         except Rejection:
             walked = worlds.follow(judged, [])
-        report.runs["steered walks"] += 1
-        if walked is not None:
-            small, size = smaller_walk(judged, walked), len(walked.choices)
-            assert small.rejection is not None
-            report.found = Found("steered walk", name, small.rejection, small, judged, None, size, judged.mapping)
+        _failed(report, "steered walk", name, judged, walked or Walked([], []))
     report.steps += known.steps - before
     report.tried = known.tried
 
@@ -150,19 +164,25 @@ def walk_of(judged: Judged, seed: int) -> Walked:
     return worlds.walk(judged, worlds.random_numbers(random), random.choice(LENGTHS), weights, jams, never)
 
 
-def _worlds(mapping: ProtocolMapping, random: Random) -> Iterator[Judged]:
+def _worlds(mapping: ProtocolMapping, random: Random, episodic: bool = False) -> Iterator[Judged]:
     """The worlds for walks, and sometimes one with another number of nodes; in each a few random calls besides."""
     found = list(mapping.walks())
     if mapping.others and random.random() < 0.5:
         found.append(random.choice(mapping.of(random.choice(mapping.others)).walks()))
-    for bounds in found:
+    for bounds in map(lavish, found) if episodic else found:
         calls = {mapping.of(len(bounds.nodes)).call(random): 3 for _ in range(4) if mapping.clustered}
         suspicious = perhaps_with_liars(mapping.of(len(bounds.nodes)), random)
-        options = dict(bounds.options) | _one_of(mapping.limits, random)
+        options = dict(bounds.options) | _one_of(mapping.limits, random, 0.4)
         yield Judged(
             suspicious,
             replace(bounds, options=tuple(options.items()), calls=tuple((calls | dict(bounds.calls)).items())),
+            mapping.costly if episodic or random.random() < 0.75 else frozenset(),
         )
+
+
+def lavish(bounds: Bounds) -> Bounds:
+    """Episodes get more done than single choices, and would soon have used these up."""
+    return replace(bounds, duplications=COPIES * bounds.duplications, crashes=CRASHES * bounds.crashes)
 
 
 def _one_of(groups: Sequence[Mapping[str, Any]], random: Random, chance: float = 0.25) -> dict[str, Any]:

@@ -49,7 +49,7 @@ def failure_text(mapping: ProtocolMapping, found: Found) -> str:
     steps = steps_of(found)
     lines = [*headline(rejection), *step_lines(mapping, rejection, steps)]
     lines += earlier_lines(mapping, rejection, steps) if rejection.step is None else []
-    way = f"found by a {found.way} with {found.nodes} nodes, seed {found.seed}"
+    way = f"found by {'an' if found.way[0] in 'aeiou' else 'a'} {found.way} with {found.nodes} nodes, seed {found.seed}"
     lines += ["", f"{way}; shrunk from {found.before} events to:", ""]
     lines += [f"    {line}" for line in schedule_lines(found)]
     lines += earlier_lines(mapping, rejection, steps) if rejection.step is not None else []

@@ -6,34 +6,12 @@ history that cannot be. Of several such runs the one is judged that has most of 
 
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import fields
-from functools import cache
-from typing import Any, cast
 
 from refinement.harness.following.scenario import Outcome, Scenario, run
-from refinement.harness.mapping import ProtocolMapping, Step
+from refinement.harness.following.situations import situation
+from refinement.harness.mapping import ProtocolMapping
 
 Trial = tuple[ProtocolMapping, Scenario]
-
-
-def situation(step: Step) -> tuple[Any, ...]:
-    """What came, whether its numbers were below or above the node's of the same name, what changed, and what left."""
-    came, before = getattr(step.event, "message", step.event), vars(step.before or step.after)
-    kind, state = cast(Any, type(came)), cast(Any, type(step.after))
-    numbers = [(getattr(came, name), before[name]) for name in _shared(kind, state)]
-    order = tuple([(theirs > ours) - (theirs < ours) for theirs, ours in numbers if type(theirs) is type(ours) is int])
-    changed = tuple([name for name in _compared(state) if getattr(step.after, name) is not before[name]])
-    return kind, order, changed, frozenset([type(getattr(one, "message", one)) for one in step.effects])
-
-
-@cache
-def _compared(kind: Any) -> tuple[str, ...]:
-    return tuple([one.name for one in fields(kind) if one.compare]) if kind is not type(None) else ()
-
-
-@cache
-def _shared(message: Any, state: Any) -> tuple[str, ...]:
-    return tuple([name for name in _compared(message) if name in _compared(state)])
 
 
 class Scouts:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from impl.runtime.simulator.world import Choice
+from impl.runtime.simulator.world import Choice, Deliver
 from refinement.harness.following import scenario as runs
 from refinement.harness.following import worlds
 from refinement.harness.following.scenario import Outcome
@@ -58,18 +58,28 @@ def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, most: int = 1200)
 
     def still(choices: list[Choice]) -> bool:
         nonlocal best
-        found = worlds.follow(judged, choices)
+        found = worlds.follow(judged, choices, loosely=True)
         attempts.steps += len(found.steps)
         if found.rejection is None or found.rejection.kind != kind:
             return False
         best = found
         return True
 
+    if kind != "endless":
+        still(_without_copies(best.choices))
     before = len(best.choices) + 1
     while len(best.choices) < before:
         before = len(best.choices)
         smaller(best.choices, still, attempts)
+    if next(attempts, None) is not None:
+        still(_without_copies(best.choices))
     return best
+
+
+def _without_copies(choices: list[Choice]) -> list[Choice]:
+    """The network keeps no copy of a message that does not come again."""
+    once = [replace(choice, keep=False) if isinstance(choice, Deliver) else choice for choice in choices]
+    return [choice if once[at] in once[at + 1 :] else once[at] for at, choice in enumerate(choices)]
 
 
 def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150) -> Outcome:

@@ -15,12 +15,13 @@ from random import Random
 
 from impl.runtime.simulator import world as small
 from refinement.harness.following import source, worlds
+from refinement.harness.following.episodes import Episodes
 from refinement.harness.following.refiner import Rejection
+from refinement.harness.following.situations import situation
 from refinement.harness.following.worlds import Judged, Place, Walked
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Move
-from refinement.harness.ways.scouting import situation
 
 LONGEST = 700
 """Choices that lead to a place that is kept."""
@@ -41,6 +42,7 @@ class Steering:
 
     def __init__(self) -> None:
         self.counts: Counter[object] = Counter()
+        self.openings: Counter[object] = Counter()
         self.starts: dict[object, Start] = {}
         self.tried: set[Line | str] = set()
         self.steps = 0
@@ -56,11 +58,9 @@ class Steering:
     def walk(self, start: Start, random: Random) -> Walked | None:
         """Go on with new habits; the whole way, taken again, if it ends in something wrong."""
         judged, place, choices = start.judged, start.place, start.choices
-        weights, met = worlds.random_weights(random), set[object]()
-        jams = worlds.jams(random, judged.bounds.nodes, judged.mapping.protocol.messages)
+        choose, met = self.chooser(judged, random), set[object]()
         for _ in range(random.choice((30, 80, 200))):
-            options = worlds.reachable(small.choices(place.world), next(jams))
-            if (choice := worlds.pick(options, weights, random.getrandbits(30))) is None:
+            if (choice := choose(place.world)) is None:
                 break
             choices += (choice,)
             try:
@@ -79,6 +79,13 @@ class Steering:
                     if len(choices) < LONGEST and random.random() * self.counts[seen] < 1:
                         self.starts[seen] = Start(judged, place, choices)
         return None
+
+    def chooser(self, judged: Judged, random: Random) -> worlds.Chooser:
+        """Episodes, or choices one by one."""
+        if random.random() < 0.5:
+            return Episodes(random, self.openings)
+        jams = worlds.jams(random, judged.bounds.nodes, judged.mapping.protocol.messages)
+        return worlds.by_numbers(worlds.random_numbers(random), worlds.random_weights(random), jams, None)
 
     def situations(self, mapping: ProtocolMapping, steps: tuple[Step, ...], moves: tuple[Move, ...]) -> list[object]:
         """The branches that each function has taken together, what each step has changed, and the moves."""

@@ -11,7 +11,7 @@ from impl.runtime.core.turn import Turn
 from impl.runtime.services.signed import replica as replicas
 from impl.runtime.services.signed.messages import Commit, Committed, Prepare, Stable
 from impl.runtime.services.signed.replica import Replica
-from refinement import pbft as mapping
+from refinement.harness.services import signed as mapping
 from tests.impl.mutants import Mutant, replaced
 
 ACCEPT, PREPARE, CHANGE_VIEW, PROPOSALS = Pbft.accept, Pbft.prepare, Pbft.change_view, core.proposals

@@ -4,11 +4,14 @@
 node: it signs for them, and is the client.
 """
 
+from collections import Counter
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
 from impl.runtime.core.effects import BUSY, UNKNOWN, Command, Failure, Request
 from impl.runtime.core.packing import pack
+from impl.runtime.core.signing import PrivateKey, name_of, signature_of
 from impl.runtime.core.turn import Turn
 from impl.runtime.services.signed import replica
 from impl.runtime.services.signed.checkpoints import Checkpoints
@@ -24,6 +27,18 @@ OLD = Failure("UNKNOWN a later operation of this client was executed")
 TOO_LARGE = Failure("ERR too much at once")
 TOGETHER = 1 << 20
 """Requests become one operation until they have so many bytes."""
+
+
+def request(key: PrivateKey, number: int, commands: tuple[Command, ...]) -> Command:
+    """Commands as an operation under a client's signature. Each number is larger than the client's last."""
+    plain = Operation(name_of(key.public_key()), b"", number, pack(commands))
+    return (SIGNED, plain.by.encode(), b"%d" % number, plain.data, signature_of(key, plain))
+
+
+def believed(answers: Iterable[Any], replicas: int) -> Any:
+    """The answer that f + 1 of the replicas give, or None."""
+    ((answer, count), *_) = [*Counter(answers).most_common(1), (None, 0)]
+    return answer if count >= (replicas - 1) // 3 + 1 else None
 
 
 def operation_of(command: Command) -> Operation | None:

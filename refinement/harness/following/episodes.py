@@ -1,0 +1,169 @@
+"""Walks in episodes: one thing happens, and the nodes on one side of a partition work it out, or get only so far.
+
+Choices that are made one by one at random mostly undo each other: an election is disturbed before it ends, an order
+goes to a node that ignores it. An episode gets something done, and what it leaves in the network grows old. The next
+one may begin with such a message. A core is a function, so openings are tried aside first: those that do nothing are
+passed over, and of the others the rarest is the likeliest.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+from typing import Any
+
+from impl.runtime.core.effects import Nudge, Receive
+from impl.runtime.simulator import world as small
+from impl.runtime.simulator.world import Call, Choice, Crash, Deliver, Flush, Give, Pass, Restart, World
+from refinement.harness.following.situations import situation
+from refinement.harness.mapping import Step
+
+HABITS = {
+    Give: (4, 8, 16),
+    Call: (0, 2, 4, 8),
+    Deliver: (0, 2, 4),
+    Pass: (0, 0, 1, 4),
+    Crash: (0, 1, 2),
+    Restart: (4,),
+}
+"""Weights of the kinds of openings, of which each walk draws its own."""
+TRIED = 16
+"""Openings that are tried aside for one episode."""
+LONGEST, TICKS = 60, 8
+"""The most choices of an episode, and ticks of an opening."""
+Letter = tuple[str, str, Any]
+"""A message in the network: source, target, message."""
+
+
+class Episodes:
+    """Makes the choices of one walk. `seen` counts the openings of all walks, by what they did."""
+
+    def __init__(self, random: Random, seen: Counter[object]) -> None:
+        self.random, self.seen = random, seen
+        self.habits: dict[Any, int] = {kind: random.choice(weights) for kind, weights in HABITS.items()}
+        self.copying, self.parting = random.choice((0.0, 0.3, 1.0)), random.choice((0.3, 0.6, 0.9))
+        self.finishing = random.choice((0.3, 0.6, 0.9))
+        self.side: frozenset[str] = frozenset()
+        self.deaf: type | None = None
+        self.fresh: list[Letter] = []
+        self.delivered: set[Letter] = set()
+        self.earlier: set[Letter] = set()
+        """What was sent to a node, or by it, before it started again."""
+        self.world: World
+        self.script = self.episodes()
+
+    def __call__(self, world: World) -> Choice | None:
+        """The next choice; None if nothing is left."""
+        self.world = world
+        return next(self.script, None)
+
+    def episodes(self) -> Iterator[Choice]:
+        """One after the other; now and then the network falls apart anew, or holds back one kind of message."""
+        nodes, random = self.world.bounds.nodes, self.random
+        while (first := self.opening()) is not None:
+            if random.random() < 0.4:
+                size = random.randint(1, max(1, len(nodes) // 2)) if random.random() < self.parting else 0
+                self.side = frozenset(random.sample(nodes, size))
+            if random.random() < 0.15:
+                kinds = list(dict.fromkeys(type(letter[2]) for letter in self.world.network))
+                self.deaf = random.choice(kinds) if kinds and random.random() < 0.5 else None
+            self.fresh = self.fresh if random.random() < 0.2 else []
+            yield from self.begun(first)
+            short = random.randint(0, random.choice((0, 4, 12)))
+            yield from self.worked_out(LONGEST if random.random() < self.finishing else short)
+
+    def opening(self) -> Choice | None:
+        """Something that does something."""
+        kinds: dict[Any, list[Choice]] = {}
+        for choice in (*small.choices(replace(self.world, network=())), *self.old()):
+            if self.habits.get(type(choice)):
+                kinds.setdefault(type(choice), []).append(choice)
+        while kinds:
+            (kind,) = self.random.choices(list(kinds), [self.habits[kind] for kind in kinds])
+            if (found := self.among(kinds.pop(kind))) is not None:
+                return found
+        return None
+
+    def old(self) -> list[Deliver]:
+        """Some of the messages in the network, one of a kind for each node: most are heartbeats, or votes."""
+        network, machines = self.world.network, self.world.machines
+        some = {(one[1], type(one[2])): one for one in self.random.choices(network, k=min(len(network), 4 * TRIED))}
+        return [Deliver(*one) for one in some.values() if machines[one[1]].state is not None]
+
+    def among(self, options: list[Any]) -> Choice | None:
+        """One of several of a kind. Each walk likes some orders and calls better than others."""
+        random, first = self.random, options[0]
+        if isinstance(first, Give | Call):
+            given = [one.order if isinstance(one, Give) else one.command for one in options]
+            left = [self.world.left["order" if isinstance(first, Give) else "call", one] for one in given]
+            liked = [n * self.habits.setdefault(one, random.choice((1, 5, 25))) for n, one in zip(left, given)]
+            (wanted,) = random.choices(given, liked)
+            options = [one for one, what in zip(options, given, strict=True) if what == wanted]
+        if not isinstance(first, Give | Deliver):
+            return random.choice(options)  # type: ignore[no-any-return]  # they are choices
+        outcomes = {self.outcome(one): one for one in random.sample(options, min(TRIED, len(options)))}
+        outcomes.pop(None, None)
+        if not outcomes:
+            return None
+        (outcome,) = random.choices(list(outcomes), [(1 + self.seen[one]) ** -0.5 for one in outcomes])
+        self.seen[outcome] += 1
+        return outcomes[outcome]  # type: ignore[no-any-return]  # likewise
+
+    def outcome(self, choice: Give | Deliver) -> object:
+        """What an order or an old message would do; None if nothing."""
+        letter = (choice.source, choice.target, choice.message) if isinstance(choice, Deliver) else None
+        node = choice.target if isinstance(choice, Deliver) else choice.node
+        event = Receive(choice.source, choice.message) if isinstance(choice, Deliver) else Nudge(choice.order)
+        before = self.world.machines[node].state
+        try:
+            after, effects = self.world.protocol.step(before, event)
+        except Exception as problem:  # noqa: BLE001  # the walk will take this step, and tell of it
+            return type(problem)
+        if not effects and after == before:
+            return None
+        return situation(Step(node, event, before, after, effects)), letter in self.delivered, letter in self.earlier
+
+    def begun(self, first: Choice) -> Iterator[Choice]:
+        """A node that crashes is mostly back at once; time passes until a node says something."""
+        if isinstance(first, Deliver):
+            yield from self.arrival((first.source, first.target, first.message))
+            return
+        yield from self.taken(first)
+        if isinstance(first, Crash):
+            self.earlier |= {letter for letter in self.world.network if first.node in letter[:2]}
+            if self.random.random() < 0.8:
+                yield from self.taken(Restart(first.node))
+        for _ in range(TICKS if isinstance(first, Pass) else 0):
+            if not self.fresh and self.world.left["tick"]:
+                yield from self.taken(first)
+
+    def worked_out(self, most: int) -> Iterator[Choice]:
+        """Disks write, and what was said arrives on its side: in order or not."""
+        random, side, deaf = self.random, self.side, self.deaf
+        shuffled, slow = random.random() < 0.3, random.choice(self.world.bounds.nodes) if random.random() < 0.1 else ""
+        for _ in range(most):
+            machines = self.world.machines
+            disks = [node for node in self.world.bounds.nodes if machines[node].unflushed and node != slow]
+            letters = [one for one in self.fresh if (one[0] in side) == (one[1] in side) and type(one[2]) is not deaf]
+            letters = [one for one in letters if machines[one[1]].state is not None]
+            if disks and (not letters or random.random() < 0.7):
+                yield from self.taken(Flush(random.choice(disks)))
+            elif letters:
+                yield from self.arrival(random.choice(letters) if shuffled else letters[0])
+            else:
+                return
+
+    def arrival(self, letter: Letter) -> Iterator[Choice]:
+        """A message arrives; a copy of it may stay, to come again when it is old."""
+        keep = self.world.left["duplicate"] > 0 and self.random.random() < self.copying
+        if letter in self.fresh:
+            self.fresh.remove(letter)
+        if keep:
+            self.delivered.add(letter)
+        yield from self.taken(Deliver(*letter, keep=keep))
+
+    def taken(self, choice: Choice) -> Iterator[Choice]:
+        """What a choice sends is fresh."""
+        old = len(self.world.network) - (isinstance(choice, Deliver) and not choice.keep)
+        yield choice
+        self.fresh += self.world.network[old:]

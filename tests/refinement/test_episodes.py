@@ -1,0 +1,111 @@
+"""Walks in episodes come to what needs several leaderships, or a message that is old."""
+
+from collections import Counter
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from impl import crdt_map as maps
+from impl.crdt_map import Row
+from impl.galera import Galera
+from impl.multi_paxos import MultiPaxos
+from impl.raft import reads
+from impl.replica_set import ReplicaSet
+from impl.runtime.simulator import world
+from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Restart
+from impl.vector_clock import Quorums, Versions
+from impl.xdcr import Documents, Replication
+from refinement import crdt_map, galera, multi_paxos, raft, replica_set, vector_clock, xdcr
+from refinement.__main__ import find, protocols
+from refinement.harness.following import worlds
+from refinement.harness.following.episodes import Episodes
+from refinement.harness.following.worlds import Judged
+from refinement.harness.ways import report
+from refinement.harness.ways.campaign import Found, lavish
+from refinement.harness.ways.shrink import smaller_walk
+from tests.impl.mutants import edited
+from tests.refinement import hold
+
+
+def played(mapping, which, seeds, most=300, **options):
+    """The world, and the first walk in it that goes wrong."""
+    bounds = lavish(mapping.walks()[which])
+    judged = Judged(mapping, replace(bounds, options=(*bounds.options, *options.items())), mapping.costly)
+    walks = (worlds.walk_by(judged, Episodes(Random(seed), Counter()), most) for seed in seeds)
+    return judged, next((walked for walked in walks if walked.rejection), None)
+
+
+@pytest.mark.parametrize("name", protocols())
+@pytest.mark.sampled(5)
+def test_the_code_as_it_is_passes_and_every_choice_is_one_of_its_world(name):
+    mapping = find(name)
+    judged = Judged(mapping, lavish(mapping.walks()[0]), mapping.costly)
+    for seed in hold.seeds(6):
+        walked = worlds.walk_by(judged, Episodes(Random(seed), Counter()), 150)
+        assert walked.rejection is None and walked.steps
+        assert worlds.follow(judged, walked.choices).choices == walked.choices
+
+
+def test_a_leader_that_takes_the_oldest_vote_is_found_and_told_in_few_choices():
+    with edited("oldest", MultiPaxos, "lead", "vote: vote.ballot)", "vote: vote.ballot, reverse=True)").planted():
+        judged, walked = played(multi_paxos.MAPPING, 1, range(100))
+        small = smaller_walk(judged, walked)
+        assert worlds.follow(judged, small.choices).rejection.title == small.rejection.title
+    assert "propose(" in small.rejection.title and len(small.choices) < 35
+
+
+MISTAKES = {
+    "what was said in another": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "m.ballot == s.ballot and ", ""),
+    "before it has committed": (raft, 0, {}, reads, "admit", "not committed_in_term(s) or ", ""),
+    "still waits for the answer": (replica_set, 0, {}, ReplicaSet, "step_down", "self.abandon(turn)", "pass"),
+    "no nearer to its end": (galera, 1, {}, Galera, "tick", "paused - 1", "paused - (turn.s.orderer == turn.s.me)"),
+    "that only": (vector_clock, 0, {"reads": 1, "writes": 3}, Quorums, "on_stored", "options.writes", "options.reads"),
+    "GETSET": (vector_clock, 1, {}, Quorums, "request", '(b"SET",', '(b"SET", b"GETSET",'),
+    "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),
+}
+
+
+@pytest.mark.parametrize("said", MISTAKES)
+@pytest.mark.sampled(3)
+def test_a_mistake_that_needs_a_rare_situation_is_found(said):
+    module, which, options, *change = MISTAKES[said]
+    with edited(said, *change).planted():
+        assert said in played(module.MAPPING, which, range(300), **options)[1].rejection.title
+
+
+def test_a_field_shows_the_value_that_was_set_last():
+    mapping = crdt_map.MAPPING
+    early, late = Row(b"f0", "n1.1", 2, 0, 2, 5, b"1", 1, 0), Row(b"f0", "n2.1", 1, 0, 1, 6, b"2")
+    held = mapping.kind.load((tuple(early), tuple(late)))
+    assert not list(mapping.misread(held))
+    with edited("by_number", maps, "value", "(row.stamp, ", "(row.at, ").planted():
+        assert "b'1'" in next(mapping.misread(held))
+
+
+def test_an_answer_that_a_crash_has_held_back_acknowledges_nothing():
+    bounds = vector_clock.MAPPING.walks()[0]
+    judged = Judged(vector_clock.MAPPING, replace(bounds, options=(("reads", 3), ("writes", 1))))
+    place = judged.start()
+    for choice in (Call("n1", (b"SET", b"k0", b"a")), Crash("n1"), Restart("n1"), Call("n2", (b"GET", b"k0"))):
+        place, _ = judged.take(place, choice)
+    while left := [one for one in world.choices(place.world) if isinstance(one, Flush | Deliver)]:
+        place, _ = judged.take(place, left[0])
+    assert place.world.replies == ((2, (None,)),)
+
+
+UNREADABLE = {
+    "a range too large to list": (xdcr, Documents, "written", "held or self.floor", "self.floor"),
+    "a state that cannot be read": (vector_clock, Versions, "written", "merged((context(held), past))", "past"),
+}
+
+
+@pytest.mark.parametrize("name", UNREADABLE)
+def test_a_failure_is_told_where_no_nearest_action_can_be_looked_for(name):
+    module, *change = UNREADABLE[name]
+    with edited(name, *change).planted():
+        judged, walked = played(module.MAPPING, 0, range(50))
+        found = Found("walk", "0", walked.rejection, walked, judged)
+        assert not walked.rejection.moves or all(move.action is None for move in walked.rejection.moves)
+        assert "written" in report.failure_text(module.MAPPING, found)
+        assert report.failure_data(module.MAPPING, found)["title"] == walked.rejection.title
