@@ -168,7 +168,7 @@ class Maps(Keyed):
 
     def increment(self, rows: Rows, actor: str, words: Command) -> tuple[Result, Any]:
         """Add to a field."""
-        amount, start = integer(words[1]), integer(value(rows) or b"0")
+        amount, start = integer(words[1]), 0 if (text := value(rows)) is None else integer(text)
         if amount is None:
             return Failure("ERR value is not an integer or out of range"), None
         if start is None:
