@@ -112,7 +112,7 @@ class MapMapping(HashesMapping):
         """A field shows the value that was set last, with the increments that are not undone."""
         for field, shown in (self.kind.shown(held) or {}).items():
             rows = sorted(held[field], key=lambda row: (bool(row.at), row.stamp, row.actor))
-            text, added = rows[-1].text or b"0", sum(row.added - row.less for row in rows)
+            text, added = rows[-1].text if rows[-1].at else b"0", sum(row.added - row.less for row in rows)
             if shown != (b"%d" % (int(text) + added) if text.lstrip(b"-").isdigit() else text):
                 yield f"shows {shown!r} for {rows}"
 

@@ -315,7 +315,7 @@ class Pbft(SignedOrder[State]):
 
     def restore(self, turn: Turn[State], records: tuple[Any, ...]) -> None:
         """What this replica has signed, it has signed."""
-        super().restore(turn, records)
+        SignedOrder.restore(self, turn, records)
         s = turn.s
         for record in records:
             if type(record) is Accepted:

@@ -8,18 +8,19 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from impl.galera import DEADLOCK, NOT_PRIMARY, PROTOCOL, Database, Pause, State, WriteSet
-from impl.multi_paxos import Alive
+from impl.galera import DEADLOCK, PROTOCOL, Database, State, WriteSet
 from impl.runtime.core.effects import Changed, Command, Request, Tick
 from impl.runtime.simulator.world import Bounds
+from refinement.galera import flow, pruning
 from refinement.harness.mapping import Step, View
-from refinement.harness.services.gateway import replies, sent
+from refinement.harness.services.gateway import replies
 from refinement.harness.services.lists import LISTS, ListClients
 from refinement.harness.services.ordered import OrderedMapping
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 
 ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
+REMOVING = ((b"DEL", b"counter"), (b"FLUSHALL",), (b"FLUSHDB",), (b"EXEC", (), ((b"FLUSHALL",), (b"INCR", b"a"))))
 
 
 class GaleraMapping(ListClients, OrderedMapping):
@@ -29,7 +30,7 @@ class GaleraMapping(ListClients, OrderedMapping):
     spec, role, crash, length, isolation = "galera.pspec", "Node", "crash", "MAX", "snapshot-isolation"
     sizes = {"Node": 3, "Row": len(ROWS), "Trx": 64, "MAX": 64, "Node.crashes": 1 << 20, "capacity set": 1 << 16}
     symmetric, hurried = False, {"window": 3, "retries": 1, "fc_limit": 2}
-    unusual, limits = ((*some, {"sync_wait": True}) for some in (OrderedMapping.unusual, OrderedMapping.limits))
+    unusual = (*OrderedMapping.unusual, {"sync_wait": True})
     watched = frozenset({"equal_at_equal_seqno", "order_only_grows"})
     elsewhere = dict.fromkeys(("begin", "replicate", "roll_back"), "a transaction runs in one step: `arrive`")
 
@@ -87,27 +88,11 @@ class GaleraMapping(ListClients, OrderedMapping):
                 yield f"{trx.ws} is not what {trx.commands} writes after {db.seqno} write sets"
             if fresh and walk.facts.get(("paused", step.node)) and not isinstance(step.event, Tick):
                 yield f"{step.node} replicates {trx.ws}, though flow control has told it to pause"
-        yield from self.flow_control(walk, step)
+        yield from (*flow.demands(walk, step), *(pruning.problems() if not step.before else ()))
         for reply in replies(step):
             ws = next((trx.ws for trx in step.before.waiting if trx.ticket == reply.ticket), None)
             if not self.true(walk, db.seqno, ws, reply.results, *walk.facts["asked", step.node, reply.ticket]):
                 yield f"{step.node} answers {reply.results} to {walk.facts['asked', step.node, reply.ticket][0]}"
-
-    def flow_control(self, walk: Walk, step: Step) -> Iterator[str]:
-        """A pause lasts until the next tick at least. Outside the primary component, or long alone, a node refuses."""
-        message, options = getattr(step.event, "message", None), step.after.options
-        if (pause := isinstance(message, Pause)) or step.event is None or isinstance(step.event, Tick):
-            walk.facts = walk.facts.set(("paused", step.node), pause)
-        if isinstance(step.event, Tick) and step.after.paused >= step.before.paused > 0:
-            yield f"the pause of {step.node} comes no nearer to its end"
-        lag = message.executed - step.after.executed if isinstance(message, Alive) else 0
-        if (options.fc_limit < lag <= options.keep_entries) != any(sent(step, Pause)):
-            yield f"{step.node} is {lag} write sets behind; flow control begins above {options.fc_limit}"
-        alone = walk.facts.get(("alone", step.node), 0) * (getattr(step.event, "sender", step.node) == step.node)
-        walk.facts = walk.facts.set(("alone", step.node), alone + isinstance(step.event, Tick))
-        outside = isinstance(step.event, Request) and (not step.before.orderer or alone > 2 * options.election_ticks)
-        if outside and [reply.results[0] for reply in replies(step)] != [NOT_PRIMARY]:
-            yield f"{step.node} serves a client outside the primary component"
 
     def true(self, walk: Walk, seqno: int, ws: WriteSet | None, told: Any, commands: Any, least: int) -> bool:
         """Whether an answer is that of a write set that has passed, of reads of the present, or an honest refusal."""
@@ -127,7 +112,7 @@ class GaleraMapping(ListClients, OrderedMapping):
 
     def walks(self) -> tuple[Bounds, ...]:
         """Everything in any order; and few elections, with many clients that meet."""
-        calls = (((b"INCR", b"counter"), 40), ((b"GET", b"counter"), 12), ((b"DEL", b"counter"), 6))
+        calls = (((b"INCR", b"counter"), 40), ((b"GET", b"counter"), 12), *((one, 3) for one in REMOVING))
         whole = replace(super().walks()[0], calls=calls)
         busy = replace(whole, orders=(("campaign", 2), ("heartbeat", 9)), crashes=1, losses=2, ticks=0)
         return replace(busy, options=(*whole.options, ("sync_wait", True))), whole

@@ -101,8 +101,11 @@ class PbftSteps(SignedMapping):
         return walk.facts.get(("order", number), "nobody's")
 
     def kept(self, node: str, state: State) -> View:
-        """With what its view has begun."""
-        return {("begun",): state.begun and mark(state.begun), ("faulty",): tuple(sorted(state.evidence))}
+        """Whether its view has begun, and with what."""
+        return {
+            ("begun",): (state.active, state.begun and mark(state.begun)),
+            ("faulty",): tuple(sorted(state.evidence)),
+        }
 
     # -------------------------------------------------------------------------------------------- messages
 

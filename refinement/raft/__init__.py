@@ -41,7 +41,7 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         "give_up_ticks": 30,
     }
     unusual = ({"small_bytes": 0, "keep_entries": 0}, {"compact_bytes": 300}, {"step_bytes": 40}, ordered.SHORT_LOGS)
-    limits = ({"most_pending": 2}, {"step_bytes": 40})
+    limits = ({"most_pending": 2},)
     calm = 10.0  # elections of two candidates may fail twice, and a leader that is removed leaves when all was well
     alone = disturbing = frozenset({b"MEMBER"})
     orders = ("campaign", "precampaign", "resign", "compact")

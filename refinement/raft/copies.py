@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from impl.raft import machine
-from impl.raft.messages import Stored
+from impl.raft.messages import Install, Stored
 from impl.raft.state import LEADER
 from impl.runtime.core.effects import Receive
 from refinement.harness.mapping import Step
@@ -45,16 +45,20 @@ def counted(step: Step) -> Iterator[str]:
 
 
 def gathered(walk: Walk, step: Step) -> Iterator[str]:
-    """The pieces of a snapshot that have arrived are the beginning of that snapshot."""
-    received = step.after.received
-    if received is None or (step.before is not None and received == step.before.received):
+    """The pieces that have arrived are the first of one leader's snapshot: another's keys are in another order."""
+    message, received = getattr(step.event, "message", None), step.after.received
+    if not isinstance(message, Install):
         return
-    if received[0].index <= step.after.commit:
-        yield f"{step.node} gathers the snapshot at {received[0].index}, though it has committed {step.after.commit}"
-    header, data = received[0], b"".join(received[1])
-    whole: bytes | None = walk.facts.get(("machine", header.index))
-    if whole is not None and data != whole[: len(data)]:
-        yield f"{step.node} has pieces of the snapshot at {header.index} that are not its beginning: {data!r}"
+    walk.remember(("piece", message.term, message.snapshot.index, message.offset), message.snapshot.data)
+    if received is None or received == step.before.received:
+        return
+    (header, parts), offset = received, 0
+    if header.index <= step.after.commit:
+        yield f"{step.node} gathers the snapshot at {header.index}, though it has committed {step.after.commit}"
+    for part in parts:
+        if part != walk.facts.get(("piece", message.term, header.index, offset)):
+            yield f"{step.node} has pieces of the snapshot at {header.index} that are not its beginning: {parts}"
+        offset += len(part)
 
 
 def timed(step: Step) -> Iterator[str]:

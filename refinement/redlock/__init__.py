@@ -7,7 +7,6 @@ from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Walk
-from refinement.redlock import rehearsal
 from refinement.redlock.live import Contenders
 from refinement.redlock.world import CLIENTS, DRIFT, MASTERS, TTL, WORLD, State
 
@@ -70,7 +69,7 @@ class RedlockMapping(Contenders, ProtocolMapping):
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """A client believes no more than it may, takes what it can have, and leaves no key that it could delete."""
         s, names = step.after, {effect.name for effect in step.effects if isinstance(effect, Note)}
-        yield from rehearsal.problems() if step.before is None else ()
+        yield from (one.fields[0][1] for one in step.effects if isinstance(one, Note) and one.name == "rehearsal")
         for me, old, new in zip(CLIENT, (step.before or s).clients, s.clients, strict=True):
             if new.valid_until > max(walk.get("valid_until", me) or 0, s.now):
                 yield f"{me} takes the lock for its own until {new.valid_until}, not {walk.get('valid_until', me)}"

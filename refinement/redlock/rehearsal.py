@@ -17,6 +17,7 @@ class Master:
     now: float = 0.0
     token: str | None = None
     until: float = 0.0
+    tried: tuple[str, ...] = ()
 
     def clock(self) -> float:
         """Time passes for a client that asks nobody, too."""
@@ -27,7 +28,7 @@ class Master:
 
     def set(self, name: str, token: str, nx: bool, px: int) -> bool:
         """Take the key if it is free."""
-        self.now += 0.125
+        self.now, self.tried = self.now + 0.125, (*self.tried, token)
         if free := self.now >= self.until:
             self.token, self.until = token, self.now + px / 1000
         return free
@@ -42,11 +43,10 @@ class Master:
 
 def problems() -> Iterator[str]:
     """Two leases one after the other, and a rival that waits."""
-    master, tokens = Master(), set[object]()
+    master = Master()
     lock, rival = (Redlock([master], "job", 4, sleep=0, drift=0.25, clock=master.clock) for _ in range(2))
     for _ in range(2):
         with lock:
-            tokens |= {master.token}
             before = lock.valid_until
             lock.extend(8)
             if not before + 4 < lock.valid_until <= master.now + 0.75 * (master.until - master.now):
@@ -56,8 +56,8 @@ def problems() -> Iterator[str]:
                 yield f"a rival that is to wait for 1 s comes back after {master.now - began} s, with {rival.token}"
         if master.until or lock.owned():
             yield "the lock is still held after its `with`"
-    if len(tokens - {None, ""}) != 2:
-        yield f"two leases have the tokens {tokens}"
+    if len({*master.tried} - {None, ""}) != len(master.tried):
+        yield f"attempts have the tokens {master.tried}: a late request to delete one would take the key of another"
     lock.acquire()
     rival.blocking = False
     try:

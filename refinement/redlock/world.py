@@ -14,11 +14,12 @@ from redis import exceptions
 
 from impl import redlock
 from impl.redlock.client import Redlock
-from impl.runtime.core.effects import Event, Nudge
+from impl.runtime.core.effects import Event, Note, Nudge
 from impl.runtime.core.protocol import Stepped, every_field
 from impl.runtime.core.turn import Turn
 from impl.runtime.fronts.scripts import RENEW
 from impl.runtime.services.sessions import NONE
+from refinement.redlock import rehearsal
 
 TTL, DRIFT, MASTERS, CLIENTS = 4, 1, 4, 2
 
@@ -132,6 +133,11 @@ class Master:
         return True
 
 
+def boot(*_: object) -> Stepped:
+    """Before anything happens, a client rehearses: as a part of this step, so that reports show its code."""
+    return State(), tuple([Note("rehearsal", (("problem", problem),)) for problem in rehearsal.problems()])
+
+
 def step(state: State, event: Event) -> Stepped:
     """An order and a number: `tick`, `heal`; `cut` or `crash` of a master; of a client `release`, `reacquire`, and the
     next request of `acquire`, whose answer comes (`request`) or not (`lose`)."""
@@ -156,4 +162,4 @@ def observe(s: State) -> dict[str, Any]:
     return {"now": s.now, "keys": dict(s.keys), **{f"client {n}": client for n, client in enumerate(s.clients)}}
 
 
-WORLD = replace(redlock.PROTOCOL, boot=lambda *_: (State(), ()), step=step, observe=observe, canonical=every_field)
+WORLD = replace(redlock.PROTOCOL, boot=boot, step=step, observe=observe, canonical=every_field)

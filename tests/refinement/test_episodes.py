@@ -7,30 +7,40 @@ from random import Random
 import pytest
 
 from impl import crdt_map as maps
-from impl.crdt_map import Row
+from impl import galera as certifying
+from impl.crdt_map import Maps, Row
 from impl.galera import Galera
 from impl.multi_paxos import MultiPaxos
+from impl.pbft.core import Pbft
 from impl.raft import reads
+from impl.redlock.client import Redlock
 from impl.replica_set import ReplicaSet
+from impl.runtime.core.effects import Failure
+from impl.runtime.services import gateway, tree
+from impl.runtime.services.ordered import Ordered
 from impl.runtime.simulator import world
 from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Restart
 from impl.vector_clock import Quorums, Versions
 from impl.xdcr import Documents, Replication
-from refinement import crdt_map, galera, multi_paxos, raft, replica_set, vector_clock, xdcr
+from refinement import crdt_map, galera, multi_paxos, pbft, raft, redlock, replica_set, vector_clock, xdcr, zab
 from refinement.__main__ import find, protocols
+from refinement.galera import pruning
 from refinement.harness.following import worlds
 from refinement.harness.following.episodes import Episodes
+from refinement.harness.following.scenario import Scenario, run
 from refinement.harness.following.worlds import Judged
 from refinement.harness.ways import report
 from refinement.harness.ways.campaign import Found, lavish
 from refinement.harness.ways.shrink import smaller_walk
+from refinement.harness.ways.watchdog import watchdog
 from tests.impl.mutants import edited
 from tests.refinement import hold
 
 
-def played(mapping, which, seeds, most=300, **options):
+def played(mapping, which, seeds, most=300, calls=(), **options):
     """The world, and the first walk in it that goes wrong."""
     bounds = lavish(mapping.walks()[which])
+    bounds = replace(bounds, calls=(*bounds.calls, *calls))
     judged = Judged(mapping, replace(bounds, options=(*bounds.options, *options.items())), mapping.costly)
     walks = (worlds.walk_by(judged, Episodes(Random(seed), Counter()), most) for seed in seeds)
     return judged, next((walked for walked in walks if walked.rejection), None)
@@ -55,6 +65,7 @@ def test_a_leader_that_takes_the_oldest_vote_is_found_and_told_in_few_choices():
     assert "propose(" in small.rejection.title and len(small.choices) < 35
 
 
+TREE_CALLS = tuple((tree.random_command(Random(seed)), 5) for seed in range(30))
 MISTAKES = {
     "what was said in another": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "m.ballot == s.ballot and ", ""),
     "before it has committed": (raft, 0, {}, reads, "admit", "not committed_in_term(s) or ", ""),
@@ -62,6 +73,13 @@ MISTAKES = {
     "no nearer to its end": (galera, 1, {}, Galera, "tick", "paused - 1", "paused - (turn.s.orderer == turn.s.me)"),
     "that only": (vector_clock, 0, {"reads": 1, "writes": 3}, Quorums, "on_stored", "options.writes", "options.reads"),
     "GETSET": (vector_clock, 1, {}, Quorums, "request", '(b"SET",', '(b"SET", b"GETSET",'),
+    "has given a read the number": (multi_paxos, 2, {}, gateway, "no_clients", ", read=random << 30", ""),
+    "tells watchers nothing": (zab, 0, {"calls": TREE_CALLS}, Ordered, "deliver", "value is not before", "False"),
+    "does not give back": (pbft, 0, {}, Pbft, "restore", " and s.begun.view == s.view", ""),
+    "passes a write set": (galera, 0, {}, pruning, "certify", "seqno - ws.seen <= REMEMBERED and ", ""),
+    "is not what": (galera, 0, {}, certifying, "named", 'name.startswith(b"FLUSH")', 'name == b"FLUSHDB"'),
+    "other nodes refuse": (crdt_map, 0, {}, Maps, "increment", "abs(own.added + amount)", "0"),
+    "attempts have the tokens": (redlock, 0, {}, Redlock, "acquire", "self.token = ", "self.token = token = "),
     "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),
 }
 
@@ -72,6 +90,33 @@ def test_a_mistake_that_needs_a_rare_situation_is_found(said):
     module, which, options, *change = MISTAKES[said]
     with edited(said, *change).planted():
         assert said in played(module.MAPPING, which, range(300), **options)[1].rejection.title
+
+
+def test_a_core_that_does_not_start_is_told():
+    with edited("broken", MultiPaxos, "restore", "dict[int, Entry]()", "1 / 0").planted():
+        for rejection in (
+            played(multi_paxos.MAPPING, 0, [0])[1].rejection,
+            run(multi_paxos.MAPPING, Scenario(0, 1)).rejection,
+        ):
+            assert rejection.kind == "stopped" and "restore" in rejection.lines[-1]
+
+
+def test_a_client_of_redlock_that_never_comes_back_is_told():
+    with edited("spins", Redlock, "_count", "agreed = 0", "while True: pass").planted(), watchdog(0.1):
+        assert played(redlock.MAPPING, 0, [0])[1].rejection.kind == "endless"
+
+
+def test_rafts_large_snapshots_travel_with_their_keys_in_any_order():
+    calls = tuple(((b"SET", b"key%d" % number, b"1"), 9) for number in range(8))
+    assert played(raft.MAPPING, 0, hold.seeds(30), calls=calls, small_bytes=0, keep_entries=0)[1] is None
+
+
+def test_an_empty_field_is_no_number():
+    held = Maps().load(Maps().run(None, "n1.1", (b"HSET", b"h", b"f", b""), 1)[1])
+    assert Maps().run(held, "n1.1", (b"HINCRBY", b"h", b"f", b"1"), 2) == (
+        Failure("ERR hash value is not an integer"),
+        None,
+    )
 
 
 def test_a_field_shows_the_value_that_was_set_last():

@@ -289,7 +289,7 @@ def take(world: World, choice: Choice, sent: tuple[Command, ...] = ()) -> tuple[
     commands = sent or commands_of(choice.command)
     reads = all(command[0] in world.protocol.reads for command in commands)
     spent = _spend(replace(world, asked=world.asked.set(ticket, commands)), ("call", choice.command))
-    return _run(spent, choice.node, Request(ticket, commands, 0, reads))
+    return _run(spent, choice.node, Request(ticket, commands, 0, reads, clock_at_start(world.bounds, choice.node)))
 
 
 def explore(world: World, most: int) -> Iterator[tuple[World, Choice, tuple[Step, ...], World]]:

@@ -14,7 +14,7 @@ from typing import Any
 
 from impl.runtime.core.effects import Nudge, Receive
 from impl.runtime.simulator import world as small
-from impl.runtime.simulator.world import Call, Choice, Crash, Deliver, Flush, Give, Pass, Restart, World
+from impl.runtime.simulator.world import Call, Choice, Crash, Deliver, Flush, Give, Lose, Pass, Restart, World
 from refinement.harness.following.situations import situation
 from refinement.harness.mapping import Step
 
@@ -42,7 +42,10 @@ class Episodes:
         self.random, self.seen = random, seen
         self.habits: dict[Any, int] = {kind: random.choice(weights) for kind, weights in HABITS.items()}
         self.copying, self.parting = random.choice((0.0, 0.3, 1.0)), random.choice((0.3, 0.6, 0.9))
-        self.finishing = random.choice((0.3, 0.6, 0.9))
+        self.finishing, self.staying = random.choice((0.3, 0.6, 0.9)), random.choice((0.0, 0.4, 0.7))
+        self.tricks = [trick for trick in ("crash", "old") if random.random() < 0.5]
+        self.calls: dict[str, Call] = {}
+        self.focus: str | None = None
         self.side: frozenset[str] = frozenset()
         self.deaf: type | None = None
         self.fresh: list[Letter] = []
@@ -73,22 +76,28 @@ class Episodes:
             yield from self.worked_out(LONGEST if random.random() < self.finishing else short)
 
     def opening(self) -> Choice | None:
-        """Something that does something."""
+        """Something that does something; often at the node of the last one, as old messages after a restart."""
         kinds: dict[Any, list[Choice]] = {}
+        self.focus = self.focus if self.random.random() < self.staying else None
         for choice in (*small.choices(replace(self.world, network=())), *self.old()):
-            if self.habits.get(type(choice)):
+            if self.habits.get(type(choice)) and self.focus in (None, _node(choice)):
                 kinds.setdefault(type(choice), []).append(choice)
         while kinds:
             (kind,) = self.random.choices(list(kinds), [self.habits[kind] for kind in kinds])
             if (found := self.among(kinds.pop(kind))) is not None:
+                self.focus = _node(found)
                 return found
-        return None
+        if self.focus is None:
+            return None
+        self.focus = None
+        return self.opening()
 
     def old(self) -> list[Deliver]:
-        """Some of the messages in the network, one of a kind for each node: most are heartbeats, or votes."""
-        network, machines = self.world.network, self.world.machines
-        some = {(one[1], type(one[2])): one for one in self.random.choices(network, k=min(len(network), 4 * TRIED))}
-        return [Deliver(*one) for one in some.values() if machines[one[1]].state is not None]
+        """Some of the messages in the network, few of a kind for each node: most are heartbeats, or votes."""
+        network = [one for one in self.world.network if self.focus in (None, one[1])]
+        drawn = self.random.sample(network, min(len(network), 8 * TRIED))
+        some = {(one[1], type(one[2]), at % 3): one for at, one in enumerate(drawn)}
+        return [Deliver(*one) for one in some.values() if self.world.machines[one[1]].state is not None]
 
     def among(self, options: list[Any]) -> Choice | None:
         """One of several of a kind. Each walk likes some orders and calls better than others."""
@@ -112,7 +121,7 @@ class Episodes:
     def outcome(self, choice: Give | Deliver) -> object:
         """What an order or an old message would do; None if nothing."""
         letter = (choice.source, choice.target, choice.message) if isinstance(choice, Deliver) else None
-        node = choice.target if isinstance(choice, Deliver) else choice.node
+        node = _node(choice)
         event = Receive(choice.source, choice.message) if isinstance(choice, Deliver) else Nudge(choice.order)
         before = self.world.machines[node].state
         try:
@@ -129,10 +138,8 @@ class Episodes:
             yield from self.arrival((first.source, first.target, first.message))
             return
         yield from self.taken(first)
-        if isinstance(first, Crash):
-            self.earlier |= {letter for letter in self.world.network if first.node in letter[:2]}
-            if self.random.random() < 0.8:
-                yield from self.taken(Restart(first.node))
+        if isinstance(first, Crash) and self.random.random() < 0.8:
+            yield from self.taken(Restart(first.node))
         for _ in range(TICKS if isinstance(first, Pass) else 0):
             if not self.fresh and self.world.left["tick"]:
                 yield from self.taken(first)
@@ -149,9 +156,36 @@ class Episodes:
             if disks and (not letters or random.random() < 0.7):
                 yield from self.taken(Flush(random.choice(disks)))
             elif letters:
-                yield from self.arrival(random.choice(letters) if shuffled else letters[0])
+                letter = random.choice(letters) if shuffled else letters[0]
+                yield from self.crash_before(letter)
+                yield from self.overtaken(letter)
+                yield from self.arrival(letter)
             else:
                 return
+
+    def seldom(self, what: str, letter: Letter) -> bool:
+        """Whether to do something before a message arrives: the more often before its kind, the less likely."""
+        key = (what, type(letter[2]))
+        if now := what in self.tricks and self.random.random() * (1 + self.seen[key]) ** 0.5 < 0.5:
+            self.seen[key] += 1
+        return now
+
+    def crash_before(self, letter: Letter) -> Iterator[Choice]:
+        """An answer comes to the next life of the node that has asked, whose client may have called again."""
+        node = letter[1]
+        if self.world.left["crash"] and node not in self.world.bounds.faulty and self.seldom("crash", letter):
+            yield from self.taken(Crash(node))
+            yield from self.taken(Restart(node))
+            if (call := self.calls.get(node)) and self.world.left["call", call.command] and self.random.random() < 0.5:
+                yield from self.taken(call)
+
+    def overtaken(self, letter: Letter) -> Iterator[Choice]:
+        """Where a node waits for a message, an old one of that kind comes first."""
+        if self.seldom("old", letter):
+            like = [one for one in self.world.network if one[1] == letter[1] and type(one[2]) is type(letter[2])]
+            old = [Deliver(*one) for one in like if one != letter]
+            if old and isinstance(found := self.among(old), Deliver):
+                yield from self.arrival((found.source, found.target, found.message))
 
     def arrival(self, letter: Letter) -> Iterator[Choice]:
         """A message arrives; a copy of it may stay, to come again when it is old."""
@@ -165,5 +199,13 @@ class Episodes:
     def taken(self, choice: Choice) -> Iterator[Choice]:
         """What a choice sends is fresh."""
         old = len(self.world.network) - (isinstance(choice, Deliver) and not choice.keep)
+        if isinstance(choice, Crash):
+            self.earlier |= {letter for letter in self.world.network if choice.node in letter[:2]}
+        elif isinstance(choice, Call):
+            self.calls[choice.node] = choice
         yield choice
         self.fresh += self.world.network[old:]
+
+
+def _node(choice: Choice) -> str:
+    return choice.target if isinstance(choice, Deliver | Lose) else choice.node

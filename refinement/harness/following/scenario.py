@@ -211,4 +211,10 @@ class _Run:
 
 def run(mapping: ProtocolMapping, scenario: Scenario, judged: bool = True) -> Outcome:
     """Run a scenario to its end, or to the first step that is wrong. Steps that are not `judged` are all kept."""
-    return _Run(mapping.of(scenario.nodes), scenario, judged).run()
+    sized = mapping.of(scenario.nodes)
+    assert sized.abstract  # what is wrong with a specification is not the fault of a core
+    try:
+        begun = _Run(sized, scenario, judged)
+    except Exception as problem:  # noqa: BLE001  # a core that does not even start
+        return Outcome(scenario, stopped(problem))
+    return begun.run()

@@ -17,6 +17,7 @@ from impl.runtime.simulator.world import Bounds, Call, Choice, Deliver, Flush, G
 from refinement.harness.following.liars import Habits, with_liars
 from refinement.harness.following.refiner import Refiner, Rejection, stopped, whole_run
 from refinement.harness.mapping import ProtocolMapping, Step
+from refinement.harness.mapping.driving import saving_at_once
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Move, Position
 
@@ -43,7 +44,10 @@ class Judged:
 
     def start(self) -> Place:
         """Every node has just started for the first time."""
-        world = small.start(self.mapping.protocol, self.bounds)
+        try:
+            world = small.start(saving_at_once(self.mapping.protocol), self.bounds)
+        except Exception as problem:
+            raise stopped(problem) from problem
         position = self.refiner.start()
         for place, node in enumerate(self.bounds.nodes):
             setup = Setup(node, self.bounds.nodes, dict(self.bounds.options))

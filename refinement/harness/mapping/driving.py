@@ -26,9 +26,9 @@ class Driving:
     options: ClassVar[Mapping[str, Any]] = {}
     """Options of the cores in campaigns: small, so that everything happens soon."""
     unusual: ClassVar[tuple[Mapping[str, Any], ...]] = ()
-    """Groups of options that some simulations have besides, for code that otherwise needs large data."""
+    """Groups of options that some simulations and walks have besides, for code that otherwise needs large data."""
     limits: ClassVar[tuple[Mapping[str, Any], ...]] = ()
-    """The same for walks, in which clients may be refused though all is well."""
+    """The same for walks only, in which clients may be refused though all is well."""
     calm: ClassVar[float] = 4.0
     """Simulated seconds without faults after which a cluster must serve, and its replicas agree."""
     steps_down: ClassVar[bool] = False

@@ -9,6 +9,8 @@ from refinement.harness.mapping import Step
 
 NO_AMOUNTS = (b"x", b"%d" % (1 << 63), b"%d" % -(1 << 64))
 """No counter takes these."""
+HUGE = b"%d" % (3 << 60)
+"""A counter takes this once."""
 
 
 def tried(protocol: Protocol, step: Step, commands: Iterable[Command]) -> Iterator[tuple[Command, Step, Reply]]:

@@ -147,6 +147,10 @@ def fresh(walk: Walk, step: Step, decided: int, keys: KeysOf) -> Iterator[str]:
     replica = step.after.replica
     if isinstance(step.event, Request):
         walk.facts = walk.facts.set(("read", step.node, step.event.ticket), decided)
+    if (number := step.after.clients.read) != step.before.clients.read:
+        if ("read number", step.node, number) in walk.facts:
+            yield f"{step.node} has given a read the number {number} before: it would take a late answer to that one"
+        walk.remember(("read number", step.node, number), True)
     late = [
         n for n, call in step.after.clients.reads.items() if call.index is not None and call.index <= replica.applied
     ]

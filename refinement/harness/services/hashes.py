@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from impl.runtime.core.effects import OK, Command, Status
 from impl.runtime.services.joined import State
-from refinement.harness.services.aside import NO_AMOUNTS
+from refinement.harness.services.aside import HUGE, NO_AMOUNTS
 from refinement.harness.services.joined import JoinedMapping
 from refinement.harness.ways.redis_model import FAILED
 
@@ -70,7 +70,7 @@ def random_command(random: Random, keys: tuple[bytes, ...], fields: tuple[bytes,
     common = ((b"HSET", key, field, text), (b"HINCRBY", key, field, text), (b"HDEL", key, field), (b"HGETALL", key))
     rare = (
         (b"HSET", key, field, text, other, b"word"),
-        (b"HMSET", key, field, text),
+        (b"HMSET", key, field, random.choice((text, b""))),
         (b"HDEL", key, field, other),
         (b"HMGET", key, field, other),
         (b"HGET", key, field),
@@ -92,6 +92,7 @@ class HashesMapping(JoinedMapping):
     keys, reading = (b"h0", b"h1"), b"HGETALL"
     fields: ClassVar[tuple[bytes, ...]] = (b"f0", b"f1")
     refused = tuple((b"HINCRBY", b"h0", b"f0", amount) for amount in NO_AMOUNTS)
+    extreme = ((b"HINCRBY", b"h0", b"f0", HUGE), (b"HDEL", b"h0", b"f0")) * 2
 
     def workload(self, random: Random) -> Command:
         """Few keys and fields."""

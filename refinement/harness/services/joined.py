@@ -7,6 +7,7 @@ does to that what a dumb model of it does.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import cached_property
 from typing import Any, ClassVar
 
@@ -42,6 +43,8 @@ class JoinedMapping(ProtocolMapping):
     """The classes of messages whose `items` are joined."""
     refused: ClassVar[tuple[Command, ...]] = ()
     """Commands that get an error in every state."""
+    extreme: ClassVar[tuple[Command, ...]] = ()
+    """Commands that, one after the other, come to the limits of numbers."""
 
     @cached_property
     def service(self) -> Joined:
@@ -74,8 +77,17 @@ class JoinedMapping(ProtocolMapping):
         if isinstance(step.event, Request):
             yield from self.answered(step, step.event)
             yield from aside.not_refused(self.protocol, step, self.refused)
+            yield from self.acceptable(step, step.event) if self.extreme else ()
         if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
             yield from self.compared(step, step.event.message)
+
+    def acceptable(self, step: Step, request: Request) -> Iterator[str]:
+        """Whatever clients ask for, other nodes take what comes of it."""
+        event = replace(request, commands=self.extreme, reads=False)
+        made = Step(step.node, event, step.after, *self.protocol.step(step.after, event))
+        for _, more in self.persisted(made):
+            if not self.kind.valid(more):
+                yield f"after this step and {self.extreme} {step.node} would have {more}, which other nodes refuse"
 
     def born(self, step: Step) -> Iterator[str]:
         """Each life counts under a name of its own: others may know more of the last one than a damaged disk."""
@@ -140,9 +152,10 @@ class JoinedMapping(ProtocolMapping):
             yield "the replicas still differ long after the last fault"
 
     def walks(self) -> tuple[Bounds, ...]:
-        """Changes anywhere, gossip, crashes."""
+        """Changes anywhere, gossip, crashes; clocks are so near to each other that stamps are often equal."""
         calls, orders = tuple((command, 15) for command in self.changes), (("gossip", 20), ("compact", 6))
-        return (Bounds(self.nodes, orders, calls, 5, 30, 30, 20, False, options=tuple(self.options.items())),)
+        ahead, options = (0, 2, 5, 3, 9)[: len(self.nodes)], tuple(self.options.items())
+        return (Bounds(self.nodes, orders, calls, 5, 30, 30, 20, False, ahead, options),)
 
     def worlds(self) -> dict[str, Bounds]:
         """Each change once, anywhere; and the first with gossip and a crash."""

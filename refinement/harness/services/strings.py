@@ -30,7 +30,7 @@ class StringsMapping(JoinedMapping):
 
     def workload(self, random: Random) -> Command:
         """Two keys, written more than read; every command, now and then."""
-        key, value = random.choice(self.keys), b"%d" % random.randrange(1000)
+        key, value = random.choice(self.keys), b"%d" % random.randrange(1000) if random.random() < 0.85 else b""
         common = ((b"SET", key, value), (b"SET", key, value), (b"GET", key), (b"DEL", key))
         rare = (
             (b"MSET", b"k0", value, b"k1", value),

@@ -48,6 +48,8 @@ class TentativeMapping(OrderedMapping):
             was = step.before.tail.get(kept.applied)
             if was and kept.applied > s.executed and s.tail.get(kept.applied) != was:
                 yield f"{step.node} has undone entry {kept.applied}, and keeps the machine that it has led to"
+        if s.copy.log and s.executed - min(s.copy.log) >= len(s.copy.log):
+            yield f"{step.node} has executed {s.executed} entries, and keeps {sorted(s.copy.log)} for others: a gap"
         for place in s.owed if step.before else ():
             if place > s.executed and place in step.before.tail and s.tail.get(place) != step.before.tail[place]:
                 yield f"{step.node} has undone entry {place}, and its client still waits for the answer to it"

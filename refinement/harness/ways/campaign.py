@@ -172,7 +172,7 @@ def _worlds(mapping: ProtocolMapping, random: Random, episodic: bool = False) ->
     for bounds in map(lavish, found) if episodic else found:
         calls = {mapping.of(len(bounds.nodes)).call(random): 3 for _ in range(4) if mapping.clustered}
         suspicious = perhaps_with_liars(mapping.of(len(bounds.nodes)), random)
-        options = dict(bounds.options) | _one_of(mapping.limits, random, 0.4)
+        options = dict(bounds.options) | _one_of((*mapping.limits, *mapping.unusual), random, 0.5)
         yield Judged(
             suspicious,
             replace(bounds, options=tuple(options.items()), calls=tuple((calls | dict(bounds.calls)).items())),

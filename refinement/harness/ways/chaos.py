@@ -34,7 +34,8 @@ def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6
     clients, pause = random.choice(((2, 0.3), (3, 0.2), (5, 0.4)))
     schedule = random_schedule(mapping, random, seconds, every)
     whole = seconds + mapping.calm
-    calls = random_calls(mapping, random, 0.9 * whole, clients, pause)
+    until = seconds if random.random() < 0.25 else 0.9 * whole  # later writes would cover what is never repaired
+    calls = random_calls(mapping, random, until, clients, pause)
     return Scenario(random.getrandbits(32), whole, schedule, calls, len(mapping.nodes))
 
 

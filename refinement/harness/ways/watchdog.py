@@ -7,14 +7,16 @@ from contextlib import contextmanager
 from types import FrameType
 
 from refinement.harness.following.refiner import Endless
-from refinement.harness.following.source import IMPL
+from refinement.harness.following.source import IMPL, ROOT
 
+CORES = (IMPL, str(ROOT / "refinement"))
+"""The world of a client is a core that stands beside its mapping."""
 SECONDS = 2.0
 """Of the processor, between two looks; a step takes a ten thousandth of that."""
 
 
 def _step(frame: FrameType | None) -> FrameType | None:
-    while frame and not (frame.f_code.co_name in ("step", "boot") and frame.f_code.co_filename.startswith(IMPL)):
+    while frame and not (frame.f_code.co_name in ("step", "boot") and frame.f_code.co_filename.startswith(CORES)):
         frame = frame.f_back
     return frame
 

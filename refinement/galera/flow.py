@@ -1,0 +1,27 @@
+"""Flow control and the primary component, which specs/galera.pspec leaves out."""
+
+from collections.abc import Iterator
+
+from impl.galera import NOT_PRIMARY, Pause
+from impl.multi_paxos import Alive
+from impl.runtime.core.effects import Request, Tick
+from refinement.harness.mapping import Step
+from refinement.harness.services.gateway import replies, sent
+from refinement.harness.specification.walk import Walk
+
+
+def demands(walk: Walk, step: Step) -> Iterator[str]:
+    """A pause lasts until the next tick at least. Outside the primary component, or long alone, a node refuses."""
+    message, options = getattr(step.event, "message", None), step.after.options
+    if (pause := isinstance(message, Pause)) or step.event is None or isinstance(step.event, Tick):
+        walk.facts = walk.facts.set(("paused", step.node), pause)
+    if isinstance(step.event, Tick) and step.after.paused >= step.before.paused > 0:
+        yield f"the pause of {step.node} comes no nearer to its end"
+    lag = message.executed - step.after.executed if isinstance(message, Alive) else 0
+    if (options.fc_limit < lag <= options.keep_entries) != any(sent(step, Pause)):
+        yield f"{step.node} is {lag} write sets behind; flow control begins above {options.fc_limit}"
+    alone = walk.facts.get(("alone", step.node), 0) * (getattr(step.event, "sender", step.node) == step.node)
+    walk.facts = walk.facts.set(("alone", step.node), alone + isinstance(step.event, Tick))
+    outside = isinstance(step.event, Request) and (not step.before.orderer or alone > 2 * options.election_ticks)
+    if outside and [reply.results[0] for reply in replies(step)] != [NOT_PRIMARY]:
+        yield f"{step.node} serves a client outside the primary component"
