@@ -256,6 +256,10 @@ def test_fmt_says_what_check_says(call: Any, tmp_path: Path, name: str, code: st
     assert code in call(f"check {name}").err
 
 
+def test_a_missing_file_with_no_neighbour_points_to_the_library(call: Any) -> None:
+    assert "`pyspec list`" in call("check raft.pspec").err
+
+
 def test_a_specification_that_claims_nothing(call: Any, tmp_path: Path) -> None:
     (tmp_path / "idle.pspec").write_text("protocol idle\nvar x: bool = false\naction flip: x = not x\n")
     assert "there is no property to violate, in all 2 states" in call("check idle.pspec").out

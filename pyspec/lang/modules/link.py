@@ -65,7 +65,8 @@ def read(path: Path, span: Span | None = None) -> Source:
             raise error("E0003", f"{shown} is too large for a specification", at)
         data = path.read_bytes()
     except FileNotFoundError:
-        raise error("E0001", f"there is no file {shown}", at, _nearest(path)) from None
+        others = None if span else "`pyspec list` shows those that come with pyspec: they are named without `.pspec`"
+        raise error("E0001", f"there is no file {shown}", at, _nearest(path) or others) from None
     except OSError as wrong:
         raise error("E0002", f"cannot read {shown}: {wrong.strerror or wrong}", at) from None
     try:
