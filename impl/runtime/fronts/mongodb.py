@@ -146,8 +146,7 @@ class Service:
     async def _hello(self, command: Document) -> Document:
         """A monitor says what it knows, and is answered as soon as that is out of date."""
         await _until(lambda: self._topology() != command.get("topologyVersion"), command.get("maxAwaitTimeMS", 0))
-        status, hosts = self.front.status(), self.front.addresses
-        leads = status["leader"] == status["node"]
+        status, hosts, leads = self.front.status(), self.front.addresses, self._leads()
         told: Document = {"topologyVersion": self._topology(), "helloOk": True, "setName": "rs0", "setVersion": 1}
         told |= {"hosts": list(hosts.values()), "me": hosts[status["node"]]}
         told |= {"isWritablePrimary": leads, "ismaster": leads, "secondary": not leads}
@@ -207,14 +206,11 @@ class Service:
 
     async def _read(self, name: str, command: Document) -> Document:
         """A linearizable read takes a place in the oplog."""
-        concern, status = command.get("readConcern", {}), self.front.status()
+        concern = command.get("readConcern", {})
         level, patience = concern.get("level", "local"), command.get("maxTimeMS") or 10_000
         if level not in ("local", "available", "majority", "linearizable"):
             raise not_offered(f"the read concern {level!r}")
-        if (
-            status["leader"] != status["node"]
-            and command.get("$readPreference", {}).get("mode", "primary") == "primary"
-        ):
+        if command.get("$readPreference", {}).get("mode", "primary") == "primary" and not self._leads():
             raise Problem("not primary and secondaryOk=false", NOT_PRIMARY_TO_READ)
         how = LOCAL if level in ("local", "available") else MAJORITY
         try:
