@@ -196,13 +196,19 @@ def test_files_have_at_most_500_lines() -> None:
     assert not wrong
 
 
+IN_FOLDERS = {
+    "impl": ["pbft/core.py", "redlock/client.py"],
+    "refinement": [f"{name}/__init__.py" for name in ("galera", "redlock", "replica_set", "xdcr", "zab")],
+}
+
+
 def test_a_protocol_in_one_file_is_short() -> None:
     """Lines that are not blank: 350 for a core, under 120 for a mapping. The set's judges its own types."""
     wrong = []
     for folder, most in (("impl", 350), ("refinement", 119)):
-        for path in (ROOT / folder).glob("[a-z]*.py"):
+        for path in (*(ROOT / folder).glob("[a-z]*.py"), *(ROOT / folder / one for one in IN_FOLDERS[folder])):
             count = sum(1 for line in path.read_text(encoding="utf-8").splitlines() if line.strip())
-            wrong += [f"{folder}/{path.name} has {count} lines"] * (count > most and path.stem != "crdt_set")
+            wrong += [f"{path.relative_to(ROOT)} has {count} lines"] * (count > most and path.stem != "crdt_set")
     assert not wrong
 
 

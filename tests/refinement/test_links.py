@@ -2,8 +2,10 @@
 
 import dataclasses
 import time
+from collections import Counter
 from dataclasses import dataclass, replace
 from pathlib import Path
+from random import Random
 from typing import Any
 
 import pytest
@@ -13,6 +15,8 @@ from impl.runtime.core.effects import Effect, Event, Nudge, Receive, Send
 from impl.runtime.core.protocol import Protocol, Setup
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Rec
+from refinement.harness.following import worlds
+from refinement.harness.following.episodes import Episodes
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways.exhaustive import Search
@@ -129,6 +133,13 @@ def test_messages_are_followed_in_their_order(tmp_path: Path) -> None:
     assert hold.walks(mapping, hold.seeds(20)) is None
     found = Search(mapping, mapping.worlds()["all"], "all", True, True).run(time.monotonic() + 60, 100_000)
     assert found.complete and found.failure is None and found.states > 20
+
+
+def test_episodes_keep_the_order_of_links(tmp_path: Path) -> None:
+    mapping = mapping_of(tmp_path, step)
+    judged = worlds.Judged(mapping, dataclasses.replace(mapping.walks()[0], duplications=9))
+    walks = [worlds.walk_by(judged, Episodes(Random(seed), Counter()), 100) for seed in range(30)]
+    assert not any(walked.rejection for walked in walks) and max(len(walked.steps) for walked in walks) > 8
 
 
 @pytest.mark.parametrize("mistake", [swapped, one_short])

@@ -7,10 +7,10 @@ passed over, and of the others the rarest is the likeliest.
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Any
+from typing import Any, TypeVar
 
 from impl.runtime.core.effects import Nudge, Receive
 from impl.runtime.simulator import world as small
@@ -27,10 +27,13 @@ HABITS = {
     Restart: (4,),
 }
 """Weights of the kinds of openings, of which each walk draws its own."""
+LIKED = (1, 5, 25)
+"""The same for each order and call, times how often it may still be given."""
 TRIED = 16
 """Openings that are tried aside for one episode."""
 LONGEST, TICKS = 60, 8
 """The most choices of an episode, and ticks of an opening."""
+Aside = TypeVar("Aside", bound=Give | Deliver)
 Letter = tuple[str, str, Any]
 """A message in the network: source, target, message."""
 
@@ -94,29 +97,39 @@ class Episodes:
 
     def old(self) -> list[Deliver]:
         """Some of the messages in the network, few of a kind for each node: most are heartbeats, or votes."""
-        network = [one for one in self.world.network if self.focus in (None, one[1])]
+        network = [one for one in self.arriving(self.world.network) if self.focus in (None, one[1])]
         drawn = self.random.sample(network, min(len(network), 8 * TRIED))
         some = {(one[1], type(one[2]), at % 3): one for at, one in enumerate(drawn)}
         return [Deliver(*one) for one in some.values() if self.world.machines[one[1]].state is not None]
 
-    def among(self, options: list[Any]) -> Choice | None:
+    def arriving(self, letters: Sequence[Letter]) -> Sequence[Letter]:
+        """These messages; where links keep their order, the first one on each of theirs."""
+        if not self.world.bounds.ordered:
+            return letters
+        first = {one[:2]: one for one in reversed(self.world.network)}
+        return list(dict.fromkeys([first[one[:2]] for one in letters]))
+
+    def among(self, options: list[Choice]) -> Choice | None:
         """One of several of a kind. Each walk likes some orders and calls better than others."""
-        random, first = self.random, options[0]
-        if isinstance(first, Give | Call):
-            given = [one.order if isinstance(one, Give) else one.command for one in options]
-            left = [self.world.left["order" if isinstance(first, Give) else "call", one] for one in given]
-            liked = [n * self.habits.setdefault(one, random.choice((1, 5, 25))) for n, one in zip(left, given)]
-            (wanted,) = random.choices(given, liked)
-            options = [one for one, what in zip(options, given, strict=True) if what == wanted]
-        if not isinstance(first, Give | Deliver):
-            return random.choice(options)  # type: ignore[no-any-return]  # they are choices
+        given = [("order", one.order) for one in options if isinstance(one, Give)]
+        wanted = [*given, *[("call", one.command) for one in options if isinstance(one, Call)]]
+        if wanted:
+            liked = [self.world.left[one] * self.habits.setdefault(one, self.random.choice(LIKED)) for one in wanted]
+            (chosen,) = self.random.choices(wanted, liked)
+            options = [one for one, what in zip(options, wanted, strict=True) if what == chosen]
+        tried = [one for one in options if isinstance(one, Give | Deliver)]
+        return self.rarest(tried) if tried else self.random.choice(options)
+
+    def rarest(self, options: Sequence[Aside]) -> Aside | None:
+        """One that has an effect; the more seldom that was seen, the likelier."""
+        random = self.random
         outcomes = {self.outcome(one): one for one in random.sample(options, min(TRIED, len(options)))}
         outcomes.pop(None, None)
         if not outcomes:
             return None
         (outcome,) = random.choices(list(outcomes), [(1 + self.seen[one]) ** -0.5 for one in outcomes])
         self.seen[outcome] += 1
-        return outcomes[outcome]  # type: ignore[no-any-return]  # likewise
+        return outcomes[outcome]
 
     def outcome(self, choice: Give | Deliver) -> object:
         """What an order or an old message would do; None if nothing."""
@@ -152,7 +165,7 @@ class Episodes:
             machines = self.world.machines
             disks = [node for node in self.world.bounds.nodes if machines[node].unflushed and node != slow]
             letters = [one for one in self.fresh if (one[0] in side) == (one[1] in side) and type(one[2]) is not deaf]
-            letters = [one for one in letters if machines[one[1]].state is not None]
+            letters = [one for one in self.arriving(letters) if machines[one[1]].state is not None]
             if disks and (not letters or random.random() < 0.7):
                 yield from self.taken(Flush(random.choice(disks)))
             elif letters:
@@ -183,13 +196,15 @@ class Episodes:
         """Where a node waits for a message, an old one of that kind comes first."""
         if self.seldom("old", letter):
             like = [one for one in self.world.network if one[1] == letter[1] and type(one[2]) is type(letter[2])]
-            old = [Deliver(*one) for one in like if one != letter]
-            if old and isinstance(found := self.among(old), Deliver):
+            old = [Deliver(*one) for one in self.arriving(like) if one != letter]
+            if found := self.rarest(old):
                 yield from self.arrival((found.source, found.target, found.message))
 
     def arrival(self, letter: Letter) -> Iterator[Choice]:
         """A message arrives; a copy of it may stay, to come again when it is old."""
-        keep = self.world.left["duplicate"] > 0 and self.random.random() < self.copying
+        keep = (
+            self.world.left["duplicate"] > 0 and not self.world.bounds.ordered and self.random.random() < self.copying
+        )
         if letter in self.fresh:
             self.fresh.remove(letter)
         if keep:
