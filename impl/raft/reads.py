@@ -33,11 +33,15 @@ def admit(turn: Turn) -> None:
 
 
 def fresh_index(turn: Turn) -> int:
-    """The commit index; where keys can expire, an entry first carries the time forward, so that reads see it."""
+    """The commit index; where keys can expire, an entry first carries the time forward, so that reads see it.
+
+    What is committed and not yet applied may have such keys.
+    """
     s = turn.s
-    if s.replica.value.volatile and log_time(s) >= s.log.last_time + s.options.clock_grain:
+    timed = s.replica.value.volatile or s.applied < s.commit
+    if timed and log_time(s) >= s.log.last_time + s.options.clock_grain:
         return spreading.propose(turn, Kind.NOOP, b"")
-    return s.log.last if s.replica.value.volatile else s.commit
+    return s.log.last if timed else s.commit
 
 
 def quorum_round(s: State) -> int:
