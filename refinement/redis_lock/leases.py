@@ -244,12 +244,14 @@ def once(walk: Walk, step: Step) -> Iterator[str]:
             if not _knows(step.after, effect.to, effect.message.id):
                 yield f"{node} tells {effect.to} that nothing was done, and would execute a copy of the question"
             walk.facts = walk.facts.set(("denied", node, effect.to, effect.message.id), life)
+            walk.remember(("first denied", node, _request(walk, effect.to, effect.message.id)), life)
     if isinstance(ask, Ask) and isinstance(step.event, Receive):
         sender, handled = step.event.sender, ("handled", node, step.event.sender, ask.id)
         told = any(isinstance(effect, Send) and isinstance(effect.message, Answer) for effect in step.effects)
         executed = step.after.pending != step.before.pending
         if executed and changes_of(step):
-            if _remembers(walk, sender, ask.id):
+            forgotten = walk.facts.get(("first denied", node, _request(walk, sender, ask.id)), life) != life
+            if _remembers(walk, sender, ask.id) and not forgotten:
                 yield f"{node} executes {ask.commands} of {sender} again"
             lives = {number // IDS for number in _handled(walk, node, sender, life)}
             if walk.facts.get(("denied", node, sender, ask.id), -1) == life and len(lives) <= LIVES:

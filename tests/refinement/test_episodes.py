@@ -10,19 +10,34 @@ from impl import crdt_map as maps
 from impl import galera as certifying
 from impl.crdt_map import Maps, Row
 from impl.galera import Galera
-from impl.multi_paxos import MultiPaxos
+from impl.multi_paxos import Accept, MultiPaxos
 from impl.pbft.core import Pbft
 from impl.raft import reads
+from impl.raft.state import Turn
+from impl.redis_lock.messages import Answer, Ask
 from impl.redlock.client import Redlock
 from impl.replica_set import ReplicaSet
 from impl.runtime.core.effects import Failure
 from impl.runtime.services import gateway, tree
+from impl.runtime.services.keys import KEYS
 from impl.runtime.services.ordered import Ordered
 from impl.runtime.simulator import world
-from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Restart
+from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Give, Pass, Restart
 from impl.vector_clock import Quorums, Versions
 from impl.xdcr import Documents, Replication
-from refinement import crdt_map, galera, multi_paxos, pbft, raft, redlock, replica_set, vector_clock, xdcr, zab
+from refinement import (
+    crdt_map,
+    galera,
+    multi_paxos,
+    pbft,
+    raft,
+    redis_lock,
+    redlock,
+    replica_set,
+    vector_clock,
+    xdcr,
+    zab,
+)
 from refinement.__main__ import find, protocols
 from refinement.galera import pruning
 from refinement.harness.following import worlds
@@ -129,14 +144,12 @@ def test_a_field_shows_the_value_that_was_set_last():
 
 
 def test_an_answer_that_a_crash_has_held_back_acknowledges_nothing():
-    bounds = vector_clock.MAPPING.walks()[0]
-    judged = Judged(vector_clock.MAPPING, replace(bounds, options=(("reads", 3), ("writes", 1))))
-    place = judged.start()
-    for choice in (Call("n1", (b"SET", b"k0", b"a")), Crash("n1"), Restart("n1"), Call("n2", (b"GET", b"k0"))):
-        place, _ = judged.take(place, choice)
-    while left := [one for one in world.choices(place.world) if isinstance(one, Flush | Deliver)]:
-        place, _ = judged.take(place, left[0])
-    assert place.world.replies == ((2, (None,)),)
+    script = Script(
+        vector_clock.MAPPING, replace(vector_clock.MAPPING.walks()[0], options=(("reads", 3), ("writes", 1)))
+    )
+    script.take(Call("n1", (b"SET", b"k0", b"a")), Crash("n1"), Restart("n1"), Call("n2", (b"GET", b"k0")))
+    script.settle()
+    assert script.place.world.replies == ((2, (None,)),)
 
 
 UNREADABLE = {
@@ -154,3 +167,72 @@ def test_a_failure_is_told_where_no_nearest_action_can_be_looked_for(name):
         assert not walked.rejection.moves or all(move.action is None for move in walked.rejection.moves)
         assert "written" in report.failure_text(module.MAPPING, found)
         assert report.failure_data(module.MAPPING, found)["title"] == walked.rejection.title
+
+
+class Script:
+    """A judged walk, choice by choice."""
+
+    def __init__(self, mapping, bounds):
+        self.judged = Judged(mapping, bounds)
+        self.place = self.judged.start()
+
+    def take(self, *choices):
+        for choice in choices:
+            self.place, _ = self.judged.take(self.place, choice)
+
+    def settle(self, arrives=lambda one: True):
+        """Disks write, and these messages arrive."""
+        while left := [
+            one
+            for one in world.choices(self.place.world)
+            if isinstance(one, Flush) or (isinstance(one, Deliver) and not one.keep and arrives(one))
+        ]:
+            self.take(left[0])
+
+    def waiting(self, target, kind):
+        """The messages of a kind that are on their way to a node."""
+        return [Deliver(*one) for one in self.place.world.network if one[1] == target and type(one[2]) is kind]
+
+
+def test_a_crash_may_undo_a_vote_in_a_slot_that_a_snapshot_covers():
+    script = Script(multi_paxos.MAPPING, multi_paxos.MAPPING.walks()[0])
+    for order in (Give("n1", "campaign"), Give("n1", "propose"), Give("n3", "compact")):
+        script.take(order)
+        script.settle(lambda one: one.target != "n3" or type(one.message) is not Accept)
+    script.take(Give("n1", "propose"))
+    assert script.place.world.machines["n3"].state.copy.snapshot.index == 1
+    script.take(*reversed(script.waiting("n3", Accept)), Crash("n3"), Restart("n3"))
+    assert script.place.position.state.Acceptor_votes[multi_paxos.MAPPING.atom("n3")][1] is None
+
+
+def test_a_copy_of_a_question_to_the_lock_may_outlive_the_node_that_has_denied_it():
+    script, take = (
+        Script(redis_lock.MAPPING, redis_lock.MAPPING.walks()[0]),
+        (b"SET", b"lock", b"c0", b"NX", b"PX", b"1000"),
+    )
+
+    def elect():
+        script.take(*[Give(node, "wait") for node in ("n1", "n2", "n3")], Give("n3", "campaign"))
+        script.settle(lambda one: not isinstance(one.message, Ask))
+
+    script.take(*[Pass("n3")] * 5)
+    elect()
+    script.take(Give("n3", "resign"), Call("n2", take))
+    (first,) = script.waiting("n3", Ask)
+    script.take(replace(first, keep=True))
+    script.take(*script.waiting("n2", Answer), Pass("n2"), Crash("n3"), Restart("n3"))
+    elect()
+    script.take(*reversed(asks := script.waiting("n3", Ask)))
+    assert len(asks) == 2 == script.place.world.machines["n3"].state.at.offset
+
+
+def test_a_leader_of_raft_that_has_not_applied_all_cannot_know_that_no_key_expires():
+    script = Script(raft.MAPPING, raft.MAPPING.walks()[1])
+    script.take(Give("n1", "campaign"))
+    script.settle()
+    script.take(Call("n1", (b"SET", b"lease", b"1", b"NX", b"PX", b"500")))
+    script.settle()
+    s = script.place.world.machines["n1"].state
+    behind = Turn(replace(s, replica=replace(s.replica, applied=s.commit - 1, value=KEYS.empty), clock=s.clock + 900))
+    index = reads.fresh_index(behind)
+    assert behind.s.log.entry(index).time >= s.log.last_time + 900

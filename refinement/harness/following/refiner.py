@@ -290,7 +290,10 @@ class Refiner:
         if life is None:
             return
         found = self._stable(walk, step.node, step.after)
-        if found not in [view for _, view in life.views]:
+        views = [view for _, view in life.views]
+        if found not in views:
+            found = next((view for view in reversed(views) if self._back_in(position, step, view)), found)
+        if found not in views:
             lines = [
                 f"{place[0]}: after the restart {told(value)}, last in memory {told(life.views[-1][1].get(place))}"
                 for place, value in found.items()
@@ -302,6 +305,12 @@ class Refiner:
         if self.mapping.crash is not None:
             walk.take(self.mapping.crash, self.mapping.atom(step.node))
         self.mapping.restarted(walk, step)
+
+    def _back_in(self, position: Position, step: Step, view: View) -> bool:
+        """Whether a node has come back to an earlier state. What it has forgotten is read as it was then."""
+        then = Walk(self.abstract, position, self.mapping.free)
+        self._undo(then, view)
+        return self._stable(then, step.node, step.after) == view
 
     def _undo(self, walk: Walk, found: View) -> None:
         """What was written last may not have been durable yet: nobody has heard of it."""
