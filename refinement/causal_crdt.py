@@ -53,8 +53,9 @@ class AccountMapping(CausalMapping):
         for command, made, reply in aside.tried(self.protocol, step, LARGER):
             if not self.answered(made, (command,), reply.results):
                 yield f"after this step {step.node} would answer {command} with {reply.results[0]}"
-        wanted = sum(p.payload for p in walk.get("Replica.applied", self.atom(step.node)))
-        if (balance := step.after.data.get(ACCOUNT, 0)) != wanted:
+        applied = walk.get("Replica.applied", self.atom(step.node))
+        wanted = sum(p.payload for p in applied) if applied else None
+        if (balance := step.after.data.get(ACCOUNT)) != wanted:
             yield f"{step.node} has a balance of {balance}; what it has applied makes {wanted}"
 
     def answered(self, step: Step, commands: tuple[Command, ...], results: tuple[Result, ...]) -> bool:

@@ -108,6 +108,10 @@ class MapMapping(HashesMapping):
         yield from super().demands(walk, step)
         yield from (f"{step.node} {wrong}" for _, held in step.after.items() for wrong in self.misread(held))
 
+    def stamps(self, more: Any) -> list[int]:
+        """Of the values that are set."""
+        return [row.stamp for row in map(Row._make, more) if row.at]
+
     def misread(self, held: Held) -> Iterator[str]:
         """A field shows the value that was set last, with the increments that are not undone."""
         for field, shown in (self.kind.shown(held) or {}).items():

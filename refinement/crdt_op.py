@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from random import Random
+
 from impl.crdt_op import PROTOCOL, Stamp
 from impl.runtime.core.effects import Command, Result
 from impl.runtime.services.causal.broadcast import Packet, State
 from pyspec.model.data.values import Atom, Map, Rec
 from refinement.harness.mapping import Step, View
+from refinement.harness.services import strings
 from refinement.harness.services.causal import CausalMapping
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
@@ -22,6 +25,10 @@ class MapMapping(CausalMapping):
     unwatched = frozenset({"data_are_what_was_seen", "stamps_follow_causality", "causal_delivery"})
     keys = (b"k0", b"k1")
     changes = ((b"SET", b"k0", b"a"), (b"SET", b"k0", b"b"), (b"DEL", b"k0"))
+
+    def workload(self, random: Random) -> Command:
+        """Every command."""
+        return strings.random_command(random, self.keys)
 
     def key(self, key: bytes) -> Atom:
         """A key of the specification."""

@@ -47,6 +47,10 @@ class RegisterMapping(StringsMapping):
             found["Replica.clock", site] = self.time(walk, held[0]) if held else 0
         return found
 
+    def stamps(self, more: Write) -> list[int]:
+        """Of a write."""
+        return [more[0]]
+
     def says(self, walk: Walk, node: str, to: str, message: Any) -> tuple[Rec, ...]:
         """Writes; a fingerprint says nothing."""
         return tuple(self.told(walk, *item) for item in message.items) if isinstance(message, Change) else ()

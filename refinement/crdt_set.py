@@ -279,7 +279,7 @@ class SetMapping(ProtocolMapping):
             (b"EXISTS", b"set0", key),
             (b"TYPE", key),
             (b"DBSIZE",),
-            (b"FLUSHALL",),
+            (random.choice((b"FLUSHALL", b"FLUSHDB")),),
         )
         return random.choice(common if random.random() < 0.7 else rare)
 

@@ -6,7 +6,7 @@ import ast
 import pprint
 from dataclasses import replace
 from pathlib import Path
-from typing import get_args
+from typing import Any, get_args
 
 from impl.runtime.core.effects import Command
 from impl.runtime.schedule import from_json, to_json
@@ -29,7 +29,7 @@ CHOICES = {choices}
 
 
 def test_{name}() -> None:
-    rejection = walk_again({mapping}, {bounds!r}, CHOICES, CALLS)
+    rejection = walk_again({mapping}, {bounds!r}, CHOICES, CALLS{others})
     assert rejection is None, rejection
 '''
 
@@ -48,6 +48,9 @@ def test_{name}() -> None:
     assert rejection is None, rejection
 '''
 
+VARIED = ("options", "crashes", "duplications", "shuffled")
+"""What campaigns change in the bounds of a walk, besides its calls."""
+
 
 def as_test(mapping: ProtocolMapping, found: Found, path: Path) -> str:
     """The text of a test file of this name for a failure."""
@@ -59,10 +62,13 @@ def as_test(mapping: ProtocolMapping, found: Found, path: Path) -> str:
         head["imported"] = "from refinement.harness.following.liars import Habits, with_liars\n"
     if found.walked is not None and found.judged is not None:
         walked, rows = found.judged.bounds, named_bounds(mapping).items()
-        bounds = next(n for n, b in rows if replace(b, calls=walked.calls) == walked)
+        varied = {name: getattr(walked, name) for name in VARIED}
+        like = [(n, b) for n, b in rows if replace(b, calls=walked.calls, **varied) == walked]
+        bounds, named = next((row for row in like if replace(row[1], calls=walked.calls) == walked), like[0])
+        others = "".join(f", {name}={value!r}" for name, value in varied.items() if value != getattr(named, name))
         choices = pprint.pformat([repr(choice) for choice in found.walked.choices], width=116)
         calls = pprint.pformat(walked.calls, width=116)
-        text = WALK.format(choices=choices, calls=calls, bounds=bounds, **head)
+        text = WALK.format(choices=choices, calls=calls, bounds=bounds, others=others, **head)
     else:
         assert found.outcome is not None
         scenario = found.outcome.scenario
@@ -88,7 +94,11 @@ def named_bounds(mapping: ProtocolMapping) -> dict[str, small.Bounds]:
 
 
 def walk_again(
-    mapping: ProtocolMapping, bounds: str, texts: list[str], calls: tuple[tuple[Command, int], ...] | None = None
+    mapping: ProtocolMapping,
+    bounds: str,
+    texts: list[str],
+    calls: tuple[tuple[Command, int], ...] | None = None,
+    **varied: Any,
 ) -> Rejection | None:
     """Take the saved choices, where they are there; what is wrong on the way.
 
@@ -97,7 +107,7 @@ def walk_again(
     world = named_bounds(mapping).get(bounds)
     if world is None:
         raise Outdated(f"there is no {bounds!r} any more")
-    judged = Judged(mapping, world if calls is None else replace(world, calls=calls))
+    judged = Judged(mapping, replace(world, calls=world.calls if calls is None else calls, **varied))
     wanted, taken = [choice_of(text, mapping) for text in texts], 0
     steps: list[Step] = []
     try:

@@ -6,17 +6,18 @@ from random import Random
 from typing import Any
 
 from impl.pbft import PROTOCOL
-from impl.pbft.core import NewView, Prepared, State, ViewChange
+from impl.pbft.core import Accepted, NewView, Prepared, State, ViewChange
 from impl.runtime.core.effects import Receive
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import Keys, digest
-from impl.runtime.services.signed.messages import NULL, Commit, Committed, Operation, Prepare
+from impl.runtime.services.signed.members import command_of
+from impl.runtime.services.signed.messages import NULL, Commit, Committed, Evidence, Operation, Prepare
 from refinement.harness.mapping import Step
 from refinement.pbft.configurations import written
 
 
 def demands(step: Step) -> Iterator[str]:
-    """After a new view, and now and then after an operation."""
+    """After a new view, and now and then after a vote or an operation."""
     s = step.after
     if type(s.keys) is not Keys or not s.voting or not isinstance(step.event, Receive):
         return
@@ -27,6 +28,10 @@ def demands(step: Step) -> Iterator[str]:
             isinstance(record, Committed) and record.votes[0].number == s.replica.applied and s.replica.applied % 3 == 1
         ):
             yield from _ordered_again(s, step.event, record.operation)
+            yield from _overtaken(s, step.event)
+            yield from _after_the_end(s, step.event)
+        elif isinstance(record, Accepted) and record.number % 5 == 1 and record.number not in s.committed:
+            yield from _committed_elsewhere(s, step.event, record)
 
 
 def _votes(s: State, kind: Any, view: int, number: int, operation: Operation) -> Any:
@@ -55,7 +60,44 @@ def _two_certificates(s: State, event: Receive, random: Random) -> Iterator[str]
 def _ordered_again(s: State, event: Receive, operation: Operation) -> Iterator[str]:
     """A faulty primary may give an operation a second number."""
     if s.replica.applied + 2 not in s.committed:
-        again = Committed(operation, _votes(s, Commit, s.view, s.replica.applied + 1, operation))
-        after, _ = PROTOCOL.step(s, replace(event, message=again))
+        after = _ordered(s, event, operation)
         if (after.replica.value, after.replica.clients) != (s.replica.value, s.replica.clients):
             yield f"{s.me} would execute operation {operation.number} of {operation.by} again under the next number"
+
+
+def _ordered(s: State, event: Receive, *operations: Operation) -> State:
+    """The replica after these have got its next numbers; it hears of the last one first."""
+    for number, one in reversed(list(enumerate(operations, s.replica.applied + 1))):
+        s, _ = PROTOCOL.step(s, replace(event, message=Committed(one, _votes(s, Commit, s.view, number, one))))
+    return s
+
+
+def _operation(s: State, command: Any, number: int = 1 << 60) -> Operation:
+    return s.keys.sign(Operation("stranger", b"", number, pack((command,))))
+
+
+def _committed_elsewhere(s: State, event: Receive, accepted: Accepted) -> Iterator[str]:
+    """A faulty primary has given the number to another operation at all other replicas."""
+    for vote in _votes(s, Commit, accepted.view, accepted.number, _operation(s, (b"GET", b"a"))):
+        if vote.by != s.me:
+            s, _ = PROTOCOL.step(s, replace(event, sender=vote.by, message=vote))
+    if accepted.number in s.committed:
+        yield f"given commits for another operation under number {accepted.number}, {s.me} would execute its own"
+
+
+def _overtaken(s: State, event: Receive) -> Iterator[str]:
+    """A request that comes after a later one of its client gets no results."""
+    if s.replica.applied + 1 not in s.committed:
+        later = _operation(s, (b"INCR", b"a"))
+        if results := _ordered(s, event, later).replica.answers(later.by, later.number - 1):
+            yield f"{s.me} would answer an earlier operation of a client with {results}, the results of its last"
+
+
+def _after_the_end(s: State, event: Receive) -> Iterator[str]:
+    """What is committed after a replacement is void."""
+    culprit, last = s.members[-1], s.replica.applied + 1
+    if s.roster.can_replace(s.replica.replaced, culprit) and max(s.committed, default=0) < last:
+        evidence = Evidence(*[s.keys.sign(Prepare(culprit, b"", s.view, 1, mark)) for mark in (b"a", b"b")])
+        after = _ordered(s, event, _operation(s, command_of(evidence)), NULL)
+        if after.replica.applied > last:
+            yield f"{s.me} would execute number {last + 1}, though {last} has ended its configuration"

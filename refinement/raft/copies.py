@@ -24,6 +24,8 @@ def demands(walk: Walk, step: Step) -> Iterator[str]:
     term = s.log.term_at(s.snapshot.index)
     if s.snapshot.index and term not in (None, s.snapshot.term):
         yield f"the snapshot of {step.node} says term {s.snapshot.term} at {s.snapshot.index}, its log {term}"
+    if s.pieces.size and s.snapshot.data:
+        yield f"{step.node} has the snapshot at {s.snapshot.index}, and would send the pieces of an earlier one"
     yield from counted(step)
     yield from gathered(walk, step)
     yield from timed(step)

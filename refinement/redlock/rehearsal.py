@@ -1,5 +1,6 @@
 """What one Redlock client does by itself, which its world leaves out: its tokens, `with`, `extend`, and waiting."""
 
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -44,6 +45,8 @@ class Master:
 def problems() -> Iterator[str]:
     """Two leases one after the other, and a rival that waits."""
     master = Master()
+    if Redlock([master], "job", 4).clock is not time.monotonic:
+        yield "leases are measured by a clock that can be set"
     lock, rival = (Redlock([master], "job", 4, sleep=0, drift=0.25, clock=master.clock) for _ in range(2))
     for _ in range(2):
         with lock:
@@ -51,6 +54,10 @@ def problems() -> Iterator[str]:
             lock.extend(8)
             if not before + 4 < lock.valid_until <= master.now + 0.75 * (master.until - master.now):
                 yield f"a lease until {before} is extended by 8 s to {lock.valid_until}; the key ends at {master.until}"
+            lock.extend(2, replace_ttl=True)
+            if not lock.valid_until <= master.until:
+                yield f"a lease that is cut to 2 s lasts until {lock.valid_until}; the key ends at {master.until}"
+            lock.reacquire()
             began = master.now
             if rival.acquire(blocking_timeout=1) or not 1 <= master.now - began < 2:
                 yield f"a rival that is to wait for 1 s comes back after {master.now - began} s, with {rival.token}"

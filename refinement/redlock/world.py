@@ -135,7 +135,11 @@ class Master:
 
 def boot(*_: object) -> Stepped:
     """Before anything happens, a client rehearses: as a part of this step, so that reports show its code."""
-    return State(), tuple([Note("rehearsal", (("problem", problem),)) for problem in rehearsal.problems()])
+    try:
+        problem = next(rehearsal.problems(), None)
+    except (exceptions.LockError, TimeoutError) as refusal:
+        problem = f"a client of one master that always answers gets {refusal!r}"
+    return State(), (Note("rehearsal", (("problem", problem),)),) if problem else ()
 
 
 def step(state: State, event: Event) -> Stepped:

@@ -5,6 +5,7 @@ The specification keeps every tombstone: a cluster that has purged one must go o
 
 from collections.abc import Iterator
 from dataclasses import replace
+from operator import le
 from typing import Any
 
 from impl.runtime.services.joined import Change, Item
@@ -55,12 +56,22 @@ class PurgingMapping(DocumentMapping):
         for key, tombstone in step.after.purge.tombstones if phase % 2 == 0 else ():
             if step.after.held(key) == tombstone:
                 yield f"{step.node} has {tombstone} of {key!r}, which is purged"
+            if not all(map(le, tombstone[:2], step.after.purge.floor)):
+                yield f"{step.node} purges {tombstone} of {key!r}; new documents begin above {step.after.purge.floor}"
         for key, held in step.before.items():
             if step.after.held(key) is None:
                 gone = self.order(step, self.document(walk, key, held))
                 behind = [n for n in self.nodes if self.order(step, walk.get("Site.doc", self.site(key, n))) < gone]
                 if behind or held[3] is not None:
                     yield f"{step.node} purges {held} of {key!r}; behind it are {behind}"
+
+    def stamps(self, more: Document) -> list[int]:
+        """The CAS."""
+        return [more[1]]
+
+    def floor(self, state: State) -> int:
+        """The CAS of all that was purged."""
+        return state.purge.floor[1]
 
     def kept(self, node: str, state: State) -> View:
         """The phase."""

@@ -3,43 +3,45 @@
 from collections import Counter
 from dataclasses import replace
 from random import Random
+from types import SimpleNamespace
 
 import pytest
+from click.testing import CliRunner
 
 from impl import crdt_map as maps
 from impl import galera as certifying
+from impl.causal_crdt import Accounts
 from impl.crdt_map import Maps, Row
+from impl.crdt_register import Registers
 from impl.galera import Galera
-from impl.multi_paxos import Accept, MultiPaxos
+from impl.multi_paxos import MultiPaxos
 from impl.pbft.core import Pbft
 from impl.raft import reads
-from impl.raft.state import Turn
-from impl.redis_lock.messages import Answer, Ask
 from impl.redlock.client import Redlock
 from impl.replica_set import ReplicaSet
 from impl.runtime.core.effects import Failure
 from impl.runtime.services import gateway, tree
-from impl.runtime.services.keys import KEYS
 from impl.runtime.services.ordered import Ordered
-from impl.runtime.simulator import world
-from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Give, Pass, Restart
+from impl.runtime.services.signed.replica import Replica
 from impl.vector_clock import Quorums, Versions
 from impl.xdcr import Documents, Replication
 from refinement import (
+    causal_crdt,
     crdt_map,
+    crdt_register,
     galera,
     multi_paxos,
     pbft,
     raft,
-    redis_lock,
     redlock,
     replica_set,
     vector_clock,
     xdcr,
     zab,
 )
-from refinement.__main__ import find, protocols
+from refinement.__main__ import find, main, protocols
 from refinement.galera import pruning
+from refinement.harness import saving
 from refinement.harness.following import worlds
 from refinement.harness.following.episodes import Episodes
 from refinement.harness.following.scenario import Scenario, run
@@ -81,6 +83,7 @@ def test_a_leader_that_takes_the_oldest_vote_is_found_and_told_in_few_choices():
 
 
 TREE_CALLS = tuple((tree.random_command(Random(seed)), 5) for seed in range(30))
+SPARES = SimpleNamespace(MAPPING=pbft.MAPPING.of(6))
 MISTAKES = {
     "what was said in another": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "m.ballot == s.ballot and ", ""),
     "before it has committed": (raft, 0, {}, reads, "admit", "not committed_in_term(s) or ", ""),
@@ -95,12 +98,20 @@ MISTAKES = {
     "is not what": (galera, 0, {}, certifying, "named", 'name.startswith(b"FLUSH")', 'name == b"FLUSHDB"'),
     "other nodes refuse": (crdt_map, 0, {}, Maps, "increment", "abs(own.added + amount)", "0"),
     "attempts have the tokens": (redlock, 0, {}, Redlock, "acquire", "self.token = ", "self.token = token = "),
+    "what was not decided": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "| {sender}", "| {sender, s.me}"),
+    "would execute its own": (pbft, 0, {}, Pbft, "commit", " and digest(accepted.operation) == vote.digest", ""),
+    "the results of its last": (pbft, 0, {}, Replica, "answers", " and number == last", ""),
+    "has ended its configuration": (SPARES, 0, {}, Pbft, "execute", " and not s.stopped:", ":"),
+    "its wall clock shows": (crdt_register, 0, {}, Registers, "written", "max(now,", "max(0,"),
+    "new documents begin above": (xdcr, 2, {}, Replication, "purge", "map(max, zip(", "map(min, zip("),
+    "is cut to 2 s": (redlock, 0, {}, Redlock, "_lease", "started + seconds", "started + max(seconds, 4)"),
+    "has a balance of None": (causal_crdt, 0, {}, Accounts, "effect", "+ operation", "+ operation or None"),
     "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),
 }
 
 
 @pytest.mark.parametrize("said", MISTAKES)
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 def test_a_mistake_that_needs_a_rare_situation_is_found(said):
     module, which, options, *change = MISTAKES[said]
     with edited(said, *change).planted():
@@ -114,6 +125,9 @@ def test_a_core_that_does_not_start_is_told():
             run(multi_paxos.MAPPING, Scenario(0, 1)).rejection,
         ):
             assert rejection.kind == "stopped" and "restore" in rejection.lines[-1]
+        for way in ("campaign", "exhaustive", "guided"):
+            done = CliRunner().invoke(main, [way, "multi_paxos", "--seconds", "5"])
+            assert done.exit_code == 1 and "the core stopped" in done.output and "restore" in done.output
 
 
 def test_a_client_of_redlock_that_never_comes_back_is_told():
@@ -143,15 +157,6 @@ def test_a_field_shows_the_value_that_was_set_last():
         assert "b'1'" in next(mapping.misread(held))
 
 
-def test_an_answer_that_a_crash_has_held_back_acknowledges_nothing():
-    script = Script(
-        vector_clock.MAPPING, replace(vector_clock.MAPPING.walks()[0], options=(("reads", 3), ("writes", 1)))
-    )
-    script.take(Call("n1", (b"SET", b"k0", b"a")), Crash("n1"), Restart("n1"), Call("n2", (b"GET", b"k0")))
-    script.settle()
-    assert script.place.world.replies == ((2, (None,)),)
-
-
 UNREADABLE = {
     "a range too large to list": (xdcr, Documents, "written", "held or self.floor", "self.floor"),
     "a state that cannot be read": (vector_clock, Versions, "written", "merged((context(held), past))", "past"),
@@ -169,70 +174,14 @@ def test_a_failure_is_told_where_no_nearest_action_can_be_looked_for(name):
         assert report.failure_data(module.MAPPING, found)["title"] == walked.rejection.title
 
 
-class Script:
-    """A judged walk, choice by choice."""
-
-    def __init__(self, mapping, bounds):
-        self.judged = Judged(mapping, bounds)
-        self.place = self.judged.start()
-
-    def take(self, *choices):
-        for choice in choices:
-            self.place, _ = self.judged.take(self.place, choice)
-
-    def settle(self, arrives=lambda one: True):
-        """Disks write, and these messages arrive."""
-        while left := [
-            one
-            for one in world.choices(self.place.world)
-            if isinstance(one, Flush) or (isinstance(one, Deliver) and not one.keep and arrives(one))
-        ]:
-            self.take(left[0])
-
-    def waiting(self, target, kind):
-        """The messages of a kind that are on their way to a node."""
-        return [Deliver(*one) for one in self.place.world.network if one[1] == target and type(one[2]) is kind]
-
-
-def test_a_crash_may_undo_a_vote_in_a_slot_that_a_snapshot_covers():
-    script = Script(multi_paxos.MAPPING, multi_paxos.MAPPING.walks()[0])
-    for order in (Give("n1", "campaign"), Give("n1", "propose"), Give("n3", "compact")):
-        script.take(order)
-        script.settle(lambda one: one.target != "n3" or type(one.message) is not Accept)
-    script.take(Give("n1", "propose"))
-    assert script.place.world.machines["n3"].state.copy.snapshot.index == 1
-    script.take(*reversed(script.waiting("n3", Accept)), Crash("n3"), Restart("n3"))
-    assert script.place.position.state.Acceptor_votes[multi_paxos.MAPPING.atom("n3")][1] is None
-
-
-def test_a_copy_of_a_question_to_the_lock_may_outlive_the_node_that_has_denied_it():
-    script, take = (
-        Script(redis_lock.MAPPING, redis_lock.MAPPING.walks()[0]),
-        (b"SET", b"lock", b"c0", b"NX", b"PX", b"1000"),
-    )
-
-    def elect():
-        script.take(*[Give(node, "wait") for node in ("n1", "n2", "n3")], Give("n3", "campaign"))
-        script.settle(lambda one: not isinstance(one.message, Ask))
-
-    script.take(*[Pass("n3")] * 5)
-    elect()
-    script.take(Give("n3", "resign"), Call("n2", take))
-    (first,) = script.waiting("n3", Ask)
-    script.take(replace(first, keep=True))
-    script.take(*script.waiting("n2", Answer), Pass("n2"), Crash("n3"), Restart("n3"))
-    elect()
-    script.take(*reversed(asks := script.waiting("n3", Ask)))
-    assert len(asks) == 2 == script.place.world.machines["n3"].state.at.offset
-
-
-def test_a_leader_of_raft_that_has_not_applied_all_cannot_know_that_no_key_expires():
-    script = Script(raft.MAPPING, raft.MAPPING.walks()[1])
-    script.take(Give("n1", "campaign"))
-    script.settle()
-    script.take(Call("n1", (b"SET", b"lease", b"1", b"NX", b"PX", b"500")))
-    script.settle()
-    s = script.place.world.machines["n1"].state
-    behind = Turn(replace(s, replica=replace(s.replica, applied=s.commit - 1, value=KEYS.empty), clock=s.clock + 900))
-    index = reads.fresh_index(behind)
-    assert behind.s.log.entry(index).time >= s.log.last_time + 900
+def test_a_walk_with_other_options_and_more_crashes_is_saved_as_a_test(tmp_path):
+    module, which, options, *change = MISTAKES["that only"]
+    with edited("R for W", *change).planted():
+        judged, walked = played(module.MAPPING, which, range(50), **options)
+        saved = {}
+        exec(
+            saving.as_test(module.MAPPING, Found("walk", "0", walked.rejection, walked, judged), tmp_path / "w"), saved
+        )
+        with pytest.raises(AssertionError, match="that only"):
+            saved["test_w"]()
+    saved["test_w"]()

@@ -167,7 +167,7 @@ def test_the_command_line_reports_a_mistake(tmp_path: Path) -> None:
         save = tmp_path / "test_union.py"
         done = CliRunner().invoke(main, ["campaign", "crdt_set", "--seconds", "60", "--save", str(save)])
     assert done.exit_code == 1
-    assert "not a step of the specification" in done.output
+    assert "does not give back its state" in done.output
     assert save.exists()
 
 

@@ -43,6 +43,7 @@ class Bounds:
     With `instant`, a write is durable as soon as it is made; else flushing is a choice, and a crash loses the rest.
     `ahead` says by how many milliseconds the clock of each node is ahead. Where links are `ordered`, each delivers what
     was sent first, and once. `faulty` nodes do nothing but what they have `said` at the start: source, target, message.
+    The random numbers with which nodes start grow from life to life, unless they are `shuffled`.
     """
 
     nodes: tuple[str, ...]
@@ -58,6 +59,7 @@ class Bounds:
     ordered: bool = False
     faulty: tuple[str, ...] = ()
     said: tuple[tuple[str, str, Any], ...] = ()
+    shuffled: bool = False
 
 
 class Key:
@@ -328,7 +330,8 @@ def clock_at_start(bounds: Bounds, node: str) -> int:
 def _boot(world: World, node: str) -> tuple[World, tuple[Step, ...]]:
     setup = Setup(node, world.bounds.nodes, dict(world.bounds.options))
     nodes, crashes = world.bounds.nodes, world.bounds.crashes - world.left["crash"]
-    number = 1 + nodes.index(node) + len(nodes) * (crashes * 617 % 1009)  # each life has its own, in no order
+    lives = crashes * 617 % 1009 if world.bounds.shuffled else crashes
+    number = 1 + nodes.index(node) + len(nodes) * lives  # each life has its own
     clock = clock_at_start(world.bounds, node)
     state, effects = world.protocol.boot(setup, world.machines[node].durable, clock, number)
     machine = replace(world.machines[node], state=state, key=Key(world.protocol.canonical(state)))

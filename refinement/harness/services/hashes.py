@@ -22,8 +22,9 @@ def execute(hashes: Hashes, command: Command) -> Any:
     if name in (b"FLUSHDB", b"FLUSHALL"):
         hashes.clear()
         return OK
-    if name in (b"EXISTS", b"KEYS", b"DBSIZE"):
+    if name in (b"EXISTS", b"KEYS", b"SCAN", b"DBSIZE"):
         found = {
+            b"SCAN": (b"0", tuple(sorted(hashes))),
             b"EXISTS": sum([key in hashes for key in words]),
             b"DBSIZE": len(hashes),
             b"KEYS": tuple(sorted(hashes)),
@@ -76,8 +77,8 @@ def random_command(random: Random, keys: tuple[bytes, ...], fields: tuple[bytes,
         (b"HGET", key, field),
         (b"HEXISTS", key, field),
         (b"HSTRLEN", key, field),
-        *((name, key) for name in (b"HKEYS", b"HVALS", b"HLEN", b"DEL", b"EXISTS", b"TYPE")),
-        *((b"FLUSHALL",), (b"DBSIZE",), (b"KEYS", b"*")),
+        *((name, key) for name in (b"HKEYS", b"HVALS", b"HLEN", b"DEL", b"UNLINK", b"EXISTS", b"TYPE")),
+        *((b"FLUSHALL",), (b"FLUSHDB",), (b"DBSIZE",), (b"KEYS", b"*"), (b"SCAN", b"0")),
     )
     return random.choice(common if random.random() < 0.7 else rare)
 

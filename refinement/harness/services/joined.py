@@ -23,6 +23,8 @@ from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
 from refinement.harness.ways.redis_model import Model, Row
 
+OF_ALL_KEYS: tuple[Command, ...] = ((b"KEYS", b"*1"), (b"SCAN", b"0"), (b"DBSIZE",), (b"FLUSHALL",), (b"FLUSHDB",))
+
 
 class JoinedMapping(ProtocolMapping):
     """A mapping gives `view` and `follow` besides."""
@@ -76,10 +78,29 @@ class JoinedMapping(ProtocolMapping):
                 yield from self.invented(step, effect.to, effect.message)
         if isinstance(step.event, Request):
             yield from self.answered(step, step.event)
+            yield from self.untimely(step, step.event)
             yield from aside.not_refused(self.protocol, step, self.refused)
             yield from self.acceptable(step, step.event) if self.extreme else ()
         if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
             yield from self.compared(step, step.event.message)
+
+    def stamps(self, more: Any) -> list[int]:
+        """The times in data, where the last writer wins."""
+        return []
+
+    def floor(self, state: Any) -> int:
+        """What the first stamp of a key must be above."""
+        return 0
+
+    def untimely(self, step: Step, request: Request) -> Iterator[str]:
+        """A stamp is what the wall clock shows, or just above the stamps that its node knows of that key."""
+        old = {(key, stamp) for key, held in step.before.items() for stamp in self.stamps(self.kind.dump(held))}
+        known = dict(sorted(old))
+        for key, more in self.persisted(step):
+            for stamp in [stamp for stamp in self.stamps(more) if (key, stamp) not in old]:
+                if not request.wall <= stamp <= max(request.wall, known.get(key, self.floor(step.before)) + 1):
+                    yield f"{step.node} stamps a write of {key!r} with {stamp}; its wall clock shows {request.wall}"
+                known[key] = max(stamp, known.get(key, 0))
 
     def acceptable(self, step: Step, request: Request) -> Iterator[str]:
         """Whatever clients ask for, other nodes take what comes of it."""

@@ -58,6 +58,8 @@ class QuorumMapping(JoinedMapping):
     def workload(self, random: Random) -> Command:
         """Most writes have a context; a few have something else in its place."""
         command = self.protocol.workload(random)
+        if command[0] == b"DEL":
+            return random.choice((command, command, (b"UNLINK", *self.keys), (b"EXISTS", *self.keys)))
         if command[0] != b"SET" or random.random() < 0.25:
             return command
         return (*command, random.choice(NO_CONTEXTS if random.random() < 0.1 else tuple(READ)))
@@ -84,7 +86,9 @@ class QuorumMapping(JoinedMapping):
         if any(one.ticket == ask.ticket and one.results is None for one in step.after.asks.values()):
             return []
         commands = [command for command in ask.commands if command[-1] not in NO_CONTEXTS]
-        return [part for command in commands for part in self.kind.parts(command, step.before.items)[0]]
+        several = {b"DEL": b"DEL", b"UNLINK": b"DEL", b"EXISTS": b"EXISTS"}
+        parts = ([(several[one[0]], key) for key in one[1:]] if one[0] in several else [one] for one in commands)
+        return [part for some in parts for part in some]
 
     def worlds(self) -> dict[str, Bounds]:
         """Two writes that do not know of each other; a write that has read another; a write with gossip and a crash."""

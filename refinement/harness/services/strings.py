@@ -7,8 +7,23 @@ from typing import ClassVar
 
 from impl.runtime.core.effects import Command
 from pyspec.model.data.values import Atom
-from refinement.harness.services.joined import JoinedMapping
+from refinement.harness.services.joined import OF_ALL_KEYS, JoinedMapping
 from refinement.harness.specification.walk import Walk
+
+
+def random_command(random: Random, keys: tuple[bytes, ...]) -> Command:
+    """Two keys, written more than read; every command, now and then."""
+    key, value = random.choice(keys), b"%d" % random.randrange(1000) if random.random() < 0.85 else b""
+    common = ((b"SET", key, value), (b"SET", key, value), (b"GET", key), (b"DEL", key))
+    rare = (
+        (b"MSET", b"k0", value, b"k1", value),
+        (b"MGET", *keys),
+        (b"SET", key, value, b"GET"),
+        (b"GETSET", key, value),
+        *((name, key) for name in (b"GETDEL", b"STRLEN", b"EXISTS", b"TYPE", b"UNLINK")),
+        *OF_ALL_KEYS,
+    )
+    return random.choice(common if random.random() < 0.7 else rare)
 
 
 class StringsMapping(JoinedMapping):
@@ -29,18 +44,8 @@ class StringsMapping(JoinedMapping):
         return stamp - int(walk.remember("beginning", max(0, stamp - 1_000_000)))
 
     def workload(self, random: Random) -> Command:
-        """Two keys, written more than read; every command, now and then."""
-        key, value = random.choice(self.keys), b"%d" % random.randrange(1000) if random.random() < 0.85 else b""
-        common = ((b"SET", key, value), (b"SET", key, value), (b"GET", key), (b"DEL", key))
-        rare = (
-            (b"MSET", b"k0", value, b"k1", value),
-            (b"MGET", *self.keys),
-            (b"SET", key, value, b"GET"),
-            (b"GETSET", key, value),
-            *((name, key) for name in (b"GETDEL", b"STRLEN", b"EXISTS")),
-            *((b"KEYS", b"*1"), (b"DBSIZE",), (b"FLUSHALL",)),
-        )
-        return random.choice(common if random.random() < 0.7 else rare)
+        """Every command."""
+        return random_command(random, self.keys)
 
     def live_command(self, random: Random) -> Command:
         """Those that everybody uses."""

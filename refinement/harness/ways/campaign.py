@@ -182,7 +182,7 @@ def _worlds(mapping: ProtocolMapping, random: Random, episodic: bool = False) ->
 
 def lavish(bounds: Bounds) -> Bounds:
     """Episodes get more done than single choices, and would soon have used these up."""
-    return replace(bounds, duplications=COPIES * bounds.duplications, crashes=CRASHES * bounds.crashes)
+    return replace(bounds, duplications=COPIES * bounds.duplications, crashes=CRASHES * bounds.crashes, shuffled=True)
 
 
 def _one_of(groups: Sequence[Mapping[str, Any]], random: Random, chance: float = 0.25) -> dict[str, Any]:

@@ -22,7 +22,7 @@ from impl.runtime.simulator.world import Bounds, Choice, Deliver, Lose
 from pyspec.model.data.values import Atom, Map, Rec
 from refinement.harness.following.refiner import Rejection
 from refinement.harness.following.rename import Renaming
-from refinement.harness.following.worlds import Judged, Walked
+from refinement.harness.following.worlds import Judged, Walked, follow
 from refinement.harness.mapping import ProtocolMapping
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Position
@@ -321,5 +321,8 @@ def explore(
     ordered: bool = False,
 ) -> Explored:
     """Explore one of the mapping's worlds."""
-    search = Search(mapping, mapping.worlds()[name], name, symmetry, ordered)
+    judged = Judged(mapping, mapping.worlds()[name])
+    if (start := follow(judged, [])).rejection is not None:
+        return Explored(name, failure=start, judge=judged)
+    search = Search(mapping, judged.bounds, name, symmetry, ordered)
     return search.run(time.monotonic() + seconds, most)
