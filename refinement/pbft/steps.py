@@ -28,6 +28,7 @@ from refinement.harness.mapping import Step, View
 from refinement.harness.services.signed import SignedMapping, mark
 from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Walk
+from refinement.harness.ways import redis_model
 from refinement.pbft import forgeries, proofs, staged
 
 ACCEPTED, PREPARED, EXECUTED = "Replica.accepted", "Replica.prepared", "Replica.executed"
@@ -157,8 +158,9 @@ class PbftSteps(SignedMapping):
             yield Rec("PrePrepare", ("view", "number", "request", "from"), values)
 
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
-        """A vote speaks for what it is about, an answer for what was executed."""
-        return SPEAKS_FOR.get(type(message), frozenset())
+        """A vote speaks for what it is about, an answer for what was executed, a refusal for nothing."""
+        refusal = isinstance(message, Reply) and all(map(redis_model.unserved, message.results))
+        return frozenset() if refusal else SPEAKS_FOR.get(type(message), frozenset())
 
     # ------------------------------------------------------------------------------------------- the steps
 

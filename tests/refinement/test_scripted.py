@@ -6,11 +6,14 @@ from impl.multi_paxos import Accept
 from impl.raft import reads
 from impl.raft.state import Turn
 from impl.redis_lock.messages import Answer, Ask
+from impl.runtime.core.effects import UNKNOWN
 from impl.runtime.services.keys import KEYS
+from impl.runtime.services.signed.messages import Commit
 from impl.runtime.simulator import world
 from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Give, Pass, Restart
 from refinement import (
     multi_paxos,
+    pbft,
     raft,
     redis_lock,
     vector_clock,
@@ -94,3 +97,12 @@ def test_an_answer_that_a_crash_has_held_back_acknowledges_nothing():
     script.take(Call("n1", (b"SET", b"k0", b"a")), Crash("n1"), Restart("n1"), Call("n2", (b"GET", b"k0")))
     script.settle()
     assert script.place.world.replies == ((2, (None,)),)
+
+
+def test_pbft_need_not_wait_for_its_disk_to_give_up_on_a_call():
+    bounds = pbft.MAPPING.walks()[0]
+    script = Script(pbft.MAPPING, replace(bounds, options=(*bounds.options, ("give_up_ticks", 1))))
+    script.take(Give("n1", "propose"))
+    script.settle(lambda one: one.target != "n3" or type(one.message) is not Commit)
+    script.take(*script.waiting("n3", Commit), Give("n3", "propose"), Pass("n3"))
+    assert script.place.world.machines["n3"].unflushed and script.place.world.replies[-1] == (0, (UNKNOWN,))
