@@ -103,8 +103,9 @@ def on_sync(turn: Turn, sender: str, message: Sync) -> None:
         return
     if s.at.epoch == s.promise.epoch and s.at.key() >= message.image.at.key():
         return  # it was on its way for long: what we have of this epoch came later
+    known = data_time(s) if s.at == message.image.at else 0  # an image that comes again does not set the time back
     s.keys, s.at = load(message.image), message.image.at
-    s.ahead = s.keys.now - s.clock
+    s.ahead = max(s.keys.now, known) - s.clock
     turn.note("synced", epoch=s.at.epoch, offset=s.at.offset)
     turn.out.append(Rewrite((s.promise, message.image)))
     s.uncompacted = 0
