@@ -237,7 +237,8 @@ def once(walk: Walk, step: Step) -> Iterator[str]:
         if isinstance(effect, Send) and isinstance(effect.message, Answer) and not effect.message.results:
             done = walk.facts.get(_request(walk, effect.to, effect.message.id))
             fresh = done and done[0] == node and walk.facts.get(("ticks", node), 0) < step.after.options.wait_ticks
-            if fresh or _remembers(walk, effect.to, effect.message.id):
+            this = ("executed", effect.to, effect.message.id) in walk.facts  # not the same request, asked again
+            if this and (fresh or _remembers(walk, effect.to, effect.message.id)):
                 yield f"{node} tells {effect.to} that nothing was done, but its request was executed"
             if (life or 1) > 1 and walk.facts.get(("ticks", node), 0) < step.after.options.wait_ticks:
                 yield f"{node} tells {effect.to} that nothing was done, but has just started, and cannot know"
@@ -259,6 +260,7 @@ def once(walk: Walk, step: Step) -> Iterator[str]:
             if not _knows(step.after, sender, ask.id):
                 yield f"{node} executes {ask.commands} of {sender}, and would execute a copy of the question"
             walk.facts = walk.facts.set(_request(walk, sender, ask.id), (node, life))
+            walk.remember(("executed", sender, ask.id), True)
         ignored = step.before.role == LEADER and not executed and not told and walk.facts.get(handled) != life
         if ignored and not _overtaken(walk, step, ask.id):
             yield f"{node} leads, and neither executes nor refuses {ask.commands} of {sender}"

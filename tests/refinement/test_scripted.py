@@ -1,12 +1,15 @@
-"""Rare runs of correct code, choice by choice: the judge lets them pass."""
+"""Rare runs, choice by choice: the code is right in them, and the judge lets them pass."""
 
 from dataclasses import replace
 
 from impl.multi_paxos import Accept
 from impl.raft import reads
 from impl.raft.state import Turn
-from impl.redis_lock.messages import Answer, Ask
-from impl.runtime.core.effects import UNKNOWN
+from impl.redis_lock.messages import Answer, Ask, Beat, Position, Sync
+from impl.redis_lock.state import data_time
+from impl.redis_lock.stream import image
+from impl.runtime.core.effects import UNKNOWN, Receive
+from impl.runtime.core.protocol import Setup
 from impl.runtime.services.keys import KEYS
 from impl.runtime.services.signed.messages import Commit
 from impl.runtime.simulator import world
@@ -63,19 +66,25 @@ def test_a_copy_of_a_question_to_the_lock_may_outlive_the_node_that_has_denied_i
         (b"SET", b"lock", b"c0", b"NX", b"PX", b"1000"),
     )
 
-    def elect():
-        script.take(*[Give(node, "wait") for node in ("n1", "n2", "n3")], Give("n3", "campaign"))
+    def elect(leader):
+        script.take(*[Give(node, "wait") for node in ("n1", "n2", "n3")], Give(leader, "campaign"))
         script.settle(lambda one: not isinstance(one.message, Ask))
 
     script.take(*[Pass("n3")] * 5)
-    elect()
+    elect("n3")
     script.take(Give("n3", "resign"), Call("n2", take))
     (first,) = script.waiting("n3", Ask)
     script.take(replace(first, keep=True))
-    script.take(*script.waiting("n2", Answer), Pass("n2"), Crash("n3"), Restart("n3"))
-    elect()
+    script.take(*script.waiting("n2", Answer))
+    denied = script.place
+    script.take(Pass("n2"), Crash("n3"), Restart("n3"))
+    elect("n3")
     script.take(*reversed(asks := script.waiting("n3", Ask)))
     assert len(asks) == 2 == script.place.world.machines["n3"].state.at.offset
+    script.place = denied
+    elect("n1")
+    script.take(*script.waiting("n1", Ask), Crash("n3"), Restart("n3"), *[Pass("n3")] * 5, first)
+    assert script.place.world.machines["n1"].state.at.offset == 1 and script.waiting("n2", Answer)
 
 
 def test_a_leader_of_raft_that_has_not_applied_all_cannot_know_that_no_key_expires():
@@ -106,3 +115,12 @@ def test_pbft_need_not_wait_for_its_disk_to_give_up_on_a_call():
     script.settle(lambda one: one.target != "n3" or type(one.message) is not Commit)
     script.take(*script.waiting("n3", Commit), Give("n3", "propose"), Pass("n3"))
     assert script.place.world.machines["n3"].unflushed and script.place.world.replies[-1] == (0, (UNKNOWN,))
+
+
+def test_an_image_that_comes_again_does_not_set_the_time_of_a_lock_back():
+    protocol = redis_lock.MAPPING.protocol
+    s, _ = protocol.boot(Setup("n2", redis_lock.MAPPING.nodes), (), 0, 1)
+    sync = Sync(2, replace(image(s), at=Position(1, 1)))
+    for clock, message in ((0, Beat(2, 1)), (100, sync), (2700, sync)):
+        s, _ = protocol.step(s, Receive("n1", message, clock))
+    assert data_time(s) == 2600
