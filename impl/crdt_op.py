@@ -32,6 +32,8 @@ class ObservedRemoveMap(Strings, Operations):
     def effect(self, held: Writes | None, operation: Update) -> Writes | None:
         """Apply it, there and everywhere else."""
         stamp, value, seen = operation
+        if value is not None and held is not None and len(held) == 1 and held[0][0] in seen:  # the usual case
+            return ((stamp, value),)
         unseen = [write for write in held or () if write[0] not in seen]
         return tuple(unseen if value is None else sorted([*unseen, (stamp, value)])) or None
 

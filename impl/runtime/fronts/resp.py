@@ -9,7 +9,7 @@ from collections.abc import Container
 from dataclasses import dataclass
 from typing import Any
 
-from impl.runtime.core.effects import Command, Failure, Status
+from impl.runtime.core.effects import OK, Command, Failure, Status
 
 END = b"\r\n"
 COUNTS = {b"*%d" % count: count for count in range(1, 64)}
@@ -203,6 +203,8 @@ NO_ARRAY = {2: b"*-1\r\n", 3: b"_\r\n"}
 
 def encode(value: Any, version: int = 2) -> bytes:
     """The bytes of a reply."""
+    if value is OK:
+        return b"+OK\r\n"
     kind = type(value)
     if kind is Status:
         return b"+%s\r\n" % value.text.encode()

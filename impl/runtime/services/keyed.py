@@ -89,6 +89,6 @@ class Keyed(DataType):
     def check(self, command: Command) -> str | None:
         """What is wrong with a client's command."""
         least, most, _ = self.usages[command[0]]
-        if len(command) - 1 < least or (most is not None and len(command) - 1 > most):
+        if (count := len(command) - 1) < least or (most is not None and count > most):
             return f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
         return None
