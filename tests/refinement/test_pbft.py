@@ -55,7 +55,7 @@ def test_simulated_clusters_take_steps_of_the_specification() -> None:
     ("name", "kind", "title"),
     [
         ("quorum_of_2f", "step", "prepare(1) is not possible"),
-        ("no_third_phase", "step", "execute("),
+        ("no_third_phase", "demand", "believes without proof"),
         ("forgets_prepared", "message", "sends ViewChange"),
         ("ignores_view_changes", "demand", "would accept"),
         ("keeps_voting", "step", "the states differ"),
