@@ -30,6 +30,7 @@ Item = tuple[bytes, Any]
 
 Parts = tuple[Sequence[Command], Callable[[list[Result]], Result]]
 """Commands on one key each, and what their results make together."""
+Each = Callable[[Sequence[Command]], list[Result]]
 
 
 class DataType:
@@ -67,6 +68,12 @@ class DataType:
     def parts(self, command: Command, items: Callable[[], Iterable[Item]]) -> Parts:
         """What a client's command is on single keys; `items` gives all there are. Only `compound` ones have several."""
         return (command,), FIRST
+
+    def results(self, commands: Sequence[Command], items: Callable[[], Iterable[Item]], each: Each) -> list[Result]:
+        """The results of clients' commands; `each` carries out those on single keys."""
+        if self.compound.isdisjoint(map(FIRST, commands)):
+            return each(commands)
+        return [together(each(parts)) for parts, together in (self.parts(command, items) for command in commands)]
 
     def valid(self, data: Any) -> bool:
         """Whether data from a peer is of this type."""
@@ -173,13 +180,8 @@ class Joined(Gossip):
         self, turn: Turn[State], commands: tuple[Command, ...], wall: int
     ) -> tuple[tuple[Result, ...], tuple[Item, ...]]:
         """The results of commands on what is known here, and what they change, which is written down."""
-        results, changes = list[Result](), list[Item]()
-        if self.kind.compound.isdisjoint(map(FIRST, commands)):
-            results = self.each(turn.s, commands, wall, changes)
-        else:
-            for command in commands:
-                parts, together = self.kind.parts(command, turn.s.items)
-                results.append(together(self.each(turn.s, parts, wall, changes)))
+        changes: list[Item] = []
+        results = self.kind.results(commands, turn.s.items, lambda some: self.each(turn.s, some, wall, changes))
         self.write(turn, tuple(changes))
         return tuple(results), tuple(changes)
 

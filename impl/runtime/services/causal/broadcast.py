@@ -17,7 +17,7 @@ from impl.runtime.core.effects import Command, Peers, Request, Result, Rewrite, 
 from impl.runtime.core.packing import pack
 from impl.runtime.core.protocol import Protocol, Setup, Stepped
 from impl.runtime.core.turn import Core, Turn, timer, untimed
-from impl.runtime.services.joined import FIRST, NONE, DataType
+from impl.runtime.services.joined import NONE, DataType, Item
 
 Vector = tuple[int, ...]
 """For each member, in their order, a number of its packets."""
@@ -83,6 +83,10 @@ class State:
     clock: int = timer()
     quiet: int = timer()
 
+    def items(self) -> Iterable[Item]:
+        """Everything that is held."""
+        return self.data.items()
+
     @property
     def others(self) -> list[str]:
         """The other members."""
@@ -131,13 +135,8 @@ class Causal(Core):
 
     def request(self, turn: Turn[State], event: Request) -> None:
         """Commands take effect here at once, and are answered when that is durable."""
-        s, results, made = turn.s, list[Result](), list[Packet]()
-        if self.kind.compound.isdisjoint(map(FIRST, event.commands)):
-            results = self.each(s, event.commands, made)
-        else:
-            for command in event.commands:
-                parts, together = self.kind.parts(command, s.data.items)
-                results.append(together(self.each(s, parts, made)))
+        s, made = turn.s, list[Packet]()
+        results = self.kind.results(event.commands, s.items, lambda some: self.each(s, some, made))
         self.write(turn, made)
         for node in s.others if made else ():
             turn.send(node, Packets(tuple(made)))
