@@ -31,12 +31,14 @@ class Counters(DataType):
 
     def join(self, a: Counter, b: Counter) -> Counter:
         """For each actor the larger of both."""
+        rows = list(a)
         for actor, up, down in b:
-            at = end = bisect_left(a, (actor,))
-            if at < len(a) and a[at][0] == actor:
-                up, down, end = max(a[at][1], up), max(a[at][2], down), at + 1
-            a = (*a[:at], (actor, up, down), *a[end:])
-        return a
+            at = bisect_left(rows, (actor,))
+            if at < len(rows) and rows[at][0] == actor:
+                rows[at] = (actor, max(rows[at][1], up), max(rows[at][2], down))
+            else:
+                rows.insert(at, (actor, up, down))
+        return tuple(rows)
 
     def run(self, held: Counter | None, actor: str, command: Command, now: int) -> tuple[Result, Counter | None]:
         """An answer is what this replica knows."""

@@ -66,10 +66,7 @@ def integer(text: bytes) -> int | None:
 
 def absent(rows: Rows) -> bool:
     """Whether all updates of a field are undone."""
-    for row in rows:  # noqa: SIM110  # a third of the time that `all` takes
-        if row.updates != row.undone:
-            return False
-    return True
+    return not [row for row in rows if row.updates != row.undone]
 
 
 def value(rows: Rows) -> bytes | None:

@@ -41,8 +41,9 @@ class Bounds:
     """How large the world is. `orders` and `calls` come with how often each may happen in all, and so do `ticks`.
 
     With `instant`, a write is durable as soon as it is made; else flushing is a choice, and a crash loses the rest.
-    `ahead` says by how many milliseconds the clock of each node is ahead. Where links are `ordered`, each delivers what
-    was sent first, and once. `faulty` nodes do nothing but what they have `said` at the start: source, target, message.
+    `ahead` says by how many milliseconds the clock of each node is ahead; its wall clock shows that at every call.
+    Where links are `ordered`, each delivers what was sent first, and once. `faulty` nodes do nothing but what they have
+    `said` at the start: source, target, message.
     The random numbers with which nodes start grow from life to life, unless they are `shuffled`.
     """
 
