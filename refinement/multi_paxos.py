@@ -103,10 +103,8 @@ class PaxosMapping(OrderedMapping):
         for slot in range(len(walk.get("Acceptor.executed", me)) + 1, s.executed + 1):
             walk.take("execute", me, slot)
         for slot, entry in self.executed(step):
-            wanted, waiting = (
-                (slot, self.command(entry)),
-                {m for n, m in walk.lives[step.node].said if n > step.durable},
-            )
+            wanted = (slot, self.command(entry))
+            waiting = {m for write, m in walk.lives[step.node].said if write > step.durable}
             said = walk.sent.pool("network.Accepted") - waiting - walk.spoken
             votes = [m["bal"] for m in said if (m["slot"], m["command"]) == wanted]
             if 2 * max(map(votes.count, votes), default=0) <= len(self.nodes):

@@ -95,7 +95,7 @@ def campaign(
     began = time.monotonic()
     report = Campaign(mapping.protocol.name, seed)
     steered = partial(steering, Steering())
-    ways: list[Callable[..., None]] = [playing, drilling, simulating, walking, steered, playing]
+    ways: list[Callable[..., None]] = [in_episodes, drilling, simulating, walking, steered, in_episodes]
     ways = [*ways * 3, hypothesizing]  # a prime number: each of several processes comes to all
     round_, step = share
     while time.monotonic() - began < seconds and report.found is None:
@@ -119,7 +119,7 @@ def walking(mapping: ProtocolMapping, report: Campaign, name: str, until: float,
                 return
 
 
-def playing(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
+def in_episodes(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
     """Walks in episodes."""
     random = Random(f"episodes {name}")
     while time.monotonic() < until:

@@ -58,7 +58,7 @@ def exhaustively(mapping: ProtocolMapping, seconds: float) -> str | None:
 
 
 WAYS: dict[str, Way] = {
-    "walks": by(campaign.walking, campaign.playing),
+    "walks": by(campaign.walking, campaign.in_episodes),
     "simulation": by(campaign.simulating, campaign.drilling),
     "exhaustive": exhaustively,
 }
@@ -242,7 +242,7 @@ def judged(change: Change, find: Callable[[], ProtocolMapping], seconds: float) 
 def _in_child(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> str | None:
     sys.meta_path.insert(0, _Finder(change))
     try:
-        return by(campaign.playing, campaign.drilling, campaign.simulating)(find(), seconds)
+        return by(campaign.in_episodes, campaign.drilling, campaign.simulating)(find(), seconds)
     except SpecError as problem:
         raise SystemExit(str(problem)) from problem  # the fault of the specification or the mapping, not of the change
     except Exception as problem:  # noqa: BLE001  # also a module that no longer loads is a mistake that was noticed
