@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Self
 
+from redis import exceptions
 from redis.exceptions import LockError, LockNotOwnedError, RedisError
 
 from impl.runtime.fronts.scripts import RELEASE, RENEW
@@ -37,6 +38,7 @@ class Redlock(threading.local):
         self.sleep, self.blocking, self.blocking_timeout = sleep, blocking, blocking_timeout
         self.token: str | None = None
         self.valid_until = -math.inf
+        self._unanswered: dict[int, int] = {}  # for a master the shortest renewal of this token, in milliseconds
 
     def __enter__(self) -> Self:
         if not self.acquire():
@@ -59,7 +61,7 @@ class Redlock(threading.local):
         patience = self.blocking_timeout if blocking_timeout is None else blocking_timeout
         end = math.inf if patience is None else self.clock() + patience
         while True:
-            self.token = token or secrets.token_hex(20)
+            self.token, self._unanswered = token or secrets.token_hex(20), {}
             if self._lease(self.timeout, lambda master, ms: master.set(self.name, self.token, nx=True, px=ms)):
                 return True
             self._unlock()
@@ -78,7 +80,7 @@ class Redlock(threading.local):
     def extend(self, additional_time: float, replace_ttl: bool = False) -> bool:
         """Lengthens the lease, or begins it anew. Raises LockNotOwnedError: then the lock is lost."""
         seconds, end = additional_time + (0 if replace_ttl else self.validity()), self.valid_until
-        if not self._lease(seconds, lambda master, ms: master.eval(RENEW, 1, self.name, self.token or "", ms), end):
+        if not self._lease(seconds, self._renew, end):
             self._unlock()
             raise LockNotOwnedError("no majority has extended the lease before its end")
         return True
@@ -101,6 +103,15 @@ class Redlock(threading.local):
         if 2 * granted > len(self.masters) and self.clock() < before:
             self.valid_until = started + seconds * (1 - self.drift)
         return self.owned()
+
+    def _renew(self, master: Any, ms: int) -> bool:
+        """A renewal that has timed out may still arrive: where it would cut this one short, this one does not count."""
+        shortest = min(ms, self._unanswered.get(id(master), ms))
+        try:
+            return bool(master.eval(RENEW, 1, self.name, self.token or "", ms)) and ms == shortest
+        except exceptions.TimeoutError:
+            self._unanswered[id(master)] = shortest
+            raise
 
     def _unlock(self) -> None:
         """At every master: one whose answer was lost has the key, too."""

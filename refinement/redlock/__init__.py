@@ -7,14 +7,14 @@ from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Walk
-from refinement.redlock.live import Contenders
+from refinement.redlock.cluster import Masters
 from refinement.redlock.world import CLIENTS, DRIFT, MASTERS, TTL, WORLD, State
 
 CLIENT = tuple(Atom("Client", place, f"Client{place + 1}") for place in range(CLIENTS))
 MASTER = tuple(Atom("Master", place, f"Master{place + 1}") for place in range(MASTERS))
 
 
-class RedlockMapping(Contenders, ProtocolMapping):
+class RedlockMapping(ProtocolMapping):
     """The mapping."""
 
     protocol, spec, nodes, clustered = WORLD, "redlock.pspec", ("n1",), False
@@ -22,6 +22,7 @@ class RedlockMapping(Contenders, ProtocolMapping):
     small_sizes = {"Master": 2, "END": 2}
     history = ("started", "got", "valid_until")
     elsewhere = {"jump": "a flaw"}
+    cluster = Masters()
 
     def view(self, walk: Walk, node: str, state: State) -> View:
         """The time, and the keys of the masters."""

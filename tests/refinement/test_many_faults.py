@@ -10,14 +10,14 @@ from refinement.__main__ import find, protocols
 from refinement.harness.following.scenario import run
 from refinement.harness.ways.chaos import random_scenario
 
-CLUSTERS = [name for name in protocols() if find(name).clustered]
+CLUSTERS = protocols()
 SECONDS = 6.0
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", CLUSTERS)
 def test_its_share_of_the_faults(protocol):
-    mapping, faults, seeds = find(protocol), 0, count(10_000)
+    mapping, faults, seeds = find(protocol).cluster, 0, count(10_000)
     while faults * len(CLUSTERS) < 10_000:
         scenario = random_scenario(mapping, Random(seed := next(seeds)), SECONDS)
         assert run(mapping, scenario).rejection is None, f"seed {seed}"

@@ -2,6 +2,8 @@
 
 import contextlib
 import shutil
+import threading
+from random import Random
 from unittest import mock
 
 import pytest
@@ -10,11 +12,17 @@ from redis.backoff import NoBackoff
 from redis.exceptions import LockNotOwnedError
 from redis.retry import Retry
 
+from impl.redis_lock import clients
 from impl.redlock.client import Redlock
+from impl.runtime.core.effects import Reply
 from pyspec.observe.cluster import HOST, Cluster, free_ports, until
+from refinement.harness.following.scenario import Call, Scenario, run
 from refinement.harness.ways import live
+from refinement.harness.ways.chaos import random_scenario
 from refinement.redlock import MAPPING
+from refinement.redlock.leases import Leases
 from tests.impl.live import running
+from tests.impl.mutants import unheld
 from tests.impl.mutants.redlock import MUTANTS
 from tests.refinement import hold
 
@@ -27,6 +35,53 @@ def test_the_clients_take_steps_of_the_specification():
 def test_a_mistake_is_rejected(mistake):
     with mistake.planted():
         assert next(filter(None, (hold.walks(MAPPING, range(n, n + 1)) for n in range(60)))).kind != "stopped"
+
+
+def test_clients_in_the_simulator_take_steps_of_the_specification():
+    assert hold.simulations(MAPPING.cluster, hold.seeds(18)) is None
+
+
+def test_the_seed_decides_what_clients_do_and_none_is_left_behind():
+    before, scenario = set(threading.enumerate()), random_scenario(MAPPING.cluster, Random(3))
+    one, other = ([(call.invoked, call.returned) for call in run(MAPPING.cluster, scenario).history] for _ in range(2))
+    assert one == other and len(one) > 5
+    for thread in set(threading.enumerate()) - before:
+        thread.join(10)
+        assert not thread.is_alive()
+
+
+@pytest.mark.parametrize(
+    "name", ["half_is_enough", "late_start", "ignores_drift", "counts_refusals", "overwrites_keys"]
+)
+@pytest.mark.parametrize("judge", ["keys", "specification"])
+def test_each_judge_of_whole_runs_rejects_a_mistake_by_itself(name, judge, monkeypatch):
+    monkeypatch.setattr(Leases, "taken" if judge == "keys" else "held", lambda *_: ())
+    with next(one for one in MUTANTS if one.name == name).planted():
+        rejection = hold.simulations(MAPPING.cluster, range(40))
+    assert rejection.title.startswith("redlock.pspec") and "validity impl/redlock/client.py" in "".join(rejection.lines)
+
+
+def test_a_master_that_answers_before_its_disk_has_the_key(monkeypatch):
+    monkeypatch.setattr(clients, "answer", unheld(clients.answer, (Reply,)))
+    assert hold.simulations(MAPPING.cluster, range(5)).kind == "hasty"
+
+
+def test_a_client_that_never_waits_is_stopped(monkeypatch):
+    monkeypatch.setattr(Redlock, "_count", lambda *_: 0)
+    waiting = Scenario(0, 1.0, calls=(Call(0.5, 0, "n1", (b"patience 0.1", b"acquire 0.03")),))
+    assert run(MAPPING.cluster, waiting).rejection.kind == "endless"
+
+
+def test_a_renewal_that_is_still_on_its_way_would_cut_a_longer_one_short():
+    masters = [mock.Mock() for _ in range(3)]
+    lock = Redlock(masters, "job", 60)
+    assert lock.acquire()
+    masters[0].eval.side_effect = [redis.TimeoutError, 1, 1, 1]
+    assert lock.reacquire()
+    masters[1].eval.side_effect = redis.TimeoutError
+    assert lock.reacquire()
+    with pytest.raises(LockNotOwnedError):
+        lock.extend(600)
 
 
 def test_each_attempt_has_a_token_of_its_own():
@@ -42,7 +97,7 @@ def test_each_attempt_has_a_token_of_its_own():
 def test_real_clients_exclude_each_other_unless_they_overwrite_keys(tmp_path):
     assert live.live(MAPPING, tmp_path / "right", 4.0, 1).problems == []
     with next(one for one in MUTANTS if one.name == "overwrites_keys").planted():
-        assert "two clients hold the lock" in live.live(MAPPING, tmp_path / "wrong", 1.0, 1).problems[0]
+        assert "without a majority" in live.live(MAPPING, tmp_path / "wrong", 1.0, 1).problems[0]
 
 
 def excludes_while_a_majority_lives(masters, kill):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 import traceback
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NoReturn
@@ -328,11 +328,13 @@ class Refiner:
             walk.moves.append(Move(None, (), "writes that were not durable are lost", before, state, before))
 
 
-def whole_run(mapping: ProtocolMapping, steps: Iterable[Step], seconds: float = math.inf) -> Rejection | None:
+def whole_run(
+    mapping: ProtocolMapping, steps: Iterable[Step], seconds: float = math.inf, calls: Sequence[Any] = ()
+) -> Rejection | None:
     """What is wrong with a run by the protocol's further specifications, as far as so many seconds reach."""
     known = with_losses(step for step in steps if step.node not in mapping.faulty) if mapping.coarse else []
     for kind in mapping.coarse:
-        coarse = kind(mapping)
+        coarse = kind(mapping, calls)
         coarse.until = time.monotonic() + seconds / len(mapping.coarse)
         try:
             coarse.follow(known)

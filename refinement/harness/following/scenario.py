@@ -13,6 +13,7 @@ from impl.runtime.core.protocol import Setup, Stepped
 from impl.runtime.schedule import Schedule
 from impl.runtime.simulator import SECOND, Operation, Simulation
 from refinement.harness.following import drills
+from refinement.harness.following.programs import Program
 from refinement.harness.following.refiner import Refiner, Rejection, stopped, whole_run
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.specification.abstract import Beyond
@@ -82,6 +83,7 @@ class _Run:
         self.booted: dict[str, int] = {}
         self.tickets: dict[str, set[int]] = {}
         self.early: list[tuple[str, Event | None, tuple[Effect, ...], Any]] = []
+        self.programs: list[Program] = []
         self.simulation: Simulation | None = None
         protocol = dataclasses.replace(mapping.protocol, boot=self._boot)
         options = dict(mapping.options)
@@ -94,10 +96,22 @@ class _Run:
         assert self.simulation is not None
         if self.mapping.faulty:
             self._ask_all(self.simulation, item)
+        elif not self.mapping.clustered:
+            self._start(self.simulation, item)
         else:
             answers = [(call.command, call.result) for call in self.simulation.history if call.returned is not None]
             sent = tuple([self.mapping.completed(command, answers) for command in commands_of(item.command)])
             self.simulation.call(item.client, item.node, sent if len(sent) > 1 else sent[0])
+
+    def _start(self, simulation: Simulation, item: Call) -> None:
+        """A client that is a program."""
+        call = Operation(item.client, item.node, item.command, simulation.now)
+        simulation.history.append(call)
+
+        def code(client: Program) -> None:
+            call.result, call.returned = self.mapping.program(item.command, client), simulation.now
+
+        self.programs.append(Program(simulation, item.node, code))
 
     def _ask_all(self, simulation: Simulation, item: Call) -> None:
         """A client that trusts no single node asks all of them, again and again, until enough say the same."""
@@ -137,10 +151,12 @@ class _Run:
             self._go(simulation)
         except Rejection as rejection:
             outcome.rejection = rejection
+        for program in self.programs:
+            program.end()
         outcome.moment = simulation.now / SECOND
         outcome.history = simulation.history
-        if outcome.rejection is None and self.judged:
-            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps))
+        if outcome.rejection is None and (self.judged or self.programs):
+            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps), calls=simulation.history)
         outcome.rejection = outcome.rejection or self._finished(simulation)
         return outcome
 
@@ -191,11 +207,12 @@ class _Run:
         before = None if event is None else self.before.get(node)
         if event is None:
             self.booted[node] = simulation.now if simulation is not None else 0
-        step = Step(node, event, before, state, effects, durable, self.records.get(node, ()))
+        now = simulation.now / SECOND if simulation is not None else 0.0
+        step = Step(node, event, before, state, effects, durable, self.records.get(node, ()), moment=now)
         self.before[node] = state
         outcome = self.outcome
         outcome.count += 1
-        outcome.steps.append((simulation.now / SECOND if simulation is not None else 0.0, step))
+        outcome.steps.append((now, step))
         self.steps.append(outcome.steps[-1])
         self._answered_once(step)
         most = STORM * len(self.mapping.nodes)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import linecache
 import sys
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
@@ -80,18 +81,24 @@ def ran(mapping: ProtocolMapping, step: Step) -> list[Ran]:
     """The functions of the protocol that a step runs through, or a start, in the order of their calls."""
     if step.event is not None and step.before is None:
         return []
-    recorder = _Recorder()
-    old = sys.gettrace()
+    with recording() as calls, contextlib.suppress(Exception):  # the step that stops a core is shown as far as it goes
+        if step.event is None:
+            mapping.protocol.boot(Setup(step.node, mapping.nodes, dict(mapping.options)), step.records, 0, 1)
+        else:
+            mapping.protocol.step(step.before, step.event)
+    return calls
+
+
+@contextlib.contextmanager
+def recording() -> Iterator[list[Ran]]:
+    """After the block, the functions of protocols that this thread has run in it."""
+    recorder, old, calls = _Recorder(), sys.gettrace(), list[Ran]()
     sys.settrace(recorder)
     try:
-        with contextlib.suppress(Exception):  # the step that stops a core is shown as far as it goes
-            if step.event is None:
-                mapping.protocol.boot(Setup(step.node, mapping.nodes, dict(mapping.options)), step.records, 0, 1)
-            else:
-                mapping.protocol.step(step.before, step.event)
+        yield calls
     finally:
         sys.settrace(old)
-    return [Ran(file, line, name, depth, tuple(lines)) for file, line, name, depth, lines in recorder.calls]
+        calls += [Ran(file, line, name, depth, tuple(lines)) for file, line, name, depth, lines in recorder.calls]
 
 
 BORING = frozenset(

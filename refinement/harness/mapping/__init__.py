@@ -16,6 +16,11 @@ class ProtocolMapping(Abstraction, LiveClients):
     coarse: ClassVar[tuple[type[CoarseMapping], ...]] = ()
     """Further specifications, against which whole runs are held."""
 
+    @property
+    def cluster(self) -> "ProtocolMapping":
+        """The mapping for the simulator and for real processes, where worlds have another core."""
+        return self
+
     def given(self, **options: Any) -> Self:
         """The mapping for simulations with these options besides."""
         changed: dict[str, Any] = {

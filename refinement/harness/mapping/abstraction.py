@@ -23,7 +23,7 @@ class Step:
     """One step of a core. `event` is None where the node booted, and `before` then is None too.
 
     `durable` counts the writes of this life that had reached the disk before the step. That it is `lost`,
-    undone by a crash, is known in whole runs only.
+    undone by a crash, is known in whole runs only; its `moment`, in seconds, in the simulator and in traces.
     """
 
     node: str
@@ -34,6 +34,7 @@ class Step:
     durable: int = 0
     records: tuple[Any, ...] = ()
     lost: bool = False
+    moment: float = 0.0
 
 
 class Abstraction:

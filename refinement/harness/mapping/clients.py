@@ -17,7 +17,7 @@ class LiveClients(Driving):
         """A command of a client of real processes."""
         return self.workload(random)
 
-    def live_call(self, addresses: Mapping[str, str]) -> str:
+    def live_call(self, command: Command, addresses: Mapping[str, str]) -> str:
         """In a protocol of clients: what one of them does with the nodes at these addresses, and what it sees."""
         raise NotImplementedError
 

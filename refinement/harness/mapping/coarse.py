@@ -7,10 +7,10 @@ communication-closed layers, 1982). That takes the whole run, and knowing which 
 
 import math
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from typing import Any, ClassVar
+from typing import Any, ClassVar, TypeVar
 
 from impl.runtime.core.effects import Persist, Rewrite
 from pyspec.model.data.values import Atom, Value, show
@@ -18,6 +18,7 @@ from refinement.harness.mapping.abstraction import Abstraction, Step
 from refinement.harness.specification.abstract import SPECS, Abstract, Beyond
 from refinement.harness.specification.walk import Position, Refused, Walk
 
+T = TypeVar("T")
 VALUES = 64
 """The most elements of a sort."""
 
@@ -30,7 +31,7 @@ def _instance(spec: str, sizes: tuple[tuple[str, object], ...]) -> tuple[Abstrac
 
 
 class CoarseMapping:
-    """One run. A subclass gives `follow`; `step` is the one that it is at."""
+    """One run. A subclass gives `follow`; `step` is the one that it is at, `calls` are those of the clients."""
 
     spec: ClassVar[str]
     role: ClassVar[str]
@@ -38,8 +39,8 @@ class CoarseMapping:
     until = math.inf
     """When to stop, on the monotonic clock."""
 
-    def __init__(self, mapping: Abstraction) -> None:
-        self.nodes, self.faulty = mapping.nodes, mapping.faulty
+    def __init__(self, mapping: Abstraction, calls: Sequence[Any] = ()) -> None:
+        self.nodes, self.faulty, self.calls = mapping.nodes, mapping.faulty, calls
         self.step: Step | None = None
         self._values: dict[object, int] = {}
 
@@ -54,11 +55,16 @@ class CoarseMapping:
 
     def through(self, steps: Iterable[Step]) -> Iterator[Step]:
         """Steps one by one, so that a report can name the one that is wrong."""
-        for step in steps:
-            if time.monotonic() > self.until:
-                raise Beyond("the time is up")
+        for step in self.in_time(steps):
             self.step = step
             yield step
+
+    def in_time(self, things: Iterable[T]) -> Iterator[T]:
+        """Raises Beyond when the time for judging is up."""
+        for thing in things:
+            if time.monotonic() > self.until:
+                raise Beyond("the time is up")
+            yield thing
 
     def atom(self, node: str) -> Atom:
         """The member of the role that a node is."""

@@ -17,8 +17,8 @@ class Driving:
 
     protocol: ClassVar[Protocol]
     clustered: ClassVar[bool] = True
-    """False for a protocol of clients: one core is all of them, and is given orders only. It is not simulated, and
-    real clients make their own calls (`live_call`)."""
+    """False for a protocol of clients. In its worlds one core is all of them, and is given orders only. In its
+    `cluster` a command is what one of them does: see `program` and `live_call`."""
     others: ClassVar[tuple[int, ...]] = ()
     """Other numbers of nodes that campaigns try besides: what a majority is shows in even ones, and in larger ones."""
     deep: ClassVar[frozenset[str]] = frozenset()
@@ -31,6 +31,8 @@ class Driving:
     """The same for walks only, in which clients may be refused though all is well."""
     calm: ClassVar[float] = 4.0
     """Simulated seconds without faults after which a cluster must serve, and its replicas agree."""
+    pace: ClassVar[float] = 1.0
+    """How many times as long as usual simulated clients wait between their calls."""
     steps_down: ClassVar[bool] = False
     """Whether a leader that is cut off soon stops leading."""
     hands_over: ClassVar[bool] = False
@@ -51,6 +53,10 @@ class Driving:
         count = random.choice((2, 2, 3)) if random.random() < 0.15 else 1
         commands = tuple(self.workload(random) for _ in range(count))
         return commands[0] if count == 1 or any(command[0] in self.alone for command in commands) else commands
+
+    def program(self, command: Command, client: Any) -> str:
+        """In a protocol of clients: what one of them does in the simulator, as a `Program`, and what it sees."""
+        raise NotImplementedError
 
     def completed(self, command: Command, answers: Iterable[tuple[Command, Result]]) -> Command:
         """A command of the workload as it is sent, where it has something in it that a client was told before."""

@@ -191,14 +191,14 @@ def _one_of(groups: Sequence[Mapping[str, Any]], random: Random, chance: float =
 
 def simulating(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
     """Simulated clusters in trouble."""
-    random = Random(f"simulation {name}")
+    random, mapping = Random(f"simulation {name}"), mapping.cluster
 
     def trial() -> Trial:
         suspicious = perhaps_with_liars(mapping, random)
         scenario, options = random_scenario(suspicious, random), _one_of(mapping.unusual, random)
         return suspicious.of(scenario.nodes).given(**options) if options else suspicious, scenario
 
-    while mapping.clustered and time.monotonic() < until and report.found is None:
+    while time.monotonic() < until and report.found is None:
         if chosen := report.scouts.choose(_scouted(trial, report, until)):
             _simulate(chosen[0], report, "simulation", chosen[1], shrink)
 

@@ -35,7 +35,7 @@ def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6
     schedule = random_schedule(mapping, random, seconds, every)
     whole = seconds + mapping.calm
     until = seconds if random.random() < 0.25 else 0.9 * whole  # later writes would cover what is never repaired
-    calls = random_calls(mapping, random, until, clients, pause)
+    calls = random_calls(mapping, random, until, clients, pause * mapping.pace)
     return Scenario(random.getrandbits(32), whole, schedule, calls, len(mapping.nodes))
 
 

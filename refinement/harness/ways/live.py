@@ -76,7 +76,7 @@ class _Cluster:
 
     def call(self, node: str, command: Command, seconds: float = PATIENCE) -> str:
         if not self.mapping.clustered:
-            return self.mapping.live_call(self.plan.clients)
+            return self.mapping.live_call(command, self.plan.clients)
         words = [word.decode() for word in command]
         return cluster.call(self.plan.clients[node], self.plan.password, *words, seconds=seconds)
 
@@ -194,7 +194,7 @@ def live(
     judging: float = math.inf,
 ) -> Lived:
     """Clients and faults for so many seconds, then calm, then judgement; traces are followed for `judging` seconds."""
-    mapping = mapping.of(nodes)
+    mapping = mapping.cluster.of(nodes)
     with running(mapping, folder, seed, nodes) as found:
         randoms = [Random(seed * 1000 + number) for number in range(clients)]
         pool = ThreadPoolExecutor(clients)
@@ -212,8 +212,7 @@ def live(
             ask(found, client, node, command)
     told("judging what the clients saw, and the traces")
     judge(mapping, found.result)
-    if mapping.clustered:
-        follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes}, judging)
+    follow(mapping, folder, nodes, found.result, frozenset(found.plan.clients) - {*found.nodes}, judging)
     return found.result
 
 
@@ -229,7 +228,7 @@ def follow(
     large = mapping.living(nodes, faulty, Signers(folder / "certs"))
     try:
         files = [path for path in sorted((folder / "traces").glob("*.jsonl")) if path.stem not in faulty]
-        traced = traces.judge(large, files, mapping.options, seconds)
+        traced = traces.judge(large, files, mapping.options, seconds, result.history)
     except traces.BadTrace as problem:
         result.problems.append(str(problem))
         return

@@ -10,7 +10,7 @@ import json
 import math
 import time
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -111,7 +111,8 @@ class _Replay:
             raise
         except Exception as problem:
             raise stopped(problem) from problem
-        step = Step(node, line.event, before, after, effects, int(line.said.get("durable", 0)), records)
+        durable = int(line.said.get("durable", 0))
+        step = Step(node, line.event, before, after, effects, durable, records, moment=line.moment / 1e9)
         self.states[node] = after
         self._compare(line, step, effects)
         return step
@@ -128,9 +129,15 @@ class _Replay:
             raise Rejection("trace", f"{step.node} did something else than the core does", tuple(lines), step=step)
 
 
-def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any], seconds: float = math.inf) -> Traced:
+def judge(
+    mapping: ProtocolMapping,
+    files: list[Path],
+    options: Mapping[str, Any],
+    seconds: float = math.inf,
+    calls: Sequence[Any] = (),
+) -> Traced:
     """Hold the traces of a run against the specification, up to the first step that is wrong, or for so many
-    `seconds`; the run as a whole gets half as many."""
+    `seconds`; the run as a whole, with the `calls` of its clients, gets half as many."""
     until = time.monotonic() + seconds
     found, replay = Traced(), _Replay(mapping, options)
     lines = merged(files, mapping)
@@ -157,5 +164,5 @@ def judge(mapping: ProtocolMapping, files: list[Path], options: Mapping[str, Any
         found.count += 1
         found.starts += line.event is None
     if found.rejection is None:
-        found.rejection, found.place = whole_run(mapping, steps, seconds / 2), "the run as a whole"
+        found.rejection, found.place = whole_run(mapping, steps, seconds / 2, calls), "the run as a whole"
     return found
