@@ -198,7 +198,7 @@ def test_files_have_at_most_500_lines() -> None:
 
 IN_FOLDERS = {
     "impl": ["pbft/core.py", "redlock/client.py"],
-    "refinement": [f"{name}/__init__.py" for name in ("galera", "redlock", "replica_set", "xdcr", "zab")],
+    "refinement": [f"{name}/__init__.py" for name in ("galera", "pbft", "redlock", "replica_set", "xdcr", "zab")],
 }
 
 

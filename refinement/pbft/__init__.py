@@ -1,29 +1,108 @@
-"""impl/pbft beside its specifications: `steps` judges each step, `configurations` and `handover` whole runs; campaigns
-are here."""
-
-from __future__ import annotations
+"""How impl/pbft reads as specs/pbft_messages.pspec: the names are the same. The files beside judge the rest."""
 
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from impl.pbft.core import PrePrepare
-from impl.runtime.services.signed.clients import operation_of, request
+from impl import pbft as code
+from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange, proposals
 from impl.runtime.services.signed.messages import Commit, Prepare
 from impl.runtime.simulator.world import Bounds
+from pyspec.model.data.values import Atom, Rec
+from refinement.harness.mapping import Step, View
 from refinement.harness.services.signed import mark
+from refinement.harness.services.votes import VOTE, VotesMapping
+from refinement.harness.specification.walk import Walk
+from refinement.pbft import forgeries, proofs, staged
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
-from refinement.pbft.steps import PbftSteps
+
+VIEW, ACCEPTED, PREPARED = "Replica.view", "Replica.accepted", "Replica.prepared"
 
 
-class PbftMapping(PbftSteps):
+class PbftMapping(VotesMapping):
     """The mapping."""
 
-    coarse = (Numbers, Checkpoints, Handover)
+    protocol, spec, nodes, hears = code.PROTOCOL, "pbft_messages.pspec", ("n1", "n2", "n3", "n4"), False
+    sizes = {"Replica": 4, "Request": 64, "VIEWS": 14, "NUMBERS": 60, "byzantine": 0, "capacity set": 1 << 16}
+    small_sizes = {"Replica": 4, "Request": 1, "VIEWS": 2, "NUMBERS": 1, "byzantine": 0}
+    live_sizes = {"NUMBERS": 160}
+    coarse, calm, deep = (Numbers, Checkpoints, Handover), 8.0, frozenset({"views", "deposed"})
     options = {"checkpoint": 6, "patience": 8, "status_ticks": 2, "give_up_ticks": 60}
-    calm = 8.0
-    deep = frozenset({"views", "deposed"})
+    speaks_for = {
+        Prepare: (VIEW, ACCEPTED),
+        PrePrepare: (VIEW, ACCEPTED),
+        Commit: (PREPARED,),
+        ViewChange: (VIEW, PREPARED),
+        NewView: ("begun",),
+    }
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """The view, the log, and what was executed."""
+        if node not in state.members:
+            return {}
+        me, low = self.atom(node), state.low
+        accepted = {n: (one.view, one.operation) for n, one in state.accepted.items()}
+        prepared = {n: (one.votes[0].view, one.operation) for n, one in state.prepared.items()}
+        return {
+            (VIEW, me): state.view,
+            (ACCEPTED, me): self.log(walk, node, ACCEPTED, low, accepted),
+            (PREPARED, me): self.log(walk, node, PREPARED, low, prepared),
+        } | super().view(walk, node, state)
+
+    def kept(self, node: str, state: State) -> View:
+        """Whether its view has begun, and with what."""
+        return {("begun",): (state.active, state.begun and mark(state.begun))} | super().kept(node, state)
+
+    def statements(self, walk: Walk, m: Any) -> Iterator[Rec]:
+        """A VIEW-CHANGE is one for each number that was not stable; a NEW-VIEW is also what it proposes."""
+        if isinstance(m, PrePrepare):
+            for vote in self.statements(walk, m.vote):
+                yield from (vote, Rec("PrePrepare", VOTE, vote._values))
+        elif isinstance(m, Prepared):
+            yield from self.statements(walk, m.votes)
+        elif isinstance(m, ViewChange):
+            shown = {one.votes[0].number: (one.votes[0].view, one.operation) for one in m.prepared if one.votes}
+            yield from self.statements(walk, m.prepared)
+            for number in range(m.low + 1, self.size("NUMBERS") + 1):
+                values = (m.view, number, self.entry(walk, shown.get(number)), self.atom(m.by))
+                yield Rec("ViewChange", ("view", "number", "prepared", "from"), values)
+        elif isinstance(m, NewView) and m.changes:
+            yield from self.statements(walk, m.changes)
+            first, operations = proposals(m)
+            for number, operation in enumerate(operations, first + 1):
+                yield Rec("PrePrepare", VOTE, (m.view, number, self.request(walk, operation), self.atom(m.by)))
+        else:
+            yield from super().statements(walk, m)
+
+    def recorded(self, walk: Walk, me: Atom, s: State, record: Any) -> None:
+        """The action that a record tells of."""
+        if isinstance(record, ViewChange):
+            walk.take("change_view", me, record.view)
+        elif isinstance(record, NewView) and record.by == s.me:  # others need not be behind where this replica is
+            first, operations = proposals(record)
+            for number, operation in enumerate(operations[: max(0, s.low - first)], first + 1):
+                walk.take("pre_prepare", me, number, self.request(walk, operation))
+        elif isinstance(record, Accepted):
+            request, primary = self.asked(walk, record.operation), walk.get("primary", record.view)
+            if primary == me:
+                walk.take("pre_prepare", me, record.number, request)
+            else:
+                walk.take("on_PrePrepare", me, Rec("PrePrepare", VOTE, (record.view, record.number, request, primary)))
+        elif isinstance(record, Prepared):
+            walk.take("prepare", me, record.votes[0].number)
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """What is believed has its proof."""
+        yield from (*proofs.demands(step), *forgeries.demands(step), *staged.demands(step)) if step.before else ()
+        yield from super().demands(walk, step)
+        if max(step.after.accepted, default=0) > step.after.low + 2 * step.after.options.checkpoint:
+            yield f"{step.node} accepts {max(step.after.accepted)}, above its high watermark"
+
+    def beyond(self, state: State) -> bool:
+        """Near the end of the specification's views or numbers."""
+        far = max(state.accepted, default=state.replica.applied) + 2 * state.options.checkpoint
+        return state.view > self.size("VIEWS") - 3 or far > self.size("NUMBERS")
 
     def walks(self) -> tuple[Bounds, ...]:
         """Everything in any order; few faults, so that much is executed."""
@@ -37,7 +116,7 @@ class PbftMapping(PbftSteps):
     def worlds(self) -> dict[str, Bounds]:
         """Three nodes, of which none may be missing; four, one of them faulty."""
         three = self.nodes[:3]
-        said = tuple(self.contradictions())
+        said = tuple(forgeries.contradictions(self.signing, self.nodes))
         faces = Bounds(self.nodes, (("change_view", 2),), faulty=self.nodes[:1], said=said)
         return {
             "operation": Bounds(three, (("propose", 1),), crashes=1),
@@ -45,17 +124,6 @@ class PbftMapping(PbftSteps):
             "faces": replace(faces, orders=()),
             "deposed": faces,
         }
-
-    def contradictions(self) -> Iterator[tuple[str, str, Any]]:
-        """A faulty primary gives the first number to one operation at n2 and n4, and to another one at n3."""
-        liar = self.nodes[0]
-        operations = [operation_of(request(self.signing.private(client), 1, ((b"INCR", b"a"),))) for client in "ab"]
-        for place, node in enumerate(self.nodes[1:]):
-            operation = operations[place % 2]
-            assert operation is not None
-            for kind in (Prepare, Commit):
-                vote = self.signing.sign(kind(liar, b"", 0, 1, mark(operation)))
-                yield liar, node, PrePrepare(operation, vote) if isinstance(vote, Prepare) else vote
 
 
 MAPPING = PbftMapping()

@@ -16,9 +16,9 @@ from impl.pbft.core import NewView, PrePrepare, ViewChange
 from impl.runtime.core.effects import Receive, Request
 from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import Keys, Signed, digest, public_key
-from impl.runtime.services.signed.clients import SIGNED
+from impl.runtime.services.signed.clients import SIGNED, operation_of, request
 from impl.runtime.services.signed.members import command_of
-from impl.runtime.services.signed.messages import Committed, Evidence, Operation, Stable, Vote
+from impl.runtime.services.signed.messages import Commit, Committed, Evidence, Operation, Prepare, Stable, Vote
 from refinement.harness.following.refiner import Rejection
 from refinement.harness.mapping import Step
 from refinement.pbft import proofs
@@ -44,6 +44,18 @@ def demands(step: Step) -> Iterator[str]:
             for problem in proofs.beliefs(aside):  # with this step, so that the report shows the code that believes it
                 title = f"given a forged {type(forged.message).__name__} instead, {problem}"
                 raise Rejection("demand", title, step=aside)
+
+
+def contradictions(keys: Keys, nodes: tuple[str, ...]) -> Iterator[tuple[str, str, Any]]:
+    """For a world: a faulty primary gives the first number to one operation at n2 and n4, and to another one at n3."""
+    liar = nodes[0]
+    operations = [operation_of(request(keys.private(client), 1, ((b"INCR", b"a"),))) for client in "ab"]
+    for place, node in enumerate(nodes[1:]):
+        operation = operations[place % 2]
+        assert operation is not None
+        for kind in (Prepare, Commit):
+            vote = keys.sign(kind(liar, b"", 0, 1, digest(operation)))
+            yield liar, node, PrePrepare(operation, vote) if isinstance(vote, Prepare) else vote
 
 
 class Forger:
