@@ -18,8 +18,17 @@ LARGER = (
     (b"INCRBY", ACCOUNT, b"3"),
     (b"DECRBY", ACCOUNT, b"2"),
     (b"INCRBY", ACCOUNT, b"-2"),
+    (b"INCRBY", ACCOUNT, b"0"),
     (b"MGET", ACCOUNT, ACCOUNT),
 )
+OTHERS: dict[Command, Result] = {
+    (b"INCRBY", b"z", b"7"): 7,
+    (b"DECRBY", b"x", b"-5"): 5,
+    (b"DECRBY", b"y", b"0"): 0,
+    (b"DECRBY", b"z", b"6"): 1,
+    (b"MGET", b"z", b"none", b"x", b"y", b"z"): (b"1", None, b"5", b"0", b"1"),
+}
+"""Commands on other accounts, one after the other, with their results."""
 REFUSED = tuple((b"INCRBY", ACCOUNT, amount) for amount in aside.NO_AMOUNTS)
 
 
@@ -53,6 +62,7 @@ class AccountMapping(CausalMapping):
         for command, made, reply in aside.tried(self.protocol, step, LARGER):
             if not self.answered(made, (command,), reply.results):
                 yield f"after this step {step.node} would answer {command} with {reply.results[0]}"
+        aside.answers(self.protocol, step, OTHERS)
         applied = walk.get("Replica.applied", self.atom(step.node))
         wanted = sum(p.payload for p in applied) if applied else None
         if (balance := step.after.data.get(ACCOUNT)) != wanted:

@@ -24,6 +24,7 @@ from impl.crdt_set.state import State
 from impl.runtime.core.effects import OK, Command, Persist, Receive, Reply, Request, Send, Status
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Map, Rec, Value
+from refinement.harness.following.source import named
 from refinement.harness.mapping import ProtocolMapping, Step, View
 from refinement.harness.specification.walk import Refused, Walk
 
@@ -202,6 +203,9 @@ class SetMapping(ProtocolMapping):
         for number, mark in step.after.marks.items():
             if mark != mark_of(step.after.shard(number)):
                 yield f"{step.node} has an old fingerprint of shard {number}"
+        for number, shard in step.before.shards.items() if step.before else ():
+            if shard != step.after.shard(number) and mark_of(shard) == mark_of(step.after.shard(number)):
+                yield f"{step.node} has changed shard {number}, but not its fingerprint, by {named(mark_of)}"
 
     def compared(self, step: Step, digest: Digest) -> Iterator[str]:
         """Who hears of other fingerprints than its own sends some of the shards that differ, and no others."""

@@ -94,7 +94,9 @@ class PbftMapping(VotesMapping):
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """What is believed has its proof."""
-        yield from (*proofs.demands(step), *forgeries.demands(step), *staged.demands(step)) if step.before else ()
+        if step.before is not None:
+            yield from (*proofs.demands(step), *forgeries.demands(step))
+            staged.check(step)
         yield from super().demands(walk, step)
         if max(step.after.accepted, default=0) > step.after.low + 2 * step.after.options.checkpoint:
             yield f"{step.node} accepts {max(step.after.accepted)}, above its high watermark"

@@ -1,6 +1,5 @@
 """Situations that runs seldom come to, staged aside with everybody's signature: what would this replica do?"""
 
-from collections.abc import Iterator
 from dataclasses import replace
 from random import Random
 from typing import Any
@@ -12,33 +11,40 @@ from impl.runtime.core.packing import pack
 from impl.runtime.core.signing import Keys, digest
 from impl.runtime.services.signed.members import command_of
 from impl.runtime.services.signed.messages import NULL, Commit, Committed, Evidence, Operation, Prepare
+from refinement.harness.following.refiner import Rejection
+from refinement.harness.following.source import named
 from refinement.harness.mapping import Step
+from refinement.harness.services.aside import refuse
 from refinement.pbft.configurations import written
 
 
-def demands(step: Step) -> Iterator[str]:
+def check(step: Step) -> None:
     """After a new view, and now and then after a vote or an operation."""
     s = step.after
     if type(s.keys) is not Keys or not s.voting or not isinstance(step.event, Receive):
         return
     for record in written(step):
         if isinstance(record, NewView) and s.begun is not step.before.begun:
-            yield from _two_certificates(s, step.event, Random(f"{s.me} {s.view} {step.event.clock}"))
+            _two_certificates(s, step.event, Random(f"{s.me} {s.view} {step.event.clock}"))
         elif (
             isinstance(record, Committed) and record.votes[0].number == s.replica.applied and s.replica.applied % 3 == 1
         ):
-            yield from _ordered_again(s, step.event, record.operation)
-            yield from _overtaken(s, step.event)
-            yield from _after_the_end(s, step.event)
+            _ordered_again(s, step.event, record.operation)
+            _overtaken(s, step.event)
+            _after_the_end(s, step.event)
         elif isinstance(record, Accepted) and record.number % 5 == 1 and record.number not in s.committed:
-            yield from _committed_elsewhere(s, step.event, record)
+            _committed_elsewhere(s, step.event, record)
+
+
+def _given(s: State, event: Receive) -> Step:
+    return Step(s.me, event, s, *PROTOCOL.step(s, event))
 
 
 def _votes(s: State, kind: Any, view: int, number: int, operation: Operation) -> Any:
     return tuple([s.keys.sign(kind(node, b"", view, number, digest(operation))) for node in s.members])
 
 
-def _two_certificates(s: State, event: Receive, random: Random) -> Iterator[str]:
+def _two_certificates(s: State, event: Receive, random: Random) -> None:
     """Of two certificates for a number the later one counts, and the gap before it gets the null request."""
     view, number = s.view + 3, s.low + 2
     view += s.primary_of(view) == s.me
@@ -48,56 +54,61 @@ def _two_certificates(s: State, event: Receive, random: Random) -> Iterator[str]
     random.shuffle(told)
     changes = tuple([s.keys.sign(ViewChange(by, b"", view, s.stable.proof, one)) for by, one in zip(s.members, told)])
     begun = s.keys.sign(NewView(s.primary_of(view), b"", view, changes))
-    after, _ = PROTOCOL.step(s, replace(event, message=begun))
-    found = {one.number: one.operation for one in after.accepted.values() if one.view == view}
+    made = _given(s, replace(event, message=begun))
+    found = {one.number: one.operation for one in made.after.accepted.values() if one.view == view}
     if found != {number - 1: NULL, number: newer}:
-        yield (
+        refuse(
+            made,
             f"given a NEW-VIEW that shows for number {number} a certificate for {older.by} and a later one for "
-            f"{newer.by}, {s.me} would accept { {number: one.by or 'null' for number, one in found.items()} }"
+            f"{newer.by}, {s.me} would accept { {number: one.by or 'null' for number, one in found.items()} }",
         )
 
 
-def _ordered_again(s: State, event: Receive, operation: Operation) -> Iterator[str]:
+def _ordered_again(s: State, event: Receive, operation: Operation) -> None:
     """A faulty primary may give an operation a second number."""
     if s.replica.applied + 2 not in s.committed:
-        after = _ordered(s, event, operation)
-        if (after.replica.value, after.replica.clients) != (s.replica.value, s.replica.clients):
-            yield f"{s.me} would execute operation {operation.number} of {operation.by} again under the next number"
+        made = _ordered(s, event, operation)
+        if (made.after.replica.value, made.after.replica.clients) != (s.replica.value, s.replica.clients):
+            again = f"operation {operation.number} of {operation.by} again"
+            refuse(made, f"{s.me} would execute {again} under the next number")
 
 
-def _ordered(s: State, event: Receive, *operations: Operation) -> State:
-    """The replica after these have got its next numbers; it hears of the last one first."""
+def _ordered(s: State, event: Receive, *operations: Operation) -> Step:
+    """These get the replica's next numbers; it hears of the last one first. Its last step."""
     for number, one in reversed(list(enumerate(operations, s.replica.applied + 1))):
-        s, _ = PROTOCOL.step(s, replace(event, message=Committed(one, _votes(s, Commit, s.view, number, one))))
-    return s
+        made = _given(s, replace(event, message=Committed(one, _votes(s, Commit, s.view, number, one))))
+        s = made.after
+    return made
 
 
 def _operation(s: State, command: Any, number: int = 1 << 60) -> Operation:
     return s.keys.sign(Operation("stranger", b"", number, pack((command,))))
 
 
-def _committed_elsewhere(s: State, event: Receive, accepted: Accepted) -> Iterator[str]:
+def _committed_elsewhere(s: State, event: Receive, accepted: Accepted) -> None:
     """A faulty primary has given the number to another operation at all other replicas."""
     for vote in _votes(s, Commit, accepted.view, accepted.number, _operation(s, (b"GET", b"a"))):
         if vote.by != s.me:
-            s, _ = PROTOCOL.step(s, replace(event, sender=vote.by, message=vote))
-    if accepted.number in s.committed:
-        yield f"given commits for another operation under number {accepted.number}, {s.me} would execute its own"
+            made = _given(s, replace(event, sender=vote.by, message=vote))
+            s = made.after
+            if accepted.number in s.committed:
+                refuse(made, f"given commits for another operation as {accepted.number}, {s.me} would execute its own")
 
 
-def _overtaken(s: State, event: Receive) -> Iterator[str]:
+def _overtaken(s: State, event: Receive) -> None:
     """A request that comes after a later one of its client gets no results."""
     if s.replica.applied + 1 not in s.committed:
         later = _operation(s, (b"INCR", b"a"))
-        if results := _ordered(s, event, later).replica.answers(later.by, later.number - 1):
-            yield f"{s.me} would answer an earlier operation of a client with {results}, the results of its last"
+        if results := _ordered(s, event, later).after.replica.answers(later.by, later.number - 1):
+            title = f"{s.me} would answer an earlier operation of a client with {results}, the results of its last"
+            raise Rejection("demand", f"{title}, by {named(s.replica.answers)}")
 
 
-def _after_the_end(s: State, event: Receive) -> Iterator[str]:
+def _after_the_end(s: State, event: Receive) -> None:
     """What is committed after a replacement is void."""
     culprit, last = s.members[-1], s.replica.applied + 1
     if s.roster.can_replace(s.replica.replaced, culprit) and max(s.committed, default=0) < last:
         evidence = Evidence(*[s.keys.sign(Prepare(culprit, b"", s.view, 1, mark)) for mark in (b"a", b"b")])
-        after = _ordered(s, event, _operation(s, command_of(evidence)), NULL)
-        if after.replica.applied > last:
-            yield f"{s.me} would execute number {last + 1}, though {last} has ended its configuration"
+        made = _ordered(s, event, _operation(s, command_of(evidence)), NULL)
+        if made.after.replica.applied > last:
+            refuse(made, f"{s.me} would execute number {last + 1}, though {last} has ended its configuration")

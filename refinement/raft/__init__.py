@@ -17,7 +17,7 @@ from refinement.harness.mapping import Step
 from refinement.harness.services import histories, ordered
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
-from refinement.raft import copies, elections, members, serving, timing
+from refinement.raft import copies, elections, members, serving, staged, timing
 from refinement.raft.steps import RaftSteps
 
 LEAVES, COMES = (b"MEMBER", b"REMOVE", b"n3"), (b"MEMBER", b"ADD", b"n3")
@@ -53,6 +53,7 @@ class RaftMapping(histories.StoreClients, RaftSteps):
         yield from copies.demands(walk, step)
         if step.before is not None:
             yield from serving.demands(walk, step)
+            staged.check(step)
         yield from timing.demands(walk, step)
 
     def replicated(self, state: Any) -> Any:

@@ -16,11 +16,13 @@ from impl.crdt_register import Registers
 from impl.galera import Galera
 from impl.multi_paxos import MultiPaxos
 from impl.pbft.core import Pbft
-from impl.raft import reads
+from impl.raft import reads, snapshots
 from impl.redlock.client import Redlock
 from impl.replica_set import ReplicaSet
 from impl.runtime.core.effects import Failure
 from impl.runtime.services import gateway, tree
+from impl.runtime.services.copies import Copies
+from impl.runtime.services.joined import Joined
 from impl.runtime.services.ordered import Ordered
 from impl.runtime.services.signed.replica import Replica
 from impl.vector_clock import Quorums, Versions
@@ -84,6 +86,7 @@ def test_a_leader_that_takes_the_oldest_vote_is_found_and_told_in_few_choices():
 
 TREE_CALLS = tuple((tree.random_command(Random(seed)), 5) for seed in range(30))
 SPARES = SimpleNamespace(MAPPING=pbft.MAPPING.of(6))
+LARGE = {"small_bytes": 0, "keep_entries": 0}
 MISTAKES = {
     "what was said in another": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "m.ballot == s.ballot and ", ""),
     "before it has committed": (raft, 0, {}, reads, "admit", "not committed_in_term(s) or ", ""),
@@ -97,7 +100,15 @@ MISTAKES = {
     "passes a write set": (galera, 0, {}, pruning, "certify", "seqno - ws.seen <= REMEMBERED and ", ""),
     "is not what": (galera, 0, {}, certifying, "named", 'name.startswith(b"FLUSH")', 'name == b"FLUSHDB"'),
     "other nodes refuse": (crdt_map, 0, {}, Maps, "increment", "abs(own.added + amount)", "0"),
-    "attempts have the tokens": (redlock, 0, {}, Redlock, "acquire", "self.token = ", "self.token = token = "),
+    "attempts have the tokens": (
+        redlock,
+        0,
+        {},
+        Redlock,
+        "acquire",
+        "token or secrets.token_hex(20)",
+        "(token := token or secrets.token_hex(20))",
+    ),
     "what was not decided": (multi_paxos, 1, {}, MultiPaxos, "on_accepted", "| {sender}", "| {sender, s.me}"),
     "would execute its own": (pbft, 0, {}, Pbft, "commit", " and digest(accepted.operation) == vote.digest", ""),
     "the results of its last": (pbft, 0, {}, Replica, "answers", " and number == last", ""),
@@ -105,7 +116,15 @@ MISTAKES = {
     "its wall clock shows": (crdt_register, 0, {}, Registers, "written", "max(now,", "max(0,"),
     "new documents begin above": (xdcr, 2, {}, Replication, "purge", "map(max, zip(", "map(min, zip("),
     "is cut to 2 s": (redlock, 0, {}, Redlock, "_lease", "started + seconds", "started + max(seconds, 4)"),
-    "has a balance of None": (causal_crdt, 0, {}, Accounts, "effect", "+ operation", "+ operation or None"),
+    "not (b'1', None": (causal_crdt, 0, {}, Accounts, "effect", "+ operation", "+ operation or None"),
+    "would go back from": (raft, 0, {}, snapshots, "on_install", "index <= s.commit", "index <= s.snapshot.index"),
+    "the word of the learner": (raft, 0, {}, reads, "quorum_round", "members.voters", "members.everyone"),
+    "keep its own pieces": (raft, 0, LARGE, snapshots, "install", "NO_PIECES", "s.pieces"),
+    "would keep Part": (multi_paxos, 0, {"keep_entries": 0}, Copies, "on_part", "(sender, m", "(copy.donor, m"),
+    "and 0 bytes of snapshot": (zab, 0, {}, Copies, "on_part", "copy.replica.applied", "copy.snapshot.index"),
+    "but not its fingerprint": (crdt_register, 0, {}, Joined, "mark", "self.rows(s, shard)", "shard"),
+    "would send Packets": (causal_crdt, 0, {}, Accounts, "valid", "is int", "is int and data != 0"),
+    "would answer (b'MGET'": (causal_crdt, 0, {}, Accounts, "parts", "in command[1:]", "in sorted(command[1:])"),
     "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),
 }
 

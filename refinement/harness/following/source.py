@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import linecache
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
@@ -99,6 +99,12 @@ def recording() -> Iterator[list[Ran]]:
     finally:
         sys.settrace(old)
         calls += [Ran(file, line, name, depth, tuple(lines)) for file, line, name, depth, lines in recorder.calls]
+
+
+def named(function: Callable[..., Any]) -> str:
+    """A function with its place, for a report in whose steps it may not have run."""
+    code = function.__code__
+    return f"{code.co_name} {code.co_filename.removeprefix(f'{ROOT}/')}:{code.co_firstlineno}"
 
 
 BORING = frozenset(

@@ -17,6 +17,7 @@ from impl.runtime.services.gossip import Life
 from impl.runtime.services.joined import Change, Digest, Item, Joined, State
 from impl.runtime.services.keyed import Keyed
 from impl.runtime.simulator.world import Bounds
+from refinement.harness.following.source import named
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.services import aside
 from refinement.harness.specification.walk import Walk
@@ -73,6 +74,7 @@ class JoinedMapping(ProtocolMapping):
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """Nobody says more than it knows, and clients are told the truth."""
         yield from self.born(step)
+        yield from self.unmarked(step) if step.before else ()
         for effect in step.effects:
             if isinstance(effect, Send) and isinstance(effect.message, self.changing):
                 yield from self.invented(step, effect.to, effect.message)
@@ -117,6 +119,13 @@ class JoinedMapping(ProtocolMapping):
             new = Persist((Life(step.after.life),))
             if step.after.life <= max(lives, default=0) or new not in step.effects:
                 yield f"{step.node} begins life {step.after.life}, which is not new, or not written down"
+
+    def unmarked(self, step: Step) -> Iterator[str]:
+        """Gossip finds a change by its fingerprint."""
+        mark = self.service.mark
+        for number, shard in step.after.shards.items():
+            if shard != step.before.shards.get(number, shard) and mark(step.before, number) == mark(step.after, number):
+                yield f"{step.node} has changed shard {number}, but not its fingerprint, by {named(mark)}"
 
     def invented(self, step: Step, to: str, message: Change) -> Iterator[str]:
         """What a node tells and does not know."""

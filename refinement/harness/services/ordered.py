@@ -8,10 +8,11 @@ the same entries, and clients are told what `gateway` demands.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from random import Random
 from typing import Any, ClassVar
 
-from impl.runtime.core.effects import Command
+from impl.runtime.core.effects import Command, Receive
 from impl.runtime.core.turn import untimed
 from impl.runtime.services.copies import ENTRY_BYTES, Part
 from impl.runtime.services.ordered import Answer, State
@@ -19,7 +20,7 @@ from impl.runtime.services.sessions import Entry, Replica
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom
 from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.services import gateway, histories
+from refinement.harness.services import aside, gateway, histories
 from refinement.harness.specification.abstract import Beyond
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
@@ -91,20 +92,35 @@ class OrderedMapping(histories.StoreClients, ProtocolMapping):
             yield f"{step.node} goes back from {step.before.executed} entries to {replica.applied}"
         walk.facts = walk.facts.set(("most",), max(replica.applied, walk.facts.get(("most",), 0)))
         yield from self.taken_for(step)
+        self.stray_pieces(step)
         entries = [entry for _, entry in self.executed(step)]
         yield from gateway.demands(walk, step, entries, walk.facts[("most",)], self.keys)
 
     def taken_for(self, step: Step) -> Iterator[str]:
-        """An answer is for the reads that were there when it was asked for, a piece for the snapshot that it is of."""
+        """An answer is for the reads that were there when it was asked for."""
         message, old, new = getattr(step.event, "message", None), step.before, step.after
         if isinstance(message, Answer):
             for number, call in old.clients.reads.items():
                 told = call.index is None and new.clients.reads.get(number) != call
                 if told and not number <= message.number <= old.clients.read:
                     yield f"{step.node} takes {message} for its read {number}; the last is {old.clients.read}"
-        other = (new.copy.donor, new.copy.received.index) != (old.copy.donor, old.copy.received.index)
-        if other and isinstance(message, Part) and len(new.copy.received.parts) > 1:
-            yield f"{step.node} joins a piece of snapshot {message.index} to those of {old.copy.received.index}"
+
+    def stray_pieces(self, step: Step) -> None:
+        """Tried aside: a piece that would fit but is of another snapshot or node, and a snapshot that is too old."""
+        old, s = step.before, step.after
+        other, known = next(node for node in self.nodes if node not in (step.node, s.copy.donor)), s.copy.received
+        stray: list[tuple[str, Part]] = []
+        if known.parts and known != old.copy.received:
+            piece = Part(known.index, known.size, known.size + 2, b"?")
+            stray += [(other, piece), (s.copy.donor, replace(piece, index=known.index + 1))]
+        if s.executed > old.executed > 0 and s.executed % 8 == 0:
+            stray += [(other, Part(old.executed, 0, 2, b"?"))]
+        for sender, piece in stray:
+            event = Receive(sender, piece, s.clock)
+            made = Step(step.node, event, s, *self.protocol.step(s, event))
+            if made.after.copy.received.parts[-1:] == (b"?",):
+                has = f"{s.executed} entries, and {known.size} bytes of snapshot {known.index} from {s.copy.donor!r}"
+                aside.refuse(made, f"{step.node} would keep {piece} from {sender}, though it has {has}")
 
     # ------------------------------------------------------------------------------------- whole runs
 

@@ -10,6 +10,8 @@ from impl.runtime.core.signing import digest
 from impl.runtime.services.signed.clients import SIGNED, believed, request
 from impl.runtime.services.signed.messages import NULL, Operation
 from pyspec.model.data.values import Value
+from refinement.harness.following.refiner import Rejection
+from refinement.harness.following.source import named
 from refinement.harness.mapping import ProtocolMapping, Step
 from refinement.harness.services import histories
 from refinement.harness.specification.walk import Walk
@@ -97,4 +99,6 @@ class SignedMapping(histories.StoreClients, ProtocolMapping):
         """f + 1 equal answers."""
         sure = [results for results in answers.values() if not redis_model.unserved(results[0])]
         found = believed(sure, len(self.nodes))
+        if found is not None and sure.count(found) <= self.liars():
+            raise Rejection("history", f"a client believes {found[0]} of the answers {answers}, by {named(believed)}")
         return None if found is None else found[0]
