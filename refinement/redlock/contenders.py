@@ -1,6 +1,7 @@
 """What a Redlock client does in the simulator and at real masters, and the diary that it keeps."""
 
 import contextlib
+import inspect
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -63,7 +64,8 @@ def contend(
         began = clock()
         with recording() as calls, contextlib.suppress(exceptions.LockError):
             METHODS[method](lock, float(seconds))
-        functions = ", ".join(f"{one.name} {one.place}" for one in {one.line: one for one in calls}.values())
+        own = {one.line: one for one in calls if one.file == inspect.getfile(Redlock)}
+        functions = ", ".join(f"{one.name} {one.place}" for one in own.values())
         entries.append(Entry(method, began, clock(), max(lock.valid_until / RATE, 0.0), lock.token, functions))
         if lock.token is None:
             break
