@@ -13,6 +13,7 @@ hold parts of what another replica knew some time ago. So messages are replicas 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import pairwise
 from random import Random
 from typing import Any
 
@@ -21,11 +22,12 @@ from impl.crdt_set.commands import members
 from impl.crdt_set.messages import Change, Digest, Merged, Piece, Shards, mark_of
 from impl.crdt_set.orset import Shard
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import OK, Command, Persist, Receive, Reply, Request, Send, Status
+from impl.runtime.core.effects import OK, Command, Reply, Request, Status
 from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Map, Rec, Value
 from refinement.harness.following.source import named
 from refinement.harness.mapping import ProtocolMapping, Step, View
+from refinement.harness.services import histories
 from refinement.harness.specification.walk import Refused, Walk
 
 NODES = 3
@@ -111,15 +113,13 @@ class SetMapping(ProtocolMapping):
             self.asked(step, event)
             for piece in made(step):
                 self.changed(walk, me, piece)
-        elif isinstance(event, Receive) and isinstance(event.message, Change | Shards):
-            for piece in event.message.pieces:
+        elif isinstance(step.message, Change | Shards):
+            for piece in step.message.pieces:
                 self.merged(walk, me, piece)
 
     def asked(self, step: Step, request: Request) -> None:
         """Every addition gives a dot, also of an element that is there: it must win over a removal elsewhere."""
-        wanted = {
-            (command[1], member) for command in request.commands if command[0] == b"SADD" for member in command[2:]
-        }
+        wanted = {(one[1], member) for one in request.commands if one[0] == b"SADD" for member in one[2:]}
         given = {(key, member) for piece in made(step) for key, member, dots in piece.rows if dots}
         if given != wanted:
             raise Refused(f"{request.commands} gives new dots to {sorted(given)}, not to {sorted(wanted)}", [])
@@ -180,26 +180,24 @@ class SetMapping(ProtocolMapping):
     def beyond(self, state: State) -> bool:
         """Whether there are hardly any replicas left to give dots."""
         given = sum(n for shard in state.shards.values() for n in shard.context.upto.values())
-        return (
-            given + sum(len(shard.context.beyond) for shard in state.shards.values()) > self.size("Replica") - NODES - 6
-        )
+        given += sum(len(shard.context.beyond) for shard in state.shards.values())
+        return given > self.size("Replica") - NODES - 6
 
     # ---------------------------------------------------------------- beside the specification
 
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """Messages say what their senders know; clients are told the truth; fingerprints are those of the shards."""
-        for effect in step.effects:
-            if isinstance(effect, Send) and isinstance(effect.message, Change | Shards):
-                for piece in effect.message.pieces:
-                    yield from self.says_too_much(walk, step, piece)
+        sent: list[tuple[str, Change | Shards]] = [*step.sent(Change), *step.sent(Shards)]
+        for piece in (piece for _, message in sent for piece in message.pieces):
+            yield from self.says_too_much(walk, step, piece)
         if isinstance(step.event, Request):
             yield from self.told(step, step.event)
         if step.event is None and step.effects:  # a real start, not a look at what the disk would give
             used = sorted(key[1][1:] for key in walk.facts if key[0] == "dot" and key[1][1] == step.after.actor)
             if used:
                 yield f"{step.node} begins to give dots as {step.after.actor}, as which others were given: {used}"
-        if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
-            yield from self.compared(step, step.event.message)
+        if isinstance(step.message, Digest):
+            yield from self.compared(step, step.message)
         for number, mark in step.after.marks.items():
             if mark != mark_of(step.after.shard(number)):
                 yield f"{step.node} has an old fingerprint of shard {number}"
@@ -211,8 +209,7 @@ class SetMapping(ProtocolMapping):
         """Who hears of other fingerprints than its own sends some of the shards that differ, and no others."""
         ours = [mark_of(step.after.shard(number)) for number in range(step.after.options.shards)]
         differing = {number for number, mark in enumerate(digest.marks) if mark != ours[number]}
-        sends = [effect.message for effect in step.effects if isinstance(effect, Send)]
-        told = {piece.shard for message in sends if isinstance(message, Shards) for piece in message.pieces}
+        told = {piece.shard for _, message in step.sent(Shards) for piece in message.pieces}
         if not told <= differing or bool(told) != bool(differing):
             yield f"{step.node} sends the shards {sorted(told)}, where {sorted(differing)} differ"
 
@@ -256,13 +253,9 @@ class SetMapping(ProtocolMapping):
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """In the end all replicas agree, and those who asked have been answered."""
-        shards = {name: dict(state.shards) for name, state in states.items()}
-        if any(found != other for found in shards.values() for other in shards.values()):
+        if any(one.shards != other.shards for one, other in pairwise(states.values())):
             yield "the replicas differ long after the last fault"
-        late = [call for call in history if call.invoked > 0.8 * seconds * 1_000_000 and call.returned is None]
-        late = [call for call in late if call.node in states]
-        if late:
-            yield f"nobody has answered {late[0].command} at {late[0].node}"
+        yield from histories.served_in_the_end(history, states, seconds)
 
     # ----------------------------------------------------------------------------------------- driving
 
@@ -336,8 +329,7 @@ class SetMapping(ProtocolMapping):
 
 def made(step: Step) -> list[Piece]:
     """The pieces that a step writes down."""
-    records = [record for effect in step.effects if isinstance(effect, Persist) for record in effect.records]
-    return [piece for record in records if isinstance(record, Merged) for piece in record.pieces]
+    return [piece for record in step.written(Merged) for piece in record.pieces]
 
 
 def answer(held: dict[bytes, set[bytes]], command: Command) -> Any:

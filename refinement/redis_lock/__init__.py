@@ -21,17 +21,17 @@ from random import Random
 from typing import Any
 
 from impl.redis_lock import PROTOCOL
-from impl.redis_lock.messages import Answer, BeatReply, Grant, Position, Stream, Sync
+from impl.redis_lock.messages import Answer, BeatReply, Change, Grant, Position, Stream, Sync
 from impl.redis_lock.state import START, State
-from impl.runtime.core.effects import Command, Failure, Receive, Reply
+from impl.runtime.core.effects import Command, Failure, Reply
 from impl.runtime.core.packing import unpack
 from impl.runtime.core.turn import untimed
 from impl.runtime.simulator.world import Bounds
-from pyspec.model.data.values import Atom, Rec, Value
+from pyspec.model.data.values import Atom, Rec
 from refinement.harness.mapping import ProtocolMapping, Step, View
+from refinement.harness.services.histories import never_back
 from refinement.harness.specification.walk import Walk
 from refinement.harness.ways import redis_model
-from refinement.harness.ways.live import never_back
 from refinement.harness.ways.redis_model import Model
 from refinement.redis_lock import leases, timing
 
@@ -68,9 +68,8 @@ class LockMapping(ProtocolMapping):
 
     def site(self, walk: Walk, keys: Any) -> Rec:
         """A copy of the data: the lock, if somebody holds it, with its token. The count of tokens is common to all."""
-        item = keys.items.get(LOCK)
-        lock: Value = None
-        if item is not None and (item.deadline is None or item.deadline > keys.now):
+        item, lock = keys.items.get(LOCK), None
+        if not self.over(keys):
             token = walk.facts.get(("token", item.born), 0)
             lock = Rec("Lock", ("owner", "token", "lasting"), (self.client(item.value), token, item.deadline is None))
         return Rec("Site", ("lock", "counter"), (lock, walk.get("master").counter))
@@ -89,8 +88,7 @@ class LockMapping(ProtocolMapping):
         """What the leader executes, command by command; what a copy catches up with, at once."""
         before, after = step.before, step.after
         self.attend(walk, self.site(walk, before.keys), f"the copy of {step.node}")
-        changes = leases.changes_of(step)
-        if isinstance(step.event, Receive) and isinstance(step.event.message, Stream | Sync):
+        if isinstance(step.message, Stream | Sync):
             empty = walk.get("master")._with("lock", None) if after.at == START else None
             there = walk.facts.get(("site", after.at), empty)
             if after.keys is not before.keys and there is not None:
@@ -100,7 +98,7 @@ class LockMapping(ProtocolMapping):
                 self.attend(walk, there._with("lock", lock), f"{step.node} catches up with {after.at}")
             return
         model, now = redis_model.model_of(before.keys, before.keys.now), before.keys.now
-        for change in changes:
+        for change in step.written(Change):
             now = max(now, change.time)
             for command in unpack(change.data):
                 self.passed(walk, model, now)

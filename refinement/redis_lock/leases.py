@@ -11,7 +11,7 @@ from typing import Any
 from impl.redis_lock.clients import IDS
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Change, Claim, Grant, Position, Stream, Sync
 from impl.redis_lock.state import LEADER, LIVES, REPLICA, TOKENS_PER_EPOCH, data_time
-from impl.runtime.core.effects import NO_LEADER, Nudge, Persist, Receive, Reply, Request, Send, Tick
+from impl.runtime.core.effects import NO_LEADER, Nudge, Receive, Reply, Request, Tick
 from impl.runtime.core.packing import unpack
 from refinement.harness.mapping import Step
 from refinement.harness.services import histories
@@ -47,12 +47,6 @@ class Copy:
         return f"{self.at.epoch}.{self.at.offset} {self.alive(self.keys.now)}"
 
 
-def changes_of(step: Step) -> list[Change]:
-    """The changes that a step writes down."""
-    records = [record for effect in step.effects if isinstance(effect, Persist) for record in effect.records]
-    return [record for record in records if isinstance(record, Change)]
-
-
 def demands(walk: Walk, step: Step, nodes: int) -> Iterator[str]:
     """Everything that is wrong with a step."""
     if step.before is None:
@@ -79,9 +73,7 @@ def promises(step: Step) -> Iterator[str]:
     old, new = step.before.promise, step.after.promise
     if new.epoch < old.epoch:
         yield f"{step.node} goes back from epoch {old.epoch} to {new.epoch}"
-    beaten = (
-        isinstance(step.event, Receive) and isinstance(step.event.message, Beat) and step.event.sender == new.leader
-    )
+    beaten = isinstance(step.message, Beat) and getattr(step.event, "sender", None) == new.leader
     if new.epoch == old.epoch and new.leader != old.leader and old.leader != "" and not beaten:
         yield f"{step.node} has promised epoch {old.epoch} to {old.leader}, and now to {new.leader}"
 
@@ -92,25 +84,21 @@ def votes(walk: Walk, step: Step) -> Iterator[str]:
     quiet = walk.facts.get(("quiet", node), LONG) + isinstance(step.event, Tick)
     if isinstance(step.event, Nudge) and step.event.order in ("wait", "resign"):
         quiet = LONG
-    for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, Grant) and effect.message.granted:
-            grant = effect.message
-            if effect.to != node and quiet < s.options.wait_ticks and not _again(step, effect.to, grant):
-                yield f"{node} gives {effect.to} its vote {quiet} ticks after it obeyed or started"
-            if not grant.pre:
-                if (s.promise.epoch, s.promise.leader) != (grant.epoch, effect.to):
-                    yield f"{node} votes for {effect.to} in epoch {grant.epoch}, but has promised {s.promise}"
-                walk.facts = walk.facts.set(("vote", grant.epoch, node), effect.to)
-                quiet = quiet if _again(step, effect.to, grant) else 0
-            claim = step.event.message if isinstance(step.event, Receive) else None
-            shorter = isinstance(claim, Claim) and claim.at.key() < step.before.at.key()
-            if isinstance(claim, Claim) and shorter and not _again(step, effect.to, grant):
-                yield f"{node} votes for {effect.to}, whose data reaches {claim.at}, its own {step.before.at}"
-            if isinstance(claim, Claim) and grant.epoch <= step.before.promise.epoch and grant.pre:
-                yield f"{node} would vote in epoch {grant.epoch}, but has promised {step.before.promise}"
-        if isinstance(effect, Send) and isinstance(effect.message, BeatReply) and effect.message.round:
-            quiet = 0
-    walk.facts = walk.facts.set(("quiet", node), quiet)
+    for to, grant in [pair for pair in step.sent(Grant) if pair[1].granted]:
+        again, claim = _again(step, to, grant), step.message
+        if to != node and quiet < s.options.wait_ticks and not again:
+            yield f"{node} gives {to} its vote {quiet} ticks after it obeyed or started"
+        if not grant.pre:
+            if (s.promise.epoch, s.promise.leader) != (grant.epoch, to):
+                yield f"{node} votes for {to} in epoch {grant.epoch}, but has promised {s.promise}"
+            walk.facts = walk.facts.set(("vote", grant.epoch, node), to)
+            quiet = quiet if again else 0
+        if isinstance(claim, Claim) and claim.at.key() < step.before.at.key() and not again:
+            yield f"{node} votes for {to}, whose data reaches {claim.at}, its own {step.before.at}"
+        if isinstance(claim, Claim) and grant.epoch <= step.before.promise.epoch and grant.pre:
+            yield f"{node} would vote in epoch {grant.epoch}, but has promised {step.before.promise}"
+    obeys = any(reply.round for _, reply in step.sent(BeatReply))
+    walk.facts = walk.facts.set(("quiet", node), 0 if obeys else quiet)
 
 
 def _again(step: Step, to: str, grant: Grant) -> bool:
@@ -121,18 +109,16 @@ def _again(step: Step, to: str, grant: Grant) -> bool:
 
 def obedience(walk: Walk, step: Step) -> Iterator[str]:
     """A round is acknowledged to the promised leader only, in its epoch."""
-    for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, BeatReply) and effect.message.round:
-            reply, promise = effect.message, step.after.promise
-            if (promise.epoch, promise.leader) != (reply.epoch, effect.to):
-                yield f"{step.node} obeys {effect.to} in epoch {reply.epoch}, but has promised {promise}"
-            beat = step.event.message if isinstance(step.event, Receive) else None
-            if not isinstance(beat, Beat) or (beat.epoch, beat.round) != (reply.epoch, reply.round):
-                yield f"{step.node} acknowledges round {reply.round} of epoch {reply.epoch}, and was told {beat}"
-            if reply.at != step.after.at:
-                yield f"{step.node} says that its data reaches {reply.at}, but it is {step.after.at}"
-            key = ("round", reply.epoch, effect.to, step.node)
-            walk.facts = walk.facts.set(key, max(reply.round, walk.facts.get(key, 0)))
+    beat, promise = step.message, step.after.promise
+    for to, reply in [pair for pair in step.sent(BeatReply) if pair[1].round]:
+        if (promise.epoch, promise.leader) != (reply.epoch, to):
+            yield f"{step.node} obeys {to} in epoch {reply.epoch}, but has promised {promise}"
+        if not isinstance(beat, Beat) or (beat.epoch, beat.round) != (reply.epoch, reply.round):
+            yield f"{step.node} acknowledges round {reply.round} of epoch {reply.epoch}, and was told {beat}"
+        if reply.at != step.after.at:
+            yield f"{step.node} says that its data reaches {reply.at}, but it is {step.after.at}"
+        key = ("round", reply.epoch, to, step.node)
+        walk.facts = walk.facts.set(key, max(reply.round, walk.facts.get(key, 0)))
 
 
 def leadership(walk: Walk, step: Step, nodes: int) -> Iterator[str]:
@@ -153,33 +139,25 @@ def leadership(walk: Walk, step: Step, nodes: int) -> Iterator[str]:
             yield f"{node} leads epoch {epoch} by the votes of {sorted(given)}"
         if s.start != step.before.at:
             yield f"{node} leads from {step.before.at}, but takes {s.start} for its start"
-    for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, Beat):
-            walk.remember(("sent", epoch, node, effect.message.round), ticks)
-            if effect.message.epoch != epoch:
-                yield f"{node} beats for epoch {effect.message.epoch} while it leads {epoch}"
+    for _, beat in step.sent(Beat):
+        walk.remember(("sent", epoch, node, beat.round), ticks)
+        if beat.epoch != epoch:
+            yield f"{node} beats for epoch {beat.epoch} while it leads {epoch}"
     for other, follower in s.followers.items():
         if follower.round > walk.facts.get(("round", epoch, node, other), 0):
             yield f"{node} believes that {other} has acknowledged round {follower.round}"
     if isinstance(step.event, Tick):
-        reached = acknowledged(walk, step.after, node, nodes)
+        reached = sorted([follower.round for follower in s.followers.values()], reverse=True)[nodes // 2 - 1]
         since = walk.facts.get(("sent", epoch, node, reached))
         if since is not None and ticks - since >= s.options.lease_ticks:
             yield f"{node} leads on, {ticks - since} ticks after the last round that a majority has acknowledged"
 
 
-def acknowledged(walk: Walk, s: Any, node: str, nodes: int) -> int:
-    """The latest round of a leader that a majority, itself among it, is known to have acknowledged."""
-    rounds: list[int] = sorted([follower.round for follower in s.followers.values()], reverse=True)
-    needed = nodes // 2
-    return rounds[needed - 1]
-
-
 def positions(walk: Walk, step: Step) -> Iterator[str]:
     """Each change follows the position it was made at, and all copies at one position are the same."""
     at: Position = step.before.at
-    leads = step.after.role == LEADER and not isinstance(getattr(step.event, "message", None), Sync)
-    for change in changes_of(step):
+    leads = step.after.role == LEADER and not isinstance(step.message, Sync)
+    for change in step.written(Change):
         key = ("change", change.epoch, change.offset)
         if leads and (key in walk.facts or change.epoch != step.after.promise.epoch):
             yield f"{step.node} makes a change at {change.epoch}.{change.offset}, where one was made before"
@@ -193,16 +171,15 @@ def positions(walk: Walk, step: Step) -> Iterator[str]:
         if after != at:
             yield f"{step.node} applies the change that follows {after} to what it has at {at}"
         at = Position(change.epoch, change.offset)
-    if at != step.after.at and not isinstance(getattr(step.event, "message", None), Sync):
+    if at != step.after.at and not isinstance(step.message, Sync):
         yield f"{step.node} says that its data reaches {step.after.at}, after {at}"
-    for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, Stream):
-            after = effect.message.after
-            for change in effect.message.changes:
-                made, at = walk.facts.get(("change", change.epoch, change.offset), (None, None))
-                if (made, at) != (change, after):
-                    yield f"{step.node} sends {effect.to} the change that follows {at} as one that follows {after}"
-                after = Position(change.epoch, change.offset)
+    for to, stream in step.sent(Stream):
+        after = stream.after
+        for change in stream.changes:
+            made, at = walk.facts.get(("change", change.epoch, change.offset), (None, None))
+            if (made, at) != (change, after):
+                yield f"{step.node} sends {to} the change that follows {at} as one that follows {after}"
+            after = Position(change.epoch, change.offset)
     if step.after.at != step.before.at:
         copy = Copy(step.after.at, step.after.keys)
         known = walk.remember(("data", step.after.at), copy)
@@ -214,8 +191,7 @@ def positions(walk: Walk, step: Step) -> Iterator[str]:
 
 def taken_over(step: Step) -> Iterator[str]:
     """Data comes from the leader that a node obeys, as the leader of that epoch; what is of the epoch is not lost."""
-    before, after = step.before, step.after
-    message = step.event.message if isinstance(step.event, Receive) else None
+    before, after, message = step.before, step.after, step.message
     if isinstance(message, Sync) and before.leader == getattr(step.event, "sender", None) and before.role == REPLICA:
         wanted = message.epoch == before.promise.epoch != before.at.epoch
         if wanted and after.at != message.image.at:
@@ -231,26 +207,24 @@ def taken_over(step: Step) -> Iterator[str]:
 
 def once(walk: Walk, step: Step) -> Iterator[str]:
     """What another node asks a leader for is executed, once, and not denied later, unless after long or a crash."""
-    node, ask = step.node, step.event.message if isinstance(step.event, Receive) else None
+    node, ask = step.node, step.message
     life: Any = walk.facts.get(("life", node))
-    for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, Answer) and not effect.message.results:
-            done = walk.facts.get(_request(walk, effect.to, effect.message.id))
-            fresh = done and done[0] == node and walk.facts.get(("ticks", node), 0) < step.after.options.wait_ticks
-            this = ("executed", effect.to, effect.message.id) in walk.facts  # not the same request, asked again
-            if this and (fresh or _remembers(walk, effect.to, effect.message.id)):
-                yield f"{node} tells {effect.to} that nothing was done, but its request was executed"
-            if (life or 1) > 1 and walk.facts.get(("ticks", node), 0) < step.after.options.wait_ticks:
-                yield f"{node} tells {effect.to} that nothing was done, but has just started, and cannot know"
-            if not _knows(step.after, effect.to, effect.message.id):
-                yield f"{node} tells {effect.to} that nothing was done, and would execute a copy of the question"
-            walk.facts = walk.facts.set(("denied", node, effect.to, effect.message.id), life)
-            walk.remember(("first denied", node, _request(walk, effect.to, effect.message.id)), life)
+    young = walk.facts.get(("ticks", node), 0) < step.after.options.wait_ticks
+    for to, number in [(to, answer.id) for to, answer in step.sent(Answer) if not answer.results]:
+        done = walk.facts.get(_request(walk, to, number))
+        this = ("executed", to, number) in walk.facts  # not the same request, asked again
+        if this and ((done and done[0] == node and young) or _remembers(walk, to, number)):
+            yield f"{node} tells {to} that nothing was done, but its request was executed"
+        if (life or 1) > 1 and young:
+            yield f"{node} tells {to} that nothing was done, but has just started, and cannot know"
+        if not _knows(step.after, to, number):
+            yield f"{node} tells {to} that nothing was done, and would execute a copy of the question"
+        walk.facts = walk.facts.set(("denied", node, to, number), life)
+        walk.remember(("first denied", node, _request(walk, to, number)), life)
     if isinstance(ask, Ask) and isinstance(step.event, Receive):
         sender, handled = step.event.sender, ("handled", node, step.event.sender, ask.id)
-        told = any(isinstance(effect, Send) and isinstance(effect.message, Answer) for effect in step.effects)
-        executed = step.after.pending != step.before.pending
-        if executed and changes_of(step):
+        told, executed = bool(step.sent(Answer)), step.after.pending != step.before.pending
+        if executed and step.written(Change):
             forgotten = walk.facts.get(("first denied", node, _request(walk, sender, ask.id)), life) != life
             if _remembers(walk, sender, ask.id) and not forgotten:
                 yield f"{node} executes {ask.commands} of {sender} again"
@@ -304,18 +278,16 @@ def _remembers(walk: Walk, origin: str, number: int) -> bool:
 
 def questions(walk: Walk, step: Step) -> Iterator[str]:
     """What the leader has answered goes to the client that asked for it."""
-    node = step.node
+    node, message = step.node, step.message
     if isinstance(step.event, Request):
         walk.facts = walk.facts.set(("called", node, step.event.ticket), step.event.commands)
-    message = step.event.message if isinstance(step.event, Receive) else None
+    for _, ask in step.sent(Ask):
+        if ("asked", node, ask.id) in walk.facts:
+            yield f"{node} asks {ask.commands} as {ask.id}, as which it has asked before"
+        walk.remember(("asked", node, ask.id), ask.commands)
+        walk.facts = walk.facts.set(("ticket", node, ask.id), step.after.questions.get(ask.id - step.after.next_id))
     for effect in step.effects:
-        if isinstance(effect, Send) and isinstance(effect.message, Ask):
-            number = effect.message.id
-            if ("asked", node, number) in walk.facts:
-                yield f"{node} asks {effect.message.commands} as {number}, as which it has asked before"
-            walk.remember(("asked", node, number), effect.message.commands)
-            walk.facts = walk.facts.set(("ticket", node, number), step.after.questions.get(number - step.after.next_id))
-        elif isinstance(effect, Reply) and any(result == NO_LEADER for result in effect.results):
+        if isinstance(effect, Reply) and any(result == NO_LEADER for result in effect.results):
             asked = step.before.asked.get(effect.ticket)
             if asked is not None and asked.sent:
                 yield f"{node} says that {asked.commands} reached no leader, but has sent it to one"
@@ -328,8 +300,7 @@ def questions(walk: Walk, step: Step) -> Iterator[str]:
 
 def executed(walk: Walk, step: Step) -> Iterator[str]:
     """Changes do what Redis users know, and tokens grow."""
-    changes = changes_of(step)
-    s = step.after
+    changes, s = step.written(Change), step.after
     if changes or (step.before.role == LEADER and s.promise.epoch == step.before.promise.epoch):
         before = step.before.keys
         least = max((change.epoch * TOKENS_PER_EPOCH for change in changes), default=0)
@@ -338,7 +309,7 @@ def executed(walk: Walk, step: Step) -> Iterator[str]:
         for change in changes:
             now = max(now, change.time)
             results = [redis_model.execute(model, command, now) for command in unpack(change.data)]
-        if not isinstance(getattr(step.event, "message", None), Sync):
+        if not isinstance(step.message, Sync):
             wrong = redis_model.difference(model, s.keys, s.keys.now)
             if wrong is not None:
                 yield f"after {[unpack(change.data) for change in changes]} at {now}: {wrong}"
@@ -365,7 +336,7 @@ def results_of(step: Step, changes: list[Change], results: list[Any]) -> Iterato
     elif not changes and len(fresh) == 1:
         keys, now = step.after.keys, data_time(step.after)
         least = step.after.promise.epoch * TOKENS_PER_EPOCH
-        commands = getattr(step.event, "commands", getattr(getattr(step.event, "message", None), "commands", ()))
+        commands = getattr(step.event, "commands", getattr(step.message, "commands", ()))
         for command, told in zip(commands, fresh[0].results, strict=False):
             wanted = redis_model.execute(redis_model.model_of(keys, now, least), command, now)
             if not redis_model.fits(told, wanted):
@@ -376,20 +347,13 @@ def results_of(step: Step, changes: list[Change], results: list[Any]) -> Iterato
 
 def answers(walk: Walk, step: Step, nodes: int) -> Iterator[str]:
     """A leader answers what a majority has confirmed since; another node answers what the leader has told it."""
-    for effect in step.effects:
-        if isinstance(effect, Reply):
-            origin, number = step.node, effect.ticket
-        elif isinstance(effect, Send) and isinstance(effect.message, Answer):
-            origin, number = effect.to, effect.message.id
-        else:
-            continue
-        results = effect.results if isinstance(effect, Reply) else effect.message.results
+    told = [(step.node, one.ticket, one.results) for one in step.effects if isinstance(one, Reply)]
+    for origin, number, results in (*told, *((to, one.id, one.results) for to, one in step.sent(Answer))):
         if not results or any(map(redis_model.unserved, results)):
             continue
-        message = step.event.message if isinstance(step.event, Receive) else None
-        if isinstance(effect, Reply) and isinstance(message, Answer):
-            if message.results != results:
-                yield f"{step.node} passes on {results} where the leader has answered {message.results}"
+        if origin == step.node and isinstance(step.message, Answer):
+            if step.message.results != results:
+                yield f"{step.node} passes on {results} where the leader has answered {step.message.results}"
             continue
         found = [p for p in step.before.pending if (p.origin, p.id) == (origin, number)]
         if not found:
@@ -437,12 +401,4 @@ def finished(states: dict[str, Any], history: list[Any], seconds: float, nodes: 
     if len({(state.at, tuple(sorted(redis_model.plain(state.keys, now).items()))) for state in states.values()}) > 1:
         yield "the copies differ long after the last fault"
     yield from histories.served_in_the_end(history, states, seconds)
-    seen: dict[bytes, list[Any]] = {}
-    for call in history:
-        if call.command[0] == b"FENCE" and call.returned is not None and isinstance(call.result, int):
-            seen.setdefault(call.command[1], []).append(call)
-    for lock, calls in seen.items():
-        for call in calls:
-            earlier = [other for other in calls if other.returned < call.invoked and other.result > call.result]
-            if earlier:
-                yield f"the token of {lock!r} goes back from {earlier[0].result} to {call.result}"
+    yield from histories.never_back(history, b"FENCE")

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from impl.redis_lock.messages import Change, Stream, Sync
-from impl.runtime.core.effects import Persist, Receive
 from refinement.harness.mapping import Step
 from refinement.harness.specification.walk import Walk
 
@@ -20,9 +19,7 @@ def demands(walk: Walk, step: Step) -> Iterator[str]:
         if step.effects:  # a real start, not a look at what the disk would give
             walk.facts = walk.facts.set(key, None)
         return
-    records = [record for effect in step.effects if isinstance(effect, Persist) for record in effect.records]
-    changes = [record for record in records if isinstance(record, Change)]
-    told = isinstance(step.event, Receive) and isinstance(step.event.message, Stream | Sync)
+    changes, told = step.written(Change), isinstance(step.message, Stream | Sync)
     free = not step.before.keys.volatile or not s.keys.volatile
     known = walk.facts.get(key)
     for change in changes:

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, TypeVar
 
-from impl.runtime.core.effects import Effect, Event
+from impl.runtime.core.effects import Effect, Event, Persist, Receive, Send
 from impl.runtime.core.protocol import Protocol
 from impl.runtime.core.signing import Keys
 from pyspec.model.data.values import Atom, Rec, Value
 from refinement.harness.specification.abstract import SPECS, Abstract
 from refinement.harness.specification.walk import Walk
 
+T = TypeVar("T")
 View = dict[tuple[Any, ...], Value]
 """Some of the specification's state: the variable, and the keys of the cell in it, with the value."""
 
@@ -35,6 +36,20 @@ class Step:
     records: tuple[Any, ...] = ()
     lost: bool = False
     moment: float = 0.0
+
+    @property
+    def message(self) -> Any:
+        """What the step has received, if anything."""
+        return self.event.message if isinstance(self.event, Receive) else None
+
+    def sent(self, kind: type[T]) -> list[tuple[str, T]]:
+        """The messages of a kind that it sends, each after its target."""
+        return [(one.to, one.message) for one in self.effects if type(one) is Send and isinstance(one.message, kind)]
+
+    def written(self, kind: type[T]) -> list[T]:
+        """The records of a kind that it adds to the disk."""
+        persisted = (record for one in self.effects if type(one) is Persist for record in one.records)
+        return [record for record in persisted if isinstance(record, kind)]
 
 
 class Abstraction:

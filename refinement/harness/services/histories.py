@@ -89,3 +89,18 @@ def served_in_the_end(history: list[Any], nodes: Container[str], seconds: float)
         late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in nodes
         if late and (call.returned is None or redis_model.unserved(call.result)):
             yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+
+
+def never_back(history: list[Any], name: bytes) -> Iterator[str]:
+    """Where a number that a command answers is smaller than one that was answered before the call began."""
+    by_key: dict[bytes, list[Any]] = {}
+    for seen in history:
+        if seen.command[0] == name and seen.returned is not None and str(seen.result).isdigit():
+            by_key.setdefault(seen.command[1], []).append(seen)
+    for key, calls in by_key.items():
+        for call in calls:
+            higher = [
+                other for other in calls if other.returned < call.invoked and int(other.result) > int(call.result)
+            ]
+            if higher:
+                yield f"{name.decode()} {key.decode()} goes back from {higher[0].result} to {call.result}"

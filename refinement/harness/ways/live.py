@@ -286,18 +286,3 @@ def to_data(result: Lived) -> dict[str, Any]:
         "evidence": result.evidence,
         "problems": result.problems,
     }
-
-
-def never_back(history: list[Any], name: bytes) -> Iterator[str]:
-    """Where a number that a command answers is smaller than one that was answered before the call began."""
-    by_key: dict[bytes, list[Any]] = {}
-    for seen in history:
-        if seen.command[0] == name and seen.returned is not None and str(seen.result).isdigit():
-            by_key.setdefault(seen.command[1], []).append(seen)
-    for key, calls in by_key.items():
-        for call in calls:
-            higher = [
-                other for other in calls if other.returned < call.invoked and int(other.result) > int(call.result)
-            ]
-            if higher:
-                yield f"{name.decode()} {key.decode()} goes back from {higher[0].result} to {call.result}"
