@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from impl.causal_crdt import PROTOCOL
-from impl.runtime.core.effects import Command, Failure, Result
+from impl.runtime.core.effects import Command, Failure, Request, Result
 from impl.runtime.services.causal.broadcast import Packet, State
 from refinement.harness.mapping import Step, View
 from refinement.harness.services import aside
@@ -21,12 +22,22 @@ LARGER = (
     (b"INCRBY", ACCOUNT, b"0"),
     (b"MGET", ACCOUNT, ACCOUNT),
 )
+MOST = 1 << 53
+CONCURRENT = {b"rich": MOST + 5, b"poor": -5}
+"""Balances that only several sites together come to."""
 OTHERS: dict[Command, Result] = {
     (b"INCRBY", b"z", b"7"): 7,
     (b"DECRBY", b"x", b"-5"): 5,
     (b"DECRBY", b"y", b"0"): 0,
     (b"DECRBY", b"z", b"6"): 1,
     (b"MGET", b"z", b"none", b"x", b"y", b"z"): (b"1", None, b"5", b"0", b"1"),
+    (b"INCRBY", b"y", b"%d" % (MOST - 1)): MOST - 1,
+    (b"INCR", b"y"): Failure("ERR increment or decrement would overflow"),
+    (b"DECRBY", b"y", b"%d" % (MOST - 1)): 0,
+    (b"DECR", b"rich"): MOST + 4,
+    (b"INCR", b"poor"): -4,
+    (b"DECRBY", b"poor", b"0"): -4,
+    (b"MGET", b"poor", b"rich"): (b"-4", b"%d" % (MOST + 4)),
 }
 """Commands on other accounts, one after the other, with their results."""
 REFUSED = tuple((b"INCRBY", ACCOUNT, amount) for amount in aside.NO_AMOUNTS)
@@ -62,7 +73,9 @@ class AccountMapping(CausalMapping):
         for command, made, reply in aside.tried(self.protocol, step, LARGER):
             if not self.answered(made, (command,), reply.results):
                 yield f"after this step {step.node} would answer {command} with {reply.results[0]}"
-        aside.answers(self.protocol, step, OTHERS)
+        if isinstance(step.event, Request) and sum(step.after.delivered) % 4 == 1:
+            staged = replace(step.after, data=step.after.data.update(CONCURRENT))
+            aside.answers(self.protocol, replace(step, after=staged), OTHERS)
         applied = walk.get("Replica.applied", self.atom(step.node))
         wanted = sum(p.payload for p in applied) if applied else None
         if (balance := step.after.data.get(ACCOUNT)) != wanted:

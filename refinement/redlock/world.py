@@ -138,7 +138,7 @@ def boot(*_: object) -> Stepped:
     try:
         problem = next(rehearsal.problems(), None)
     except (exceptions.LockError, TimeoutError) as refusal:
-        problem = f"a client of one master that always answers gets {refusal!r}"
+        problem = f"a client that rehearses by itself gets {refusal!r}"
     return State(), (Note("rehearsal", (("problem", problem),)),) if problem else ()
 
 

@@ -123,6 +123,7 @@ MISTAKES = {
     "would keep Part": (multi_paxos, 0, {"keep_entries": 0}, Copies, "on_part", "(sender, m", "(copy.donor, m"),
     "and 0 bytes of snapshot": (zab, 0, {}, Copies, "on_part", "copy.replica.applied", "copy.snapshot.index"),
     "but not its fingerprint": (crdt_register, 0, {}, Joined, "mark", "self.rows(s, shard)", "shard"),
+    "answer (b'DECR', b'rich')": (causal_crdt, 0, {}, Accounts, "run", "amount > 0 and ", ""),
     "would send Packets": (causal_crdt, 0, {}, Accounts, "valid", "is int", "is int and data != 0"),
     "would answer (b'MGET'": (causal_crdt, 0, {}, Accounts, "parts", "in command[1:]", "in sorted(command[1:])"),
     "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),
@@ -135,6 +136,11 @@ def test_a_mistake_that_needs_a_rare_situation_is_found(said):
     module, which, options, *change = MISTAKES[said]
     with edited(said, *change).planted():
         assert said in played(module.MAPPING, which, range(300), **options)[1].rejection.title
+
+
+def test_a_walk_of_one_core_goes_on_after_an_order_that_does_nothing():
+    judged = Judged(redlock.MAPPING, redlock.MAPPING.walks()[0])
+    assert all(len(worlds.walk_by(judged, Episodes(Random(n), Counter()), 40).choices) == 40 for n in range(5))
 
 
 def test_a_core_that_does_not_start_is_told():

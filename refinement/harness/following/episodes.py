@@ -90,8 +90,9 @@ class Episodes:
             if (found := self.among(kinds.pop(kind))) is not None:
                 self.focus = _node(found)
                 return found
-        if self.focus is None:
-            return None
+        if self.focus is None:  # a world of one core has nothing but orders, of which another one may do something
+            orders = small.choices(self.world) if len(self.world.bounds.nodes) == 1 else ()
+            return self.rarest([one for one in orders if isinstance(one, Give)])
         self.focus = None
         return self.opening()
 
