@@ -90,6 +90,9 @@ class GaleraMapping(ListClients, OrderedMapping):
                 yield f"{step.node} replicates {trx.ws}, though flow control has told it to pause"
         yield from (*flow.demands(walk, step), *(pruning.problems() if not step.before else ()))
         for reply in replies(step):
+            at_once = isinstance(step.event, Request) and step.event.ticket == reply.ticket and step.event.reads
+            if at_once and step.after.options.sync_wait and not redis_model.unserved(reply.results[0]):
+                yield f"{step.node} answers a read at once, though with sync_wait it must hear from the others first"
             ws = next((trx.ws for trx in step.before.waiting if trx.ticket == reply.ticket), None)
             if not self.true(walk, db.seqno, ws, reply.results, *walk.facts["asked", step.node, reply.ticket]):
                 yield f"{step.node} answers {reply.results} to {walk.facts['asked', step.node, reply.ticket][0]}"

@@ -75,6 +75,11 @@ class PbftMapping(VotesMapping):
         else:
             yield from super().statements(walk, m)
 
+    def follow(self, walk: Walk, step: Step) -> None:
+        """No demand is made of the step with which the specification ends, but this."""
+        staged.handover(step)
+        super().follow(walk, step)
+
     def recorded(self, walk: Walk, me: Atom, s: State, record: Any) -> None:
         """The action that a record tells of."""
         if isinstance(record, ViewChange):

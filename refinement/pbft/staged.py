@@ -36,6 +36,13 @@ def check(step: Step) -> None:
             _committed_elsewhere(s, step.event, record)
 
 
+def handover(step: Step) -> None:
+    """In the step that ends a configuration."""
+    s = step.after
+    if type(s.keys) is Keys and len(s.handovers) > len(step.before.handovers) and isinstance(step.event, Receive):
+        _under_way(step.before, step.event, s.low + 2)
+
+
 def _given(s: State, event: Receive) -> Step:
     return Step(s.me, event, s, *PROTOCOL.step(s, event))
 
@@ -93,6 +100,24 @@ def _committed_elsewhere(s: State, event: Receive, accepted: Accepted) -> None:
             s = made.after
             if accepted.number in s.committed:
                 refuse(made, f"given commits for another operation as {accepted.number}, {s.me} would execute its own")
+
+
+def _under_way(s: State, event: Receive, number: int) -> None:
+    """A configuration ends while a later number is prepared and committed, and a replica has left the view."""
+    other = next(node for node in s.members if node != s.me)
+    busy = replace(
+        s,
+        accepted=s.accepted.set(number, Accepted(s.view, number, NULL)),
+        prepared=s.prepared.set(number, Prepared(NULL, _votes(s, Prepare, s.view, number, NULL))),
+        committed=s.committed.set(number, Committed(NULL, _votes(s, Commit, s.view, number, NULL))),
+        changes=s.changes.set(other, s.keys.sign(ViewChange(other, b"", s.view + 1, s.stable.proof, ()))),
+    )
+    made = _given(busy, event)
+    then = made.after
+    votes = (one.votes[0] for one in (*then.prepared.values(), *then.committed.values()))
+    for one in (*votes, *then.accepted.values(), *then.changes.values()):
+        if one.view < then.first_view:
+            refuse(made, f"{s.me} would keep {one} of a configuration that has ended")
 
 
 def _overtaken(s: State, event: Receive) -> None:

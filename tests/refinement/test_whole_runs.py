@@ -16,8 +16,9 @@ from impl.runtime.services.signed.messages import Evidence, Operation, Prepare
 from impl.runtime.simulator import Simulation
 from refinement import pbft, replica_set, zab
 from refinement.harness.following.liars import Habits, with_liars
-from refinement.harness.following.refiner import Refiner, whole_run
+from refinement.harness.following.refiner import Refiner, Rejection, whole_run
 from refinement.harness.mapping import Step
+from refinement.harness.specification.abstract import Beyond
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
 from refinement.replica_set.terms import RaftMongo, ReplicaSet
@@ -118,6 +119,19 @@ def replacement():
     cluster.count()
     assert cluster.states["n3"].handovers
     return whole_run(with_liars(SIX, frozenset({"n1"}), 0, Habits()), cluster.steps)
+
+
+def test_nothing_that_was_under_way_outlasts_a_handover():
+    def followed():
+        cluster = Cluster()
+        cluster.convict("n1")
+        SIX.follow(None, next(one for one in cluster.steps if one.after.handovers))
+
+    with pytest.raises(Beyond):
+        followed()
+    mistake = edited("keeps certificates", Pbft, "begin_anew", " = s.prepared", "")
+    with mistake.planted(), pytest.raises(Rejection, match="a configuration that has ended"):
+        followed()
 
 
 def test_a_replacement_is_one_of_the_specification(monkeypatch):
