@@ -29,6 +29,7 @@ class PbftMapping(VotesMapping):
     live_sizes = {"NUMBERS": 160}
     coarse, calm, deep = (Numbers, Checkpoints, Handover), 8.0, frozenset({"views", "deposed"})
     options = {"checkpoint": 6, "patience": 8, "status_ticks": 2, "give_up_ticks": 60}
+    glance = staticmethod(staged.handover)
     speaks_for = {
         Prepare: (VIEW, ACCEPTED),
         PrePrepare: (VIEW, ACCEPTED),
@@ -74,11 +75,6 @@ class PbftMapping(VotesMapping):
                 yield Rec("PrePrepare", VOTE, (m.view, number, self.request(walk, operation), self.atom(m.by)))
         else:
             yield from super().statements(walk, m)
-
-    def follow(self, walk: Walk, step: Step) -> None:
-        """No demand is made of the step with which the specification ends, but this."""
-        staged.handover(step)
-        super().follow(walk, step)
 
     def recorded(self, walk: Walk, me: Atom, s: State, record: Any) -> None:
         """The action that a record tells of."""

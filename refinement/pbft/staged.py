@@ -39,7 +39,7 @@ def check(step: Step) -> None:
 def handover(step: Step) -> None:
     """In the step that ends a configuration."""
     s = step.after
-    if type(s.keys) is Keys and len(s.handovers) > len(step.before.handovers) and isinstance(step.event, Receive):
+    if isinstance(step.event, Receive) and len(s.handovers) > len(step.before.handovers) and type(s.keys) is Keys:
         _under_way(step.before, step.event, s.low + 2)
 
 

@@ -1,6 +1,7 @@
 """Each further specification, all by itself, takes the runs of the code and rejects those with a mistake."""
 
 from dataclasses import replace
+from random import Random
 
 import pytest
 
@@ -15,10 +16,11 @@ from impl.runtime.services.signed.members import Roster, command_of
 from impl.runtime.services.signed.messages import Evidence, Operation, Prepare
 from impl.runtime.simulator import Simulation
 from refinement import pbft, replica_set, zab
-from refinement.harness.following.liars import Habits, with_liars
-from refinement.harness.following.refiner import Refiner, Rejection, whole_run
+from refinement.harness.following.liars import Habits, perhaps_with_liars, with_liars
+from refinement.harness.following.refiner import Refiner, whole_run
+from refinement.harness.following.scenario import run
 from refinement.harness.mapping import Step
-from refinement.harness.specification.abstract import Beyond
+from refinement.harness.ways.chaos import random_scenario
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
 from refinement.replica_set.terms import RaftMongo, ReplicaSet
@@ -121,17 +123,11 @@ def replacement():
     return whole_run(with_liars(SIX, frozenset({"n1"}), 0, Habits()), cluster.steps)
 
 
-def test_nothing_that_was_under_way_outlasts_a_handover():
-    def followed():
-        cluster = Cluster()
-        cluster.convict("n1")
-        SIX.follow(None, next(one for one in cluster.steps if one.after.handovers))
-
-    with pytest.raises(Beyond):
-        followed()
-    mistake = edited("keeps certificates", Pbft, "begin_anew", " = s.prepared", "")
-    with mistake.planted(), pytest.raises(Rejection, match="a configuration that has ended"):
-        followed()
+def test_a_scout_sees_what_outlasts_a_handover():
+    mapping = perhaps_with_liars(pbft.MAPPING, random := Random(5))
+    scenario = random_scenario(mapping, random)
+    with edited("keeps certificates", Pbft, "begin_anew", " = s.prepared", "").planted():
+        assert "a configuration that has ended" in run(mapping, scenario, judged=False).rejection.title
 
 
 def test_a_replacement_is_one_of_the_specification(monkeypatch):

@@ -82,6 +82,7 @@ class Refiner:
         """The position after a step; its moves are added to `moves`."""
         if step.node in self.mapping.faulty:
             return position
+        self.mapping.glance(step)
         walk = Walk(self.abstract, position, self.mapping.free)
         after = self.explained(walk, position, step)
         try:

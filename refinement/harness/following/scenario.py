@@ -224,6 +224,8 @@ class _Run:
             except Beyond:
                 outcome.cut = True
             outcome.cut = outcome.cut or self.mapping.beyond(state)
+        elif node not in self.mapping.faulty:
+            self.mapping.glance(step)
 
 
 def run(mapping: ProtocolMapping, scenario: Scenario, judged: bool = True) -> Outcome:

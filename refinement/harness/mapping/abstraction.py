@@ -178,6 +178,9 @@ class Abstraction:
         """Whether a node has come so far that the specification's sizes do not reach."""
         return False
 
+    def glance(self, step: Step) -> None:
+        """A cheap look at every step, also of scouts and beyond the specification's sizes; raises Rejection."""
+
     def demands(self, walk: Walk, step: Step) -> Iterator[str]:
         """What else is wrong with a step: properties beside the specification."""
         yield from ()
