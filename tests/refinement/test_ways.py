@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
+from unittest import mock
 
 import pytest
 from click.testing import CliRunner
@@ -228,3 +229,12 @@ def test_a_client_that_gets_what_it_does_not_understand_is_a_problem(
     monkeypatch.setattr(type(SETS), "live_command", lambda self, random: (b"SMEMBERS", (b"set0",)))
     result = live.live(SETS, tmp_path, 0.5, 3)
     assert any("a client did not understand" in problem for problem in result.problems)
+
+
+def test_a_live_client_with_many_lost_calls_is_not_taken_for_the_last_questions(monkeypatch):
+    monkeypatch.setattr(live.time, "sleep", lambda _: None)
+    found = mock.Mock(nodes=("n1",), result=live.Lived("any", 0))
+    found.call.side_effect, found.ended.is_set.side_effect = OSError, [False] * 150 + [True]
+    live._Cluster.client(found, 3, Random(0))
+    numbers = {seen.client for seen in found.result.history}
+    assert len(numbers) == 150 and max(numbers) < 10_000

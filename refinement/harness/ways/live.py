@@ -81,7 +81,7 @@ class _Cluster:
         return cluster.call(self.plan.clients[node], self.plan.password, *words, seconds=seconds)
 
     def client(self, number: int, random: Random) -> None:
-        """One call after another, at any node."""
+        """One call after another, at any node. Numbers from 10,000 on are those of the last questions."""
         while not self.ended.is_set():
             node, command = random.choice(self.nodes), self.mapping.live_command(random)
             seen = Seen(number, node, command, self.now())
@@ -90,11 +90,11 @@ class _Cluster:
                 seen.result = self.call(node, command)
                 seen.returned = self.now()
             except OSError:
-                number += 100  # what became of the call is not known: it is as if another client went on
+                number -= 100  # what became of the call is not known: it is as if another client went on
             except PlanError as refusal:
                 if str(refusal).startswith(REFUSALS):
                     self.result.history.remove(seen)
-                number += 100
+                number -= 100
             time.sleep(random.uniform(0.0, 0.02))
 
     def sabotage(self, until: float, told: Callable[[str], None]) -> None:
