@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from impl.causal_crdt import PROTOCOL
+from impl.causal_crdt import PROTOCOL, Accounts
 from impl.runtime.core.effects import Command, Failure, Request, Result
 from impl.runtime.services.causal.broadcast import Packet, State
+from refinement.harness.following.source import named
 from refinement.harness.mapping import Step, View
 from refinement.harness.services import aside
 from refinement.harness.services.causal import CausalMapping
@@ -40,6 +41,11 @@ OTHERS: dict[Command, Result] = {
     (b"MGET", b"poor", b"rich"): (b"-4", b"%d" % (MOST + 4)),
 }
 """Commands on other accounts, one after the other, with their results."""
+MALFORMED = (
+    *((name, *(ACCOUNT, b"1", b"1")[:count]) for name in (b"GET", b"INCR", b"DECR") for count in (0, 2)),
+    *((name, *(ACCOUNT, b"1", b"1")[:count]) for name in (b"INCRBY", b"DECRBY") for count in (1, 3)),
+    (b"MGET",),
+)
 REFUSED = tuple((b"INCRBY", ACCOUNT, amount) for amount in aside.NO_AMOUNTS)
 
 
@@ -70,6 +76,8 @@ class AccountMapping(CausalMapping):
         """The balance is the sum of that. Other amounts than one are tried aside."""
         yield from super().demands(walk, step)
         yield from aside.not_refused(self.protocol, step, REFUSED)
+        taken = [command for command in MALFORMED if not step.before and self.protocol.check(command) is None]
+        yield from (f"{named(Accounts.check)} lets {one} pass, with too many or too few words" for one in taken)
         for command, made, reply in aside.tried(self.protocol, step, LARGER):
             if not self.answered(made, (command,), reply.results):
                 yield f"after this step {step.node} would answer {command} with {reply.results[0]}"

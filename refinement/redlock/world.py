@@ -135,10 +135,12 @@ class Master:
 
 def boot(*_: object) -> Stepped:
     """Before anything happens, a client rehearses: as a part of this step, so that reports show its code."""
+    problems: list[str] = []
     try:
-        problem = next(rehearsal.problems(), None)
+        problems += rehearsal.problems()  # to its end: a `with` that is left half done raises when it is collected
     except (exceptions.LockError, TimeoutError) as refusal:
-        problem = f"a client that rehearses by itself gets {refusal!r}"
+        problems.append(f"a client that rehearses by itself gets {refusal!r}")
+    problem = next(iter(problems), None)
     return State(), (Note("rehearsal", (("problem", problem),)),) if problem else ()
 
 

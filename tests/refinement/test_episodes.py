@@ -125,6 +125,7 @@ MISTAKES = {
     "but not its fingerprint": (crdt_register, 0, {}, Joined, "mark", "self.rows(s, shard)", "shard"),
     "answer (b'DECR', b'rich')": (causal_crdt, 0, {}, Accounts, "run", "amount > 0 and ", ""),
     "a read at once": (galera, 0, {}, Galera, "request", "s.options.sync_wait", "s.options.sync_wait and not s.leads"),
+    "too many or too few": (causal_crdt, 0, {}, Accounts, "check", "len(command) == (3", "len(command) >= (3"),
     "would send Packets": (causal_crdt, 0, {}, Accounts, "valid", "is int", "is int and data != 0"),
     "would answer (b'MGET'": (causal_crdt, 0, {}, Accounts, "parts", "in command[1:]", "in sorted(command[1:])"),
     "the states differ": (xdcr, 2, {}, Replication, "on_mutations", "purge.phase - 1", "purge.phase - 2"),

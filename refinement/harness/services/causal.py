@@ -56,8 +56,9 @@ class CausalMapping(ProtocolMapping):
         return {("delivered", self.atom(node)): self.vector(state.delivered)}
 
     def kept(self, node: str, state: State) -> View:
-        """That, and the data, survive a crash."""
-        return {("what was delivered",): state.delivered, ("the data",): tuple(sorted(state.data.items()))}
+        """That, the data and the Lamport time survive a crash."""
+        data = tuple(sorted(state.data.items()))
+        return {("what was delivered",): state.delivered, ("the data",): data, ("the time",): state.time}
 
     def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
         """Packets, gossip and answers all speak for the disk."""
