@@ -18,6 +18,7 @@ from typing import Any, NoReturn, TypeVar
 import click
 
 from pyspec.base.cache import cache_dir
+from pyspec.base.resources import processors
 from pyspec.cli.running import shards
 from refinement.harness import saving
 from refinement.harness.following import worlds
@@ -123,7 +124,7 @@ def campaign(
     save: Path | None,
 ) -> None:
     """Random and steered walks, Hypothesis, and simulated clusters with faults; a failure is made small."""
-    mapping, count = find(protocol), jobs or len(os.sched_getaffinity(0))
+    mapping, count = find(protocol), jobs or processors()
     own = seed * shard.of + shard.number - 1 if shard else seed
     click.echo(f"{protocol}: seed {own}, {seconds:g} s", err=True)
 

@@ -7,12 +7,12 @@ is looked for in small instances, and only what has no counterexample there gets
 from __future__ import annotations
 
 import math
-import os
 import time
 from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.resources import processors
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
@@ -64,7 +64,7 @@ class Options:
     @property
     def processes(self) -> int:
         """How many obligations are solved at once."""
-        return self.threads or len(os.sched_getaffinity(0))
+        return self.threads or processors()
 
 
 def prove(

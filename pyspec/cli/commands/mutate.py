@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import math
-import os
 import re
 import time
 from collections.abc import Iterable, Sequence
@@ -20,6 +19,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.resources import processors
 from pyspec.base.text import lines_of, read_text
 from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
@@ -45,7 +45,7 @@ WALKS, STEPS = 2000, 200
 SHORT = 0.5
 #: Mutants compiled together.
 TOGETHER = 24
-WORKERS = len(os.sched_getaffinity(0))
+WORKERS = processors()
 #: What may become of a mutant, the more telling first.
 FATES = ("killed", "survived", "unfinished", "same counts")
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.lang import core
@@ -161,7 +162,7 @@ def _unwritten(problem: OSError) -> SpecError:
 
 def _threads(instance: Instance, asked: int | None) -> int:
     """Under a view it matters which of several states is found first: one thread always finds the same."""
-    return 1 if instance.view is not None else asked or len(os.sched_getaffinity(0))
+    return 1 if instance.view is not None else asked or processors()
 
 
 def _in_python(instance: Instance, options: SearchOptions, reason: str) -> CheckResult:

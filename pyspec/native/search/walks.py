@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ctypes as c
-import os
 import random
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -11,6 +10,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
 
+from pyspec.base.resources import processors
 from pyspec.check import simulate as interpreted
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.errors import EvaluationError
@@ -62,7 +62,7 @@ def simulate(
     if steps > MOST_STEPS:
         raise CannotEmit(f"a run of more than {MOST_STEPS:,} steps")
     made, library, options = _compiled(instance, draft=runs * steps <= SHORT)
-    threads = threads or len(os.sched_getaffinity(0))
+    threads = threads or processors()
     with ExitStack() as stack:
         searches = [stack.enter_context(Search(library.handle, made, options)) for _ in range(threads)]
         team = _Team(searches, runs, steps, seed)
