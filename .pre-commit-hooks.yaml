@@ -1,11 +1,10 @@
-# Hooks for https://pre-commit.com; docs/ci.md shows how a repository uses them.
+# Hooks for https://pre-commit.com; docs/checking-in-ci.md shows how a repository uses them.
 - id: pyspec-check
   name: check specifications
-  description: Search every reachable state of the model `ci` of each changed specification.
-  entry: pyspec check
+  description: Check the model `ci` of each protocol that changed, or that imports or refines a changed file.
+  entry: pyspec check --changed
   language: python
   files: \.pspec$
-  exclude: (^|/)lib/
   require_serial: true
 - id: pyspec-fmt
   name: format specifications

@@ -42,7 +42,7 @@ def interrupted(as_json: bool) -> int:
     try:
         if as_json:
             problem = f'{{"code": "E0000", "severity": "error", "message": "{INTERRUPTED}"}}'
-            rest = f'"errors": [{problem}], "error_count": 1, "exit_code": {BUDGET}'
+            rest = f'"errors": [{problem}], "error_count": 1, "ok": false, "exit_code": {BUDGET}'
             sys.stdout.write(f'{{"file": null, "verdict": "error", {rest}}}\n')
         else:
             sys.stderr.write(f"pyspec: {INTERRUPTED}\n")

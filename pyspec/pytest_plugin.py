@@ -10,14 +10,15 @@ Fixture `pspec` loads a model: `def test(pspec): model = pspec("specs/raft.pspec
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.text import Undecodable, lines_of, read_text
+from pyspec.cli.output.outcomes import Outcome, of_flaws, of_search
+from pyspec.cli.output.paths import shown
 
 Report = dict[str, Any]
 #: The models of the specifications collected; None once one of them could not be read.
@@ -29,6 +30,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("pyspec", "specifications of protocols (.pspec files)")
     group.addoption("--pspec-models", default="", metavar="NAMES", help="models to check: names with commas, or `all`")
     group.addoption("--pspec-max-seconds", type=float, metavar="S", help="stop each search after S seconds")
+    group.addoption("--pspec-strict", action="store_true", help="warnings and actions that never fire are failures")
     group.addoption("--no-pspec", action="store_true", help="do not collect .pspec files")
     parser.addini(
         "pspec_models", "models to check: names with commas, or `all` (default: ci, or the first)", default=""
@@ -70,7 +72,9 @@ class SpecFile(pytest.File):
 
     def collect(self) -> Iterable[pytest.Item | pytest.Collector]:
         """Its models, and its flaws."""
-        if _is_module(self.path):
+        from pyspec.cli.running.sources import is_module
+
+        if is_module(self.path):
             return
         try:
             spec = _load(self.path)
@@ -83,15 +87,6 @@ class SpecFile(pytest.File):
             yield ModelNode.from_parent(self, name=model or "(no model)", spec=spec, model=model)
         if spec.flaws:
             yield FlawNode.from_parent(self, name="flaw", spec=spec)
-
-
-def _is_module(path: Path) -> bool:
-    try:
-        lines = lines_of(read_text(path))
-    except (OSError, Undecodable):
-        return False
-    first = next((line for line in lines if line.strip() and not line.lstrip().startswith("#")), "")
-    return first.startswith("module ")
 
 
 def _load(path: Path) -> Any:
@@ -109,13 +104,27 @@ def _models(config: pytest.Config, names: list[str]) -> list[str | None]:
     return ["ci" if "ci" in names else names[0]] if names else [None]
 
 
-def _diagnostic(d: Any) -> str:
-    place = f"{d.span}: " if d.span.line else ""
+def _diagnostic(d: Any, spec: Path) -> str:
+    place = f"{d.span}: " if d.span.line else f"{shown(str(spec))}: "
     return f"{place}{d.code} {d.message}" + (f"\n  {d.hint}" if d.hint else "")
 
 
 class Failed(Exception):
     """A property that does not hold; the message is the whole story."""
+
+
+def _conclude(found: Sequence[Outcome], where: str = "") -> None:
+    """Ends a test as these checks ended."""
+    failures = [
+        f"{f'{one.code} ' * (one.code == one.name)}{one.problem}{where}\nat {shown(one.file)}:{one.line}\n{one.story}"
+        for one in found
+        if one.problem
+    ]
+    if failures:
+        raise Failed("\n".join(text.rstrip() for text in failures))
+    for one in found:
+        if one.skipped:
+            pytest.skip(one.skipped)
 
 
 class ModelNode(pytest.Collector):
@@ -130,19 +139,20 @@ class ModelNode(pytest.Collector):
         """An item for each property and each expectation."""
         from pyspec.model.instances.instance import choose_model
 
-        kinds = ("terminal", "assume", "hint")
-        properties = [prop.name for prop in self.spec.properties if prop.kind not in kinds]
-        for name in properties:
-            yield PropertyItem.from_parent(self, name=name)
-        if not properties:
+        properties = self.properties()
+        for prop in properties:
+            yield PropertyItem.from_parent(self, name=prop.name, kind=prop.kind)
+        # Goals and expected violations are decided by a run of their own, and say nothing of how the search ends.
+        decided_early = all(prop.kind == "reachable" or prop.name in self.expected() for prop in properties)
+        if decided_early or self.config.getoption("--pspec-strict"):
             yield SearchItem.from_parent(self, name="search")
         for number, expect in enumerate(choose_model(self.spec, self.model).expects):
-            shown = (
+            title = (
                 f"expect {expect.number:,} {expect.kind}"
                 if expect.kind != "violated"
                 else f"expect violated {expect.name}"
             )
-            yield ExpectItem.from_parent(self, name=shown, number=number)
+            yield ExpectItem.from_parent(self, name=title, number=number)
 
     def report(self) -> Report:
         """The outcome of the search (from the cache if nothing changed)."""
@@ -154,6 +164,19 @@ class ModelNode(pytest.Collector):
             request = Request(str(self.path), model=self.model, keep_going=go_on, max_seconds=seconds)
             self._report = run(request, None, self.spec)
         return self._report
+
+    def properties(self) -> list[Any]:
+        """The properties that a search checks."""
+        return [prop for prop in self.spec.properties if prop.kind not in ("terminal", "assume", "hint")]
+
+    def outcomes(self, *, strict: bool = False) -> list[Outcome]:
+        """The checks of the search, as every report has them."""
+        return of_search(self.report(), strict=strict)
+
+    def of_whole_search(self, *, strict: bool = False) -> list[Outcome]:
+        """The checks that are neither a property nor an expectation: errors, and how the search ended."""
+        own = {"expectation", *(prop.kind for prop in self.properties())}
+        return [one for one in self.outcomes(strict=strict) if one.code not in own]
 
     def expected(self) -> set[str]:
         """The properties that the model expects to be violated."""
@@ -170,7 +193,7 @@ class SpecItem(pytest.Item):
         if isinstance(excinfo.value, Failed):
             return str(excinfo.value)
         if isinstance(excinfo.value, SpecError):
-            return "\n".join(_diagnostic(d) for d in excinfo.value.diagnostics)
+            return "\n".join(_diagnostic(d, self.path) for d in excinfo.value.diagnostics)
         return str(super().repr_failure(excinfo))
 
     def reportinfo(self) -> tuple[Path, int | None, str]:
@@ -190,28 +213,14 @@ class Broken(SpecItem):
         raise self.wrong
 
 
-def _errors(report: Report) -> str:
-    """The errors of a search, what to do about them, and the run that leads there."""
-    story = (report["error_trace"] or {}).get("text", "")
-    return "\n".join([*map(_told, report["errors"]), story])
-
-
-def _told(error: Report) -> str:
-    """An error with what to do about it."""
-    return f"{error['code']} {error['message']}" + (f"\nhint: {error['hint']}" if error.get("hint") else "")
-
-
 class SearchItem(SpecItem):
-    """The search of a model without any property: it may still end in an error."""
+    """The search as a whole: it may end in an error, or not finish."""
 
     parent: ModelNode
 
     def runtest(self) -> None:
-        """Fail with the error; without one there is nothing to be said."""
-        report = self.parent.report()
-        if report["errors"]:
-            raise Failed(_errors(report))
-        pytest.skip("there is no property to check")
+        """Fail with what belongs to no property."""
+        _conclude(self.parent.of_whole_search(strict=self.config.getoption("--pspec-strict")))
 
 
 class PropertyItem(SpecItem):
@@ -219,25 +228,19 @@ class PropertyItem(SpecItem):
 
     parent: ModelNode
 
+    def __init__(self, *, kind: str, **kwargs: Any) -> None:
+        super().__init__(**kwargs)
+        self.kind = kind
+
     def runtest(self) -> None:
         """Fail with the counterexample, or with the reason why there is no verdict."""
         report = self.parent.report()
-        found = next((p for p in report["properties"] if p["name"] == self.name), None)
-        if found is not None and found["trace"] and found["verdict"] in ("holds", "violated"):
-            pass  # decided by a run of its own, whatever ended the search later
-        elif report["errors"]:
-            raise Failed(_errors(report))
-        if found is None:
+        if not any(p["name"] == self.name and p["trace"] for p in report["properties"]):
+            _conclude(self.parent.of_whole_search())  # without a run of its own, it depends on how the search ended
+        own = [one for one in self.parent.outcomes() if (one.code, one.name) == (self.kind, self.name)]
+        if not own:
             raise Failed(f"{self.name} was not checked")
-        expected = self.parent.expected()
-        if self.name in expected and found["verdict"] == "violated":
-            return
-        if expected and found["verdict"] == "incomplete" and not report["stopped_by"]:
-            pytest.skip("not decided: the search ended at a violation that the model expects")
-        if found["verdict"] != "holds":
-            trace = (found["trace"] or {}).get("text", "")
-            sizes = f"in model {report['model']}" + (f" ({report['constants']})" if report["constants"] else "")
-            raise Failed(f"{found['kind']} {self.name} is {found['verdict']} {sizes}\n{trace}".rstrip())
+        _conclude(own, f" in model {report['model']}" + (f" ({report['constants']})" if report["constants"] else ""))
 
 
 class ExpectItem(SpecItem):
@@ -254,12 +257,11 @@ class ExpectItem(SpecItem):
         from pyspec.model.instances.instance import choose_model
 
         wanted = choose_model(self.parent.spec, self.parent.model).expects[self.number]
-        asked = (f"violated {wanted.name}", "violated") if wanted.name else (wanted.kind, wanted.number)
-        found = [e for e in self.parent.report()["expectations"] if (e["what"], e["expected"]) == asked]
-        if not found:
+        asked = ("expectation", wanted.span.line, wanted.span.column)
+        own = [one for one in self.parent.outcomes() if (one.code, one.line, one.column) == asked]
+        if not own:
             raise Failed(f"{self.name} was not compared")
-        if not found[0]["met"]:
-            raise Failed(f"expected {found[0]['expected']} {found[0]['what']}, found {found[0]['found']}")
+        _conclude(own)
 
 
 class FlawNode(pytest.Collector):
@@ -285,11 +287,7 @@ class FlawItem(SpecItem):
 
         seconds = self.config.getoption("--pspec-max-seconds")
         group = run_flaws(str(self.path), Request("", flaws=(self.name,), max_seconds=seconds), True)
-        if group.get("errors"):
-            raise Failed("\n".join(e["message"] for e in group["errors"]))
-        (found,) = group["flaws"]
-        if found["verdict"] != "caught":
-            raise Failed(f"flaw {self.name} should violate {', '.join(found['violates'])}: {found['verdict']}")
+        _conclude(of_flaws(group))
 
 
 @pytest.fixture

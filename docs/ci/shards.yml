@@ -10,12 +10,12 @@ jobs:
       fail-fast: false
       matrix: { shard: [1, 2, 3, 4] }
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
         with: { python-version: "3.12" }
       - run: pip install git+https://github.com/OWNER/pyspec
       - run: pyspec check specs --flaws --shard ${{ matrix.shard }}/4 --json > shard-${{ matrix.shard }}.json
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with: { name: "shard-${{ matrix.shard }}", path: "shard-*.json" }
   verdict:
@@ -23,10 +23,10 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
         with: { python-version: "3.12" }
       - run: pip install git+https://github.com/OWNER/pyspec
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { pattern: "shard-*", merge-multiple: true }
-      - run: pyspec merge shard-*.json
+      - run: pyspec merge shard-*.json --github

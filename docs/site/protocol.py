@@ -59,7 +59,7 @@ def files(spec: core.Spec, path: Path, chain: draw.Picture | None) -> Pages:
     """
     instance = instantiate(spec)
     group = run_flaws(str(path), Request(""), True)  # first: it compiles and searches what the model needs, too
-    report = run(Request(str(path)), None, spec)
+    report = run(Request(str(path)))
     if exit_code(report) or group["exit_code"]:
         wrong = [f"flaw {f['name']} is {f['verdict']}" for f in group["flaws"] if f["verdict"] != "caught"]
         wrong += [f"{p['name']} is {p['verdict']}" for p in report["properties"] if p["verdict"] != "holds"]

@@ -1,6 +1,10 @@
 """JUnit, SARIF and GitHub output of `pyspec check`."""
 
 import json
+import os
+import re
+import subprocess
+import sys
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
@@ -8,10 +12,13 @@ import jsonschema
 import pytest
 import xmlschema
 from click.testing import CliRunner
+from markdown_it import MarkdownIt
 
+from pyspec.base.codes import codes
 from pyspec.base.files import write_whole
 from pyspec.cli.main import cli
 from pyspec.cli.output.ci import Outcome, junit, sarif, summary, workflow_commands
+from pyspec.cli.output.sarif import RULES
 
 SCHEMAS = Path(__file__).parent / "schemas"
 SPEC = """protocol steps
@@ -135,3 +142,82 @@ def test_a_search_that_did_not_finish_is_a_failure(outputs: Path) -> None:
     assert [case.get("name") for case in ET.parse("j.xml").iter("testcase")] == ["search"]
     assert ET.parse("j.xml").find(".//skipped") is not None
     xmlschema.XMLSchema(SCHEMAS / "junit-10.xsd").validate("j.xml")
+
+
+def test_every_sarif_rule_and_result_has_what_github_requires() -> None:
+    found = [Outcome("a", "s", "n", "bad", code=code) for code in (*codes(), *RULES, "invariant", "")]
+    run = json.loads(sarif(found))["runs"][0]
+    assert len(run["tool"]["driver"]["rules"]) == len(found)
+    for rule in run["tool"]["driver"]["rules"]:
+        short, full, advice = (rule[name]["text"] for name in ("shortDescription", "fullDescription", "help"))
+        assert 0 < len(short) <= 1024 and 0 < len(full) <= 1024 and advice
+        assert not re.search("[{}]", (short + full + advice).replace("{{", "").replace("}}", ""))
+    region = run["results"][0]["locations"][0]["physicalLocation"]["region"]
+    assert set(region) == {"startLine", "startColumn", "endLine", "endColumn"}
+
+
+def test_a_sarif_message_has_no_placeholder_and_no_link() -> None:
+    (result,) = json.loads(sarif([Outcome("a", "s", "n", "bad {0}", "x = {{1}, {}} [a](1)")]))["runs"][0]["results"]
+    assert result["message"]["text"].format() == "bad {0}\nx = {{1}, {}} [a] (1)"
+
+
+def test_files_are_named_from_the_root_of_the_repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def uri(file: str) -> str:
+        (result,) = json.loads(sarif([Outcome(file, "s", "n", "bad")]))["runs"][0]["results"]
+        return str(result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"])
+
+    (tmp_path / "repo/.git").mkdir(parents=True)
+    (tmp_path / "repo/specs").mkdir()
+    monkeypatch.chdir(tmp_path / "repo/specs")
+    Path("link.pspec").symlink_to("real.pspec")
+    assert uri("a b#\udcff.pspec") == "specs/a%20b%23%FF.pspec" and uri("link.pspec") == "specs/real.pspec"
+    assert uri("../../out.pspec") == (tmp_path / "out.pspec").as_uri()
+    (command,) = workflow_commands([Outcome("a,b:%0A.pspec", "s", "x::y", "50%\r\n::error::", line=0)])
+    assert command == "::error file=specs/a%2Cb%3A%250A.pspec,line=1,col=1,title=x%3A%3Ay::50%25%0D%0A::error::"
+
+
+@pytest.mark.parametrize(
+    "text", ["a | b", "<img src=x>", "`a` ``b", "*a* __b__ c_d_ ~~e~~", "[a](b) ![c](d)", "&amp; \\", "a #", "```"]
+)
+def test_the_summary_shows_text_as_it_is(text: str) -> None:
+    report = {"file": text, "protocol": text, "verdict": "error"}
+    failure = Outcome(text, text, "n", text, story=f"```\n{text}", chart=f"````\n{text}")
+    tokens = MarkdownIt().enable(["table", "strikethrough"]).parse(summary([report], [failure]))
+    inline = [token.children or [] for token in tokens if token.type == "inline"]
+    assert {child.type for children in inline for child in children} <= {"text", "code_inline"}
+    shown = ["".join(child.content for child in children) for children in inline]
+    assert shown[5:] == [text, "", "error", "", f"{text}: {text}", f"{text}:1"]
+    assert [token.content for token in tokens if token.type == "fence"] == [f"````\n{text}\n", f"```\n{text}\n"]
+
+
+def test_the_limit_of_the_summary_is_in_bytes_and_a_long_story_hides_no_other() -> None:
+    wide = [Outcome("\udcff", "s", str(i), "bad", "語" * 50_000) for i in range(12)]
+    assert len(summary([], wide).encode()) < 2**20
+    text = summary([], [Outcome("a", "s", "n", "long", "x" * 2_000_000 + "end"), Outcome("a", "s", "n", "short")])
+    assert len(text) < 2**20 and "end\n" in text and "s: short" in text
+
+
+def test_protocols_of_one_name_are_different_junit_cases() -> None:
+    found = [Outcome(file, "p.ci", "small", spec=file) for file in ("a/p.pspec", "b/p.pspec", "b/p.pspec")]
+    cases = {(case.get("classname"), case.get("name")) for case in ET.fromstring(junit(found)).iter("testcase")}
+    assert len(cases) == 3
+
+
+def test_the_example_workflow_may_upload_sarif(root: Path) -> None:
+    text = (root / "docs/ci/pyspec.yml").read_text()
+    permissions = dict(re.findall(r"^  ([a-z-]+): (read|write)\b", text, re.MULTILINE))
+    assert permissions == {"contents": "read", "actions": "read", "security-events": "write"}
+
+
+def test_the_action_takes_quoted_options_and_expands_none(outputs: Path, root: Path) -> None:
+    action = (root / ".github/actions/check/action.yml").read_text()
+    script = action.partition("run: |\n")[2].partition("      env:")[0]
+    Path("ci").mkdir()
+    Path("cider").mkdir()
+    Path("pyspec/bin").mkdir(parents=True)
+    for name, words in (("python", ""), ("pyspec", "-P -m pyspec")):
+        Path("pyspec/bin", name).write_text(f'#!/bin/sh\nexec "{sys.executable}" {words} "$@"\n')
+        Path("pyspec/bin", name).chmod(0o755)
+    given = {"RUNNER_TEMP": str(outputs), "SPECS": "*.pspec", "OPTIONS": "-m ci* --engine 'python'"}
+    done = subprocess.run(["bash", "-ec", script], env=os.environ | given, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "::error file=steps.pspec,line=6" in done.stdout, done.stderr

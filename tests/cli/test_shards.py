@@ -1,6 +1,7 @@
 """Shards together say what one command says; an incomplete set of them is never green."""
 
 import json
+import xml.etree.ElementTree as ET
 from pathlib import Path
 
 import pytest
@@ -81,3 +82,34 @@ def test_shards_of_a_campaign_differ_and_a_failure_of_one_fails_all(tmp_path, ca
     with MUTANTS[0].planted():
         campaign(2, 20)
     assert guarded(["merge", *files]) == 1 and "seed 1: " in capsys.readouterr().out
+
+
+def test_shards_with_different_imports_do_not_belong_together(shard, capsys):
+    Path("lib").mkdir()
+    Path("lib/m.pspec").write_text("module m\nconst TOP: int = 1\n")
+    Path("p1.pspec").write_text(SPEC.format(1) + "import m\n")
+    first = shard(1, 2)
+    assert guarded(["merge", first, shard(2, 2)]) == 1
+    Path("lib/m.pspec").write_text("module m\nconst TOP: int = 2\n")
+    capsys.readouterr()
+    assert guarded(["merge", first, shard(2, 2)]) == 2 and "different texts" in capsys.readouterr().err
+
+
+def test_shards_that_were_shared_out_differently_do_not_belong_together(shard):
+    """After the renaming, both shards have the specification that holds, and neither has the violated one."""
+    Path("p1.pspec").unlink()
+    first = shard(1, 2)
+    Path("p2.pspec").rename("p4.pspec")
+    assert guarded(["merge", first, shard(2, 2)]) == 2
+
+
+@pytest.mark.parametrize(
+    ("name", "failures"),
+    [("check", ["action never", "small", "skips", "counts.txt"]), ("flaws", ["skips"]), ("prove", ["small"])],
+)
+def test_shards_of_the_last_release_are_read(name, failures, root, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    files = sorted(map(str, (root / "tests/stored/v1").glob(f"shard-{name}-*.json")))
+    assert guarded(["merge", *files, "--junit", "j.xml"]) == 1
+    failed = [case.get("name") for case in ET.parse("j.xml").iter("testcase") if case.find("failure") is not None]
+    assert failed == failures

@@ -120,3 +120,19 @@ def test_a_save_while_the_verdict_is_printed_is_checked(tmp_path, monkeypatch):
     for _ in range(5):
         watched.look(mock.Mock())
     assert warm.check.call_count == 2
+
+
+def test_a_new_module_that_shadows_an_import_is_checked(tmp_path, monkeypatch):
+    path, warm = tmp_path / "steps.pspec", mock.Mock()
+    (tmp_path / "lib").mkdir()
+    (tmp_path / "lib/sizes.pspec").write_text("module sizes\n")
+    path.write_text("protocol steps\nimport sizes\n")
+    assert watch.listed([str(tmp_path)], []) == [str(path)]
+    warm.check.return_value.answer.result.return_value = {"verdict": "holds"}
+    monkeypatch.setattr(watch, "tell", lambda *_: None)
+    watched = watch.Watched(str(path), warm, {})
+    for checks in (1, 2):
+        for _ in range(5):
+            watched.look(mock.Mock())
+        assert warm.check.call_count == checks
+        (tmp_path / "sizes.pspec").write_text("module sizes\n")

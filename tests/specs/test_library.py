@@ -12,7 +12,7 @@ import pytest
 from pyspec import lang
 from pyspec.cli.commands.flaws import Campaign
 from pyspec.cli.output.report import exit_code
-from pyspec.cli.running.runner import Request, run
+from pyspec.cli.running.runner import Request, load, run
 from pyspec.model.instances.instance import instantiate
 
 FOLDER = Path(__file__).parents[2] / "specs"
@@ -49,7 +49,7 @@ def test_every_model_is_finite(path: Path) -> None:
 @every_spec
 def test_the_ci_model_is_as_declared_and_a_flaw_is_caught(path: Path) -> None:
     """The flaw first: its search is compared with that of the model, whose verdict is known by then."""
-    spec = load_spec(path)
+    spec = load(str(path))
     for found in Campaign(spec, Request(str(path)), quiet=True).run(spec.flaws[:1]):
         assert found["verdict"] == "caught", found
     report = run(Request(str(path)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -16,16 +17,19 @@ from rich.text import Text
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
-from pyspec.cli.output import diagnostics, exits, story, table
+from pyspec.cli.output import diagnostics, exits, outcomes, story, table
 from pyspec.cli.output.console import count, duration, make_console, plain, plural
+from pyspec.cli.output.outcomes import RunResult
 from pyspec.cli.output.progress import progress_line
-from pyspec.cli.output.report import Report, exit_code, never_fired, of_errors
-from pyspec.cli.running import options, shards, side_by_side
+from pyspec.cli.output.report import Report, exit_code, never_fired, of_errors, of_spec_error
+from pyspec.cli.running import discovery, options, shards, side_by_side
+from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.cli.running.runner import Request, models, run
 
 
-@click.command("check")
-@options.specs_argument()
+@click.command("check", cls=ReportingCommand)
+@options.specs_argument(required=False)
+@click.option("--changed", is_flag=True, help="SPEC... are changed files: check the protocols that depend on them.")
 @options.model_options()
 @options.property_option()
 @options.search_options()
@@ -38,9 +42,6 @@ from pyspec.cli.running.runner import Request, models, run
 @click.option("--resume", metavar="DIR", help="Go on with the search saved in DIR, and save it there again.")
 @click.option("--flaws", "with_flaws", is_flag=True, help="Then run every declared flaw, as `pyspec flaws` does.")
 @options.named_only_option()
-@click.option("--junit", "junit_file", metavar="FILE", help="Write the outcome as JUnit XML.")
-@click.option("--sarif", "sarif_file", metavar="FILE", help="Write what is wrong as SARIF, with places in the text.")
-@click.option("--github", is_flag=True, help="Print annotations for GitHub, and append to its job summary.")
 @click.option(
     "--budget",
     "budgets",
@@ -55,9 +56,17 @@ from pyspec.cli.running.runner import Request, models, run
 def command(mpi: bool, **given: Any) -> int:
     """Search every reachable state of a model for a violated property.
 
-    Each SPEC is a file, or a folder: then all .pspec files in it. `-m 'ci*'` searches every model whose name fits. The
-    exit code is 0 if every expectation is met.
+    Each SPEC is a file, or a folder: then every protocol in it and in its subfolders. `-m 'ci*'` searches every model
+    whose name fits. The exit code is 0 if every expectation is met.
+
+    With --changed, the protocols among the files are checked, and those below the working directory that import or
+    refine one of them. There may be none.
     """
+    if not given["specs"] and not given["changed"]:
+        # Git sets this for its hooks, where the list of changed specifications may be empty.
+        if "GIT_INDEX_FILE" not in os.environ:
+            raise click.UsageError("Missing argument 'SPEC...'.")
+        given["changed"] = True
     if given["engine"] == "python" and (mpi or given["partial_order"] or given["bitstate"]):
         raise click.UsageError("--partial-order, --bitstate and --mpi need the native engine")
     if not mpi:
@@ -65,11 +74,11 @@ def command(mpi: bool, **given: Any) -> int:
     from pyspec.cli.running.mpi import on_all_ranks
 
     if len(spec_files(given["specs"])) > 1 or any(
-        given[name] for name in ("with_flaws", "budgets", "shard", "threads")
+        given[name] for name in ("with_flaws", "budgets", "shard", "threads", "changed")
     ):
         raise click.UsageError("--mpi is for one specification, without --flaws, --budget, --shard and --threads")
     one_search(1, given)
-    silent = dict.fromkeys(("junit_file", "sarif_file", "github", "snapshot", "update_snapshot"))
+    silent = {"ci": Reports(), "snapshot": None, "update_snapshot": False}
     return on_all_ranks(
         lambda ranks: checked(**given | (silent if ranks.rank else {}) | {"no_cache": True}, ranks=ranks)
     )
@@ -80,9 +89,8 @@ def checked(
     as_json: bool,
     strict: bool,
     with_flaws: bool,
-    junit_file: str | None,
-    sarif_file: str | None,
-    github: bool,
+    changed: bool,
+    ci: Reports,
     budgets: tuple[tuple[str, float], ...],
     snapshot: str | None,
     update_snapshot: bool,
@@ -93,7 +101,7 @@ def checked(
     **asked: object,
 ) -> tuple[int, bool]:
     """The exit code, and whether every search has come to a result."""
-    paths = spec_files(specs)
+    paths = discovery.affected(specs) if changed else spec_files(specs)
     one_search(len(paths), asked)
     base = Request("", symmetry=not no_symmetry, use_cache=not no_cache, only=only or None, **asked)  # type: ignore[arg-type]
     if update_snapshot and not snapshot:
@@ -104,28 +112,35 @@ def checked(
     mine = shard.share(paths) if shard else paths
     found = searched(mine, base, as_json, dict(budgets), with_flaws)
     reports, flawed = gathered(found, paths, None if as_json else console, strict)
-    known_properties(() if shard else budgets, reports)
-    codes = [*(exit_code(r, strict=strict) for r in reports), *(f["exit_code"] for f in flawed)]
+    known_properties(() if shard or changed else budgets, reports)
     drift = snapshot_drift(snapshot, reports, flawed, update=update_snapshot)
-    code = exits.worst([*codes, exits.FAILED if drift and not update_snapshot else exits.OK])
-    if junit_file or sarif_file or github:
-        from pyspec.cli.output import ci
-
-        outcomes = [*ci.outcomes(reports, flawed), *ci.of_drift(snapshot, drift, update=update_snapshot)]
-        ci.write_files(outcomes, junit_file, sarif_file)
-        for line in ci.github(reports, outcomes) if github else ():
-            click.echo(line, err=as_json)
+    compared = outcomes.of_snapshot(snapshot, drift, update=update_snapshot)
+    result = RunResult((*outcomes.of_check(reports, flawed, strict=strict), *compared))
+    ci.write(result, reports)
     if as_json and shard:
-        label = {**shard.label(paths, (base.decides(), with_flaws, strict)), "strict": strict, "drift": drift}
-        print_json(reports, flawed, code, strict, single=False, shard=label)
+        label = shard.label(paths, (base.decides(), with_flaws, strict, bool(snapshot), update_snapshot))
+        label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": update_snapshot}
+        print(json.dumps({**shards.portable(to_json(reports, flawed, result, strict), mine), "shard": label}))
     elif as_json:
-        print_json(reports, flawed, code, strict, single=len(paths) == 1 and not Path(specs[0]).is_dir())
+        single = len(paths) == 1 and not changed and not Path(specs[0]).is_dir()
+        print(json.dumps(to_json(reports, flawed, result, strict, single=single)))
+    else:
+        show_table(console, reports, flawed, result, strict)
+        if snapshot:
+            tell_drift(console, snapshot, drift, reports, update=update_snapshot)
+    return result.exit_code, not misread(reports)
+
+
+def show_table(
+    console: Console, reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool
+) -> None:
+    """Prints the failures and the closing table, unless there is one search alone."""
+    if not reports:
+        console.print("no specification to check")
     elif len(reports) > 1 or flawed:
+        story.list_failures(console, result)
         console.print()
         table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
-    if not as_json and snapshot:
-        tell_drift(console, snapshot, drift, reports, update=update_snapshot)
-    return code, not misread(reports)
 
 
 def gathered(
@@ -222,17 +237,11 @@ COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
 
 def spec_files(names: Sequence[str]) -> list[str]:
-    """The files named, folders replaced by their .pspec files; each must exist."""
-    found: list[str] = []
+    """The files named, and the protocols in the folders named; each folder must have a .pspec file."""
     for name in names:
-        if Path(name).is_dir():
-            inside = sorted(str(p) for p in Path(name).glob("*.pspec"))
-            if not inside:
-                raise click.UsageError(f"there is no .pspec file in the folder {name}")
-            found += inside
-        else:
-            found.append(name)
-    return list(dict.fromkeys(found))
+        if os.path.isdir(name) and not discovery.files_in(name):
+            raise click.UsageError(f"there is no .pspec file in the folder {name}")
+    return discovery.specifications(names)
 
 
 def one_search(files: int, asked: dict[str, object]) -> None:
@@ -275,9 +284,7 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
             return [run_within(request, budgets, progress) for request in requests]
         return [run(request, progress) for request in requests]
     except SpecError as wrong:
-        code = exits.BUDGET if {d.code for d in wrong.diagnostics} == {"E0907"} else exits.WRONG
-        found = of_errors(wrong.diagnostics, path, code)
-        return [{**found, "protocol": Path(path).stem, "diagnostics": wrong.diagnostics}]
+        return [{**of_spec_error(wrong, path), "protocol": Path(path).stem, "diagnostics": wrong.diagnostics}]
     except OSError as wrong:
         if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
             raise
@@ -332,13 +339,13 @@ def summary_row(report: Report, strict: bool) -> table.Row:
         return table.Row((report["protocol"], "", "error", "", "", "", what), "bold red")
     code = exit_code(report, strict=strict)
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
-    note = ", ".join(violated)
+    note = "--strict" if code != exit_code(report) else ", ".join(violated)
     unmet = [e for e in report["expectations"] if not e["met"]]
     if unmet and not report["stopped_by"]:
         note = "; ".join(f"expected {e['what']} {e['expected']}, found {e['found']}" for e in unmet)
     if report["errors"]:
         note = f"{report['errors'][0]['code']} {report['errors'][0]['message']}"
-    result = report["verdict"] if code in (exits.OK, exits.BUDGET) or violated else "failed"
+    result = outcomes.label(report, code)
     style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(code, "bold red")
     cells = (report["protocol"], report["model"], result, count(report["distinct"]), str(report["depth"]))
     notes = [
@@ -349,14 +356,15 @@ def summary_row(report: Report, strict: bool) -> table.Row:
     return table.Row((*cells, duration(report["seconds"]), "  ".join(n for n in notes if n)), style)
 
 
-def print_json(
-    reports: Sequence[Report], flawed: Sequence[Report], code: int, strict: bool, *, single: bool, **more: object
-) -> None:
-    """One object: the report itself for a single file, else a list of them under "results"."""
+def to_json(
+    reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool, *, single: bool = False
+) -> Report:
+    """The object of `--json`: the report itself for a single search, else a list of them under "results"."""
     plain = [
-        {k: v for k, v in r.items() if k != "diagnostics"} | {"exit_code": exit_code(r, strict=strict)} for r in reports
+        {k: v for k, v in r.items() if k != "diagnostics"}
+        | RunResult(tuple(outcomes.of_search(r, strict=strict))).to_json()
+        for r in reports
     ]
     if single and len(plain) == 1 and not flawed:
-        print(json.dumps(plain[0]))
-    else:
-        print(json.dumps({"results": plain, "flaws": list(flawed), "exit_code": code, **more}))
+        return {**plain[0], **result.to_json()}
+    return {"results": plain, "flaws": list(flawed), **result.to_json()}

@@ -10,12 +10,15 @@ from typing import TYPE_CHECKING
 import click
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.cli.output import exits, table
-from pyspec.cli.output.console import count, duration, make_console, plural
+from pyspec.cli.output import outcomes, story, table
+from pyspec.cli.output.console import count, duration, make_console
+from pyspec.cli.output.outcomes import RunResult
+from pyspec.cli.output.outcomes import flaw_note as note
 from pyspec.cli.output.progress import progress_line
-from pyspec.cli.output.report import Report, of_errors
+from pyspec.cli.output.report import Report, of_spec_error, place
 from pyspec.cli.running import options, shards
 from pyspec.cli.running.idle import same_behaviour
+from pyspec.cli.running.reporting import ReportingCommand, Reports
 
 if TYPE_CHECKING:
     from pyspec.cli.running.runner import Request
@@ -23,7 +26,7 @@ if TYPE_CHECKING:
     from pyspec.lang.core import Flaw, Spec
 
 
-@click.command("flaws")
+@click.command("flaws", cls=ReportingCommand)
 @options.specs_argument()
 @click.option(
     "-m", "--model", metavar="MODEL", help="Use this model for all flaws, instead of the one each flaw names."
@@ -38,6 +41,7 @@ if TYPE_CHECKING:
 def command(
     specs: tuple[str, ...],
     as_json: bool,
+    ci: Reports,
     shard: shards.Shard | None,
     trace: bool,
     no_symmetry: bool,
@@ -54,14 +58,15 @@ def command(
     base = Request("", symmetry=not no_symmetry, use_cache=not no_cache, **asked)  # type: ignore[arg-type]
     paths = spec_files(specs)
     groups = [run_flaws(path, base, as_json) for path in (shard.share(paths) if shard else paths)]
-    code = exits.worst(g["exit_code"] for g in groups)
+    result = RunResult(tuple(outcomes.of_check((), groups)))
+    ci.write(result)
     if as_json and shard:
-        print(shard.report("flaws", paths, base.decides(), results=groups, exit_code=code))
+        print(shard.report("flaws", paths, base.decides(), results=groups, **result.to_json()))
     elif as_json:
-        print(json.dumps(groups[0] if len(groups) == 1 else {"results": groups, "exit_code": code}))
+        print(json.dumps({**(groups[0] if len(groups) == 1 else {"results": groups}), **result.to_json()}))
     else:
         show(groups, trace)
-    return code
+    return result.exit_code
 
 
 def show(groups: Sequence[Report], trace: bool = False) -> None:
@@ -71,6 +76,10 @@ def show(groups: Sequence[Report], trace: bool = False) -> None:
         for found in (f for g in groups for f in g["flaws"] if f["trace"]):
             console.print(f"{found['name']}: counterexample to {', '.join(found['violates'])}", style="bold")
             console.print(found["trace"]["text"])
+    result = RunResult(tuple(outcomes.of_check((), groups)))
+    if not result.ok:
+        story.list_failures(console, result)
+        console.print()
     rows = [row for g in groups for row in summary_rows(g, alone=True)]
     if rows:
         table.show(console, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
@@ -86,23 +95,17 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
     name = cache.key(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
     if name and (known := cache.load(name)):
         return {**known, "cached": True}
-    before = {path: cache.digest(path)}
     try:
         spec = runner.load(path)
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
-        files = {**{file: cache.digest(file) for file in spec.files}, **before}
         found = Campaign(spec, replace(base, path=path), quiet, models).run(chosen)
     except SpecError as wrong:
-        return {**of_errors(wrong.diagnostics, path), "protocol": path, "flaws": []}
-    code = exits.worst(_code(f["verdict"]) for f in found)
-    report: Report = {"file": path, "protocol": spec.name, "flaws": found, "exit_code": code, "cached": False}
+        return {**of_spec_error(wrong, path), "protocol": path, "flaws": []}
+    report: Report = {"file": path, "protocol": spec.name, "flaws": found, "cached": False}
+    report |= RunResult(tuple(outcomes.of_flaws(report))).to_json()
     if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in found):
-        cache.store(name, report, files)
+        runner.remember(name, report, spec)
     return report
-
-
-def _code(verdict: str) -> int:
-    return {"caught": exits.OK, "incomplete": exits.BUDGET}.get(verdict, exits.FAILED)
 
 
 class Campaign:
@@ -175,6 +178,7 @@ class Campaign:
         return {
             "name": flaw.name,
             "doc": flaw.doc,
+            **place(flaw.span),
             "violates": list(flaw.violates),
             "verdict": verdict(flaw, flawed, set(violated), clean, already),
             "model": flawed["model"],
@@ -244,19 +248,3 @@ def summary_rows(group: Report, *, alone: bool = False) -> list[table.Row]:
         cells = (name, found["model"], found["verdict"], count(found["distinct"]), steps, duration(found["seconds"]))
         rows.append(table.Row((*cells, note(found)), style, indent=not alone))
     return rows
-
-
-def note(found: Report) -> str:
-    """What the last column says about one flaw."""
-    names = ", ".join(found["violates"])
-    if found["verdict"] == "caught":
-        return f"violates {names} in {plural(found['steps'], 'step')}"
-    if found["verdict"] == "error":
-        return f"{found['errors'][0]['code']} {found['errors'][0]['message']}"
-    if found["verdict"] == "not clean" and found["errors"]:
-        return f"without the flaw, too: {found['errors'][0]['code']} {found['errors'][0]['message']}"
-    if found["verdict"] == "not clean":
-        return f"{', '.join(found['clean']['violated'])}: violated without the flaw, too"
-    if found["verdict"] == "missed" and found["changes_nothing"]:
-        return f"does not violate {names}: it changes nothing, as many states as without it"
-    return f"does not violate {names}" if found["verdict"] == "missed" else "a budget ran out"

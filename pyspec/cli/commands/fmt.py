@@ -13,7 +13,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.cli.output import diagnostics, exits
 from pyspec.cli.output.console import make_console, plural
-from pyspec.cli.running import options
+from pyspec.cli.running import discovery, options
 
 
 @click.command("fmt")
@@ -48,8 +48,8 @@ def files_below(names: tuple[str, ...]) -> list[str]:
     """The files named, and all specifications in the folders named and below."""
     found: list[str] = []
     for name in names:
-        found += sorted(str(p) for p in Path(name).rglob("*.pspec")) if Path(name).is_dir() else [name]
-    return list(dict.fromkeys(found))
+        found += discovery.files_in(name) if Path(name).is_dir() else [name]
+    return discovery.distinct(found)
 
 
 def format_file(path: str, only_check: bool) -> bool:

@@ -4,73 +4,121 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import zip_longest
 
 import click
 
 from pyspec.base.text import read_text
 from pyspec.cli.commands import flaws, mutate, prove
-from pyspec.cli.commands.check import COLUMNS, summary_rows, tell
-from pyspec.cli.output import ci, diagnostics, exits, table
-from pyspec.cli.output.console import make_console
+from pyspec.cli.commands.check import COLUMNS, summary_rows, tell, to_json
+from pyspec.cli.output import diagnostics, exits, outcomes, story, table
+from pyspec.cli.output.console import make_console, plain
+from pyspec.cli.output.outcomes import Outcome, RunResult
 from pyspec.cli.output.report import Report
 from pyspec.cli.running import options, shards
+from pyspec.cli.running.reporting import ReportingCommand, Reports
 
 
-@click.command("merge")
+@click.command("merge", cls=ReportingCommand)
 @click.argument("files", nargs=-1, required=True, metavar="REPORT...")
-@click.option("--junit", "junit_file", metavar="FILE", help="Write the outcome as JUnit XML.")
-@click.option("--sarif", "sarif_file", metavar="FILE", help="Write what is wrong as SARIF, with places in the text.")
 @options.output_options()
-def command(files: tuple[str, ...], junit_file: str | None, sarif_file: str | None, as_json: bool) -> int:
+def command(files: tuple[str, ...], ci: Reports, as_json: bool) -> int:
     """Join the reports of `--shard K/N --json`, of check, flaws, prove, mutate or a campaign.
 
     The exit code is that of the worst shard. A shard that is missing, or is of another command, is an error.
     """
     parts = [_read(file) for file in files]
-    _complete([part["shard"] for part in parts])
-    if "command" in parts[0]["shard"]:
-        if junit_file or sarif_file:
-            raise click.UsageError("--junit and --sarif are for shards of `pyspec check`")
-        return _of_another_command(sorted(parts, key=lambda part: part["shard"]["number"]), as_json)
+    try:
+        _complete([part["shard"] for part in parts])
+        parts.sort(key=lambda part: part["shard"]["number"])
+        return _JOINS[parts[0]["shard"].get("command", "check")](parts, ci, as_json)
+    except (LookupError, TypeError, AttributeError) as wrong:
+        raise click.ClickException(f"a report is damaged ({type(wrong).__name__}: {wrong})") from None
+
+
+def _result(found: Sequence[Outcome], parts: Sequence[Report]) -> RunResult:
+    """The checks of all shards; never better than what a shard itself said."""
+    return RunResult(tuple(found)).at_least(exits.worst(part["exit_code"] for part in parts), "a shard")
+
+
+def _of_check(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
     reports = sorted((one for part in parts for one in part["results"]), key=lambda one: one["file"])
     flawed = sorted((one for part in parts for one in part["flaws"]), key=lambda one: one["file"])
-    code, strict = exits.worst(part["exit_code"] for part in parts), parts[0]["shard"]["strict"]
-    ci.write_files(ci.outcomes(reports, flawed), junit_file, sarif_file)
+    strict = parts[0]["shard"]["strict"]
+    drift = [line for part in parts for line in part["shard"]["drift"]]
+    result = _result([*outcomes.of_check(reports, flawed, strict=strict), *_of_snapshot(parts, drift)], parts)
+    ci.write(result, reports)
     if as_json:
-        print(json.dumps({"results": reports, "flaws": flawed, "exit_code": code}))
-        return code
+        print(json.dumps(to_json(reports, flawed, result, strict)))
+        return result.exit_code
     console = make_console()
     for report in (one for one in reports if one["exit_code"]):
         tell(console, {**report, "diagnostics": [*map(diagnostics.from_json, report["errors"])]}, strict)
+    story.list_failures(console, result)
+    console.print()
     table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
-    for line in (line for part in parts for line in part["shard"]["drift"]):
-        click.echo(line)
-    return code
+    for line in drift:
+        console.print(plain(line))
+    return result.exit_code
 
 
-def _of_another_command(parts: Sequence[Report], as_json: bool) -> int:
-    first, name = parts[0], parts[0]["shard"]["command"]
-    dealt = zip_longest(*(part["mutants" if name == "mutate" else "results"] for part in parts))
-    results = [one for round_ in dealt for one in round_ if one is not None]
-    if name == "mutate":
-        return mutate.conclude(first["spec"], [mutate.Fate(**one) for one in results], first["threshold"], as_json)
-    code = exits.worst(part["exit_code"] for part in parts)
-    if as_json:
-        print(json.dumps({"results": results, "exit_code": code}))
-    elif name == "campaign":
+def _of_snapshot(parts: Sequence[Report], drift: Sequence[str]) -> list[Outcome]:
+    label = parts[0]["shard"]
+    if "snapshot" in label:
+        return outcomes.of_snapshot(label["snapshot"], drift, update=label["updated"])
+    # Earlier versions name the file only in the diff; a shard that differs and did not fail has updated it.
+    updated = any(part["shard"]["drift"] and part["exit_code"] in (exits.OK, exits.BUDGET) for part in parts)
+    return outcomes.of_snapshot(drift[0].removeprefix("--- ") if drift else None, drift, update=updated)
+
+
+def _dealt(parts: Sequence[Report], key: str = "results") -> list[Report]:
+    """What was shared out among the shards, in its first order."""
+    return [one for round_ in zip_longest(*(part[key] for part in parts)) for one in round_ if one is not None]
+
+
+def _of_mutate(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
+    fates = [mutate.Fate(**one) for one in _dealt(parts, "mutants")]
+    return mutate.conclude(parts[0]["spec"], fates, parts[0]["threshold"], as_json, ci)
+
+
+def _of_flaws(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
+    return _conclude(parts, outcomes.of_check((), _dealt(parts)), flaws.show, ci, as_json)
+
+
+def _of_prove(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
+    found = [one for report in _dealt(parts) for one in outcomes.of_proof(report)]
+    return _conclude(parts, found, prove.show, ci, as_json)
+
+
+def _of_campaign(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
+    def show(results: Sequence[Report]) -> None:
         click.echo("\n".join(f"seed {one['seed']}: {one['text']}" for one in results))
+
+    found = [one for part in parts for run in part["results"] for one in outcomes.of_campaign(run, part["exit_code"])]
+    return _conclude(parts, found, show, ci, as_json)
+
+
+def _conclude(
+    parts: Sequence[Report], found: Sequence[Outcome], show: Callable[[list[Report]], None], ci: Reports, as_json: bool
+) -> int:
+    result = _result(found, parts)
+    ci.write(result)
+    if as_json:
+        print(json.dumps({"results": _dealt(parts), **result.to_json()}))
     else:
-        (prove.show if name == "prove" else flaws.show)(results)
-    return code
+        show(_dealt(parts))
+    return result.exit_code
+
+
+_JOINS = {"check": _of_check, "flaws": _of_flaws, "prove": _of_prove, "mutate": _of_mutate, "campaign": _of_campaign}
 
 
 def _read(file: str) -> Report:
     try:
         found: Report = json.loads(read_text(file))
         form = found["shard"]["form"]
-    except (ValueError, LookupError, TypeError):
+    except (ValueError, LookupError, TypeError, RecursionError):
         raise click.ClickException(f"{file} is no report of `--shard K/N --json`: did its job end?") from None
     if form != shards.FORM:
         raise click.ClickException(f"a later version of pyspec wrote {file}")

@@ -21,9 +21,11 @@ import click
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.resources import processors
 from pyspec.base.text import lines_of, read_text
-from pyspec.cli.output import exits
+from pyspec.cli.output import outcomes
 from pyspec.cli.output.console import make_console
+from pyspec.cli.output.outcomes import RunResult
 from pyspec.cli.running import options, shards
+from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.cli.running.runner import Request, execute, execute_native, load
 
 if TYPE_CHECKING:
@@ -75,7 +77,7 @@ class Plain:
     draft: bool
 
 
-@click.command("mutate")
+@click.command("mutate", cls=ReportingCommand)
 @options.spec_argument()
 @options.model_options()
 @click.option(
@@ -92,6 +94,7 @@ def command(
     more: tuple[str, ...],
     threshold: float,
     as_json: bool,
+    ci: Reports,
     shard: shards.Shard | None,
 ) -> int:
     """Mutate a specification mechanically and list the mutants that no property notices.
@@ -105,23 +108,27 @@ def command(
     request = Request(spec, model=model, consts=consts, flaws=flaws, threads=1)
     fates = [_explain(fate) for fate in _run(request, more, shard or shards.Shard(1, 1))]
     if as_json and shard:  # the score is that of all shards
-        found = {"spec": spec, "threshold": threshold, "mutants": [vars(f) for f in fates], "exit_code": exits.OK}
-        print(shard.report("mutate", load(spec).files, (request.decides(), more, threshold), **found))
-        return exits.OK
-    return conclude(spec, fates, threshold, as_json)
+        result = RunResult((outcomes.Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
+        ci.write(result)
+        found = {"spec": spec, "threshold": threshold, "mutants": [vars(f) for f in fates], **result.to_json()}
+        print(shard.report("mutate", [spec], (request.decides(), more, threshold), **found))
+        return result.exit_code
+    return conclude(spec, fates, threshold, as_json, ci)
 
 
-def conclude(spec: str, fates: list[Fate], threshold: float, as_json: bool) -> int:
-    """Prints the score; the exit code."""
+def conclude(spec: str, fates: list[Fate], threshold: float, as_json: bool, ci: Reports | None = None) -> int:
+    """Reports the score; returns the exit code."""
     score = _score(fates)
-    code = exits.OK if (score or 0.0) >= threshold else exits.FAILED  # no score meets no threshold
+    survivors = [_line(f) for f in fates if f.fate in ("survived", "unfinished") and not f.explained]
+    result = RunResult(tuple(outcomes.of_mutants(spec, score, threshold, survivors)))
+    (ci or Reports()).write(result)
     if as_json:
-        print(json.dumps({"spec": spec, "score": score, "mutants": [vars(f) for f in fates], "exit_code": code}))
+        print(json.dumps({"spec": spec, "score": score, "mutants": [vars(f) for f in fates], **result.to_json()}))
     else:
         _tell(fates, score)
-        if score is None and code != exits.OK:
-            make_console().print(f"failed: without a score, --threshold {threshold:g} is not met")
-    return code
+        for failure in result.failures:
+            make_console().print(f"failed: {failure.problem}")
+    return result.exit_code
 
 
 def _run(request: Request, more: tuple[str, ...], shard: shards.Shard) -> list[Fate]:
@@ -137,7 +144,9 @@ def _run(request: Request, more: tuple[str, ...], shard: shards.Shard) -> list[F
         for name in models:
             left = [i for i in range(len(every)) if i not in fates or fates[i].fate != "killed"]
             if left:
-                found = _in_model(pool, replace(request, model=name), spec, [every[i] for i in left])
+                found = _in_model(
+                    pool, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
+                )
                 fates |= {i: _worse(fates.get(i), fate) for i, fate in zip(left, found, strict=True)}
     return [fates[i] for i in range(len(every))]
 
@@ -275,6 +284,12 @@ def _score(fates: Iterable[Fate]) -> float | None:
     return round(100 * killed / len(counted), 1) if counted else None
 
 
+def _line(f: Fate) -> str:
+    why = f"  # survives: {f.explained}" if f.explained else ""
+    limit = f" (out of {f.by}: whether a property notices is not known)" if f.fate == "unfinished" else ""
+    return f"{f.file}:{f.line}: {f.fate}{limit}: {f.what}, in {f.owner}{why}"
+
+
 def _tell(fates: list[Fate], score: float | None) -> None:
     console = make_console()
     if not fates:
@@ -282,9 +297,7 @@ def _tell(fates: list[Fate], score: float | None) -> None:
         return
     for f in fates:
         if f.fate != "killed":
-            why = f"  # survives: {f.explained}" if f.explained else ""
-            limit = f" (out of {f.by}: whether a property notices is not known)" if f.fate == "unfinished" else ""
-            console.print(f"{f.file}:{f.line}: {f.fate}{limit}: {f.what}, in {f.owner}{why}", markup=False)
+            console.print(_line(f), markup=False)
     counts = ", ".join(f"{sum(f.fate == name for f in fates)} {name}" for name in FATES)
     explained = sum(bool(f.explained) for f in fates)
     verdict = f"score {score} %" if score is not None else "no score: nothing that counts"

@@ -12,7 +12,6 @@ import signal
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 
 import click
 from rich.console import Console
@@ -21,11 +20,12 @@ from rich.text import Text
 from pyspec.cli.output import diagnostics, exits
 from pyspec.cli.output.console import count, duration, make_console, plain, plural
 from pyspec.cli.output.report import Report, violated_runs
-from pyspec.cli.running import options
+from pyspec.cli.running import discovery, options, sources
 from pyspec.cli.running.cache import digest
 from pyspec.cli.running.warm import Job, Warm
 
 INTERVAL = 0.05  # seconds between two looks at the files
+LISTING = 20  # looks between two searches of the folders for new files
 PATIENCE = 40  # looks at which a file may be absent before that is said
 
 Stamp = tuple[int, int, int] | None
@@ -40,8 +40,8 @@ Stamp = tuple[int, int, int] | None
 def command(specs: tuple[str, ...], **asked: object) -> int:
     """Check each SPEC, and again whenever it (or a module it imports) is saved; Ctrl-C ends.
 
-    What is printed is the result and what is different from the one before. A SPEC may be a folder: then all .pspec
-    files in it.
+    What is printed is the result and what is different from the one before. A SPEC may be a folder: then every
+    protocol in it and in its subfolders.
     """
     from pyspec.cli.commands.check import spec_files
 
@@ -57,9 +57,11 @@ def command(specs: tuple[str, ...], **asked: object) -> int:
     console.print(f"watching {plain(', '.join(specs))}; Ctrl-C ends")
     try:
         while True:
-            for path in listed(specs, watched):
-                watched.setdefault(path, Watched(path, warm, request)).look(console)
-            time.sleep(INTERVAL)
+            paths = listed(specs, watched)
+            for _ in range(LISTING):
+                for path in paths:
+                    watched.setdefault(path, Watched(path, warm, request)).look(console)
+                time.sleep(INTERVAL)
     except KeyboardInterrupt:
         console.print()
         return exits.OK
@@ -69,8 +71,10 @@ def command(specs: tuple[str, ...], **asked: object) -> int:
 
 def listed(specs: Sequence[str], watched: Iterable[str]) -> list[str]:
     """The files to look at: those named, and those in folders now or earlier."""
-    found = [str(p) for name in specs if Path(name).is_dir() for p in sorted(Path(name).glob("*.pspec"))]
-    return list(dict.fromkeys([*watched, *(name for name in specs if not Path(name).is_dir()), *found]))
+    try:
+        return discovery.distinct([*watched, *discovery.specifications(specs)])
+    except OSError:  # a folder went away while it was searched
+        return list(watched)
 
 
 def request_of(asked: Mapping[str, object]) -> dict[str, object]:
@@ -101,12 +105,12 @@ class Watched:
     due: bool = False  # something was written since
     absent: int = 0  # looks in a row at which a file was not there
     running: Job | None = None
-    last: Report | None = None
+    inputs: tuple[str, ...] = ()  # the sources of the last check, and where a new file would be imported
     good: Report | None = None  # the last one that was no error: what a result is compared with
 
     def look(self, console: Console) -> None:
         """One look: has something changed, has the check ended?"""
-        stamps = {file: stamp(file) for file in self._files()}
+        stamps = {file: stamp(file) for file in self.inputs or self._files()}
         still = stamps == self.stamps or not self.stamps  # a save may be in several steps: wait for the end of it
         self.due = self.due or stamps != self.stamps
         self.stamps = stamps
@@ -116,25 +120,22 @@ class Watched:
         if self.running is not None and self.running.answer.done():
             self._ended(console, self.running)
 
-    def _files(self) -> list[str]:
-        """What the result depends on; after an error, modules that are missing or not yet known count as well."""
-        known = [str(f) for f in (self.last or {}).get("files", ())]
-        if self.last is None or self.last["verdict"] == "error":
-            folder = Path(self.path).resolve().parent
-            known += [str(p) for where in (folder, folder / "lib") for p in sorted(where.glob("*.pspec"))]
-            known = [f for f in known if Path(f).resolve() != Path(self.path).resolve()]
-        return list(dict.fromkeys([self.path, *known]))
+    def _files(self) -> tuple[str, ...]:
+        """Finds out what the result depends on."""
+        found = sources.resolve(self.path)
+        self.inputs = (*found.files, *found.absent)
+        return self.inputs
 
     def _there(self, console: Console) -> bool:
         """Whether every file that was there is there; editors take files away for a moment."""
-        gone = [f for f, now in self.stamps.items() if now is None and self.checked.get(f) != "absent"]
+        gone = [f for f, now in self.stamps.items() if now is None and self.checked.get(f, "absent") != "absent"]
         self.absent = self.absent + 1 if gone else 0
         if self.path in gone and self.absent == PATIENCE:
             console.print(Text(f"{clock()} {plain(self.path)} is not there; waiting for it", "yellow"))
         return not gone or (self.absent >= PATIENCE and self.path not in gone)
 
     def _check_again(self) -> None:
-        contents = {file: digest(file) for file in self.stamps}
+        contents = {file: digest(file) for file in self._files()}
         if any(self.checked.get(file) != value for file, value in contents.items()):
             self.checked = contents
             self.stop()
@@ -154,10 +155,6 @@ class Watched:
             return
         tell(console, self.path, report, self.good)
         self.good = report if report["verdict"] != "error" else self.good
-        self.last = report if "files" in report else {**report, "files": (self.last or {}).get("files", [])}
-        self.stamps = {file: stamp(file) for file in self._files()}
-        self.checked = {file: self.checked.get(file) or digest(file) for file in self.stamps}
-        self.due = True  # these stamps may hide a save since the last look; the digests will tell
 
 
 def clock() -> str:

@@ -8,8 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.source import Span
 from pyspec.cli.output import diagnostics, exits
+from pyspec.cli.output.outcomes import RunResult, of_search
+from pyspec.cli.output.outcomes import never_fired as never_fired
 
 if TYPE_CHECKING:  # a cached report is shown without loading any of these
     from pyspec.lang.core import Expect
@@ -17,6 +20,17 @@ if TYPE_CHECKING:  # a cached report is shown without loading any of these
     from pyspec.model.traces.trace import Trace
 
 Report = dict[str, Any]
+
+
+def place(span: Span) -> Report:
+    """Where something is declared; that may be in a module."""
+    return {
+        "file": span.file if span.line else None,
+        "line": span.line,
+        "column": span.column,
+        "end_line": span.end_line,
+        "end_column": span.end_column,
+    }
 
 
 def of_trace(trace: Trace | None) -> Report | None:
@@ -34,8 +48,7 @@ def of_property(result: PropertyResult) -> Report:
         "kind": result.kind,
         "verdict": result.verdict,
         "evidence": result.evidence,
-        "line": result.span.line,
-        "column": result.span.column,
+        **place(result.span),
         "trace": of_trace(result.trace),
     }
 
@@ -57,7 +70,7 @@ def of_result(result: CheckResult, file: str) -> Report:
         "seconds": round(result.seconds, 3),
         "compile_seconds": round(result.compile_seconds, 3),
         "properties": [of_property(p) for p in result.properties],
-        "actions": [{"name": a.name, "fired": a.fired} for a in result.actions],
+        "actions": [{"name": a.name, "fired": a.fired, **place(a.span)} for a in result.actions],
         "told": [p.name for p in by_weight(result.properties) if p.verdict == "violated" and p.trace],
         "warnings": [diagnostics.to_json(w) for w in result.warnings],
         "errors": [diagnostics.to_json(bounded(result.error, result.error_trace))] if result.error else [],
@@ -81,7 +94,14 @@ def of_errors(found: Iterable[Diagnostic], file: str | None, code: int = exits.W
     """What `--json` prints when there is no result: the mistakes."""
     errors = [diagnostics.to_json(d) for d in found]
     shown = errors[:MOST_ERRORS]
-    return {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
+    report = {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
+    return {**report, **RunResult(tuple(of_search(report))).to_json()}
+
+
+def of_spec_error(wrong: SpecError, file: str) -> Report:
+    """The report of a search that raised an error. A full disk is a budget that ran out."""
+    full_disk = {d.code for d in wrong.diagnostics} == {"E0907"}
+    return of_errors(wrong.diagnostics, file, exits.BUDGET if full_disk else exits.WRONG)
 
 
 MOST_ERRORS = 200  # errors listed in one report
@@ -117,38 +137,19 @@ def expectations(expects: Sequence[Expect], report: Report, *, symmetric: bool |
     for expect in expects:
         if expect.kind == "violated":
             found = next((p["verdict"] for p in report["properties"] if p["name"] == expect.name), "unknown")
-            met = found == "violated"
-            out.append({"what": f"violated {expect.name}", "expected": "violated", "found": found, "met": met})
+            out.append(of_expectation(expect, f"violated {expect.name}", "violated", found, met=found == "violated"))
         elif (symmetric is None or needs_symmetry(expect) in (None, symmetric)) and expect.kind in COUNTED:
             number = report[COUNTED[expect.kind]]
             met = number == expect.number and not report["stopped_by"]
-            out.append({"what": expect.kind, "expected": expect.number, "found": number, "met": met})
+            out.append(of_expectation(expect, expect.kind, expect.number, number, met=met))
     return out
 
 
+def of_expectation(expect: Expect, what: str, expected: int | str, found: int | str, *, met: bool) -> Report:
+    """One `expect` of a model, compared with a search."""
+    return {"what": what, "expected": expected, "found": found, "met": met, **place(expect.span)}
+
+
 def exit_code(report: Report, *, strict: bool = False) -> int:
-    """The exit code a report stands for. A violation that the model expects is none."""
-    if "exit_code" in report and report["verdict"] == "error":
-        return int(report["exit_code"])
-    expected = {e["what"].removeprefix("violated ") for e in report["expectations"] if e["expected"] == "violated"}
-    violated = {p["name"] for p in report["properties"] if p["verdict"] == "violated"}
-    if (
-        report["errors"]
-        or violated - expected
-        or not all(e["met"] for e in report["expectations"] if not report["stopped_by"])
-    ):
-        return exits.FAILED
-    if report["verdict"] == "violated" and not violated:
-        return exits.FAILED
-    if report["stopped_by"] or (report["verdict"] in ("incomplete", "unknown")):
-        return exits.BUDGET
-    if strict and (never_fired(report) or report["warnings"]):
-        return exits.FAILED
-    return exits.OK
-
-
-def never_fired(report: Report) -> list[str]:
-    """Actions without a single step in a search that went all the way."""
-    if report["verdict"] != "holds" or report["stopped_by"] or report.get("partial"):
-        return []
-    return [a["name"] for a in report["actions"] if not a["fired"]]
+    """The exit code of one search. A violation that the model expects is no failure."""
+    return RunResult(tuple(of_search(report, strict=strict))).exit_code

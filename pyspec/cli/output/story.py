@@ -7,6 +7,8 @@ from rich.text import Text
 
 from pyspec.cli.output import diagnostics, exits
 from pyspec.cli.output.console import count, duration, plain, plural, size
+from pyspec.cli.output.outcomes import RunResult, unexpected_violations
+from pyspec.cli.output.paths import shown
 from pyspec.cli.output.report import Report, exit_code, never_fired, violated_runs
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
@@ -76,8 +78,8 @@ def reductions(report: Report) -> list[str]:
     return out
 
 
-def property_line(found: Report, width: int) -> Text:
-    """One property: its name, verdict and evidence."""
+def property_line(found: Report, width: int, spec: str | None = None) -> Text:
+    """One property: its name, verdict and evidence; if it is violated and not declared in `spec`, its place."""
     verdict, evidence = found["verdict"], found["evidence"]
     kind = KIND_WORDS.get(found["kind"], found["kind"])
     name = found["name"] if found["kind"] != "deadlock_free" else "deadlock free"
@@ -92,7 +94,15 @@ def property_line(found: Report, width: int) -> Text:
     text = Text.assemble("  ", f"{plain(label):<{width}}  ", (word, f"bold {STYLES.get(verdict, 'yellow')}"))
     if detail and detail != verdict:
         text.append(f" ({detail})")
+    if verdict == "violated" and spec:
+        text.append(_if_imported(found, spec))
     return text
+
+
+def _if_imported(found: Report, spec: str) -> str:
+    """The place of a property or an action, if that is not in the file that was checked."""
+    file = shown(found.get("file") or spec)
+    return f" at {plain(file)}:{found['line']}" if file != shown(spec) else ""
 
 
 def label_width(report: Report) -> int:
@@ -127,7 +137,8 @@ def oddities(console: Console, report: Report) -> None:
     """What is not wrong but looks odd: actions that never fire, warnings."""
     names = never_fired(report)
     if names:
-        console.print(Text.assemble(("  never fired: ", "yellow"), ", ".join(map(plain, names))))
+        placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
+        console.print(Text.assemble(("  never fired: ", "yellow"), ", ".join(placed)))
     if report["warnings"]:
         console.print()
         diagnostics.show(console, [diagnostics.from_json(w) for w in report["warnings"]])
@@ -163,14 +174,10 @@ def conclusion(report: Report, *, strict: bool) -> Text:
     if code == exits.BUDGET:
         why = STOPS.get(str(report["stopped_by"]), "the search did not finish")
         return Text(f"incomplete: {why}; what is said above is about the states seen so far{cached}", "bold yellow")
-    if code == exits.FAILED and violated:
-        return Text(f"violated: {', '.join(map(plain, violated))}{cached}", "bold red")
+    if code == exits.FAILED and (unexpected := unexpected_violations(report)):
+        return Text(f"violated: {', '.join(map(plain, unexpected))}{cached}", "bold red")
     if code == exits.FAILED:
-        why = (
-            "strict: " + _strict_reason(report)
-            if report["verdict"] == "holds" and strict
-            else "an expectation is not met"
-        )
+        why = "an expectation is not met" if exit_code(report) else f"strict: {_strict_reason(report)}"
         return Text(f"failed: {why}{cached}", "bold red")
     if violated:
         open_ones = ", ".join(plain(p["name"]) for p in report["properties"] if p["verdict"] == "incomplete")
@@ -198,9 +205,20 @@ def _samples(report: Report) -> str:
 
 
 def _strict_reason(report: Report) -> str:
-    if not all(e["met"] for e in report["expectations"]):
-        return "an expectation is not met"
     return "an action never fires" if never_fired(report) else "there are warnings"
+
+
+def list_failures(console: Console, result: RunResult) -> None:
+    """Prints each failure of a run with its place, then their number."""
+    if result.ok:
+        return
+    console.print()
+    for one in result.failures[: diagnostics.MOST_SHOWN]:
+        place = f"{shown(one.file)}:{one.line}: " if one.file else ""
+        console.print(Text(plain(f"{place}{one.suite}: {one.problem}")))
+    if len(result.failures) > diagnostics.MOST_SHOWN:
+        console.print(f"... and {len(result.failures) - diagnostics.MOST_SHOWN:,} more")
+    console.print(Text(result.headline, "bold yellow" if result.exit_code == exits.BUDGET else "bold red"))
 
 
 def tell(console: Console, report: Report, *, strict: bool = False) -> None:
@@ -211,7 +229,7 @@ def tell(console: Console, report: Report, *, strict: bool = False) -> None:
         console.print(Text(f"  {note}", "dim"))
     width = label_width(report)
     for found in report["properties"]:
-        console.print(property_line(found, width))
+        console.print(property_line(found, width, report["file"]))
     for line in expectation_lines(report):
         console.print(line)
     oddities(console, report)

@@ -338,15 +338,14 @@ class Maker:
         from other searches, whose traces may differ."""
         from pyspec.cli.output.report import is_complete
         from pyspec.cli.running import cache
-        from pyspec.cli.running.runner import run
+        from pyspec.cli.running.runner import remember, run
 
         name = cache.key(request.path, {**request.decides(), "for": "chart"})
         if name and (known := cache.load(name)):
             return known
-        files = {file: cache.digest(file) for file in (*self.spec.files, request.path)}
         report = run(dataclasses.replace(request, threads=1, use_cache=False), None, self.spec)
-        if name and is_complete(report) and all(Path(file).exists() for file in files):
-            cache.store(name, report, files)
+        if name and is_complete(report):
+            remember(name, report, self.spec)
         return report
 
     def _no_trace(self, prop: str, flaws: tuple[str, ...], report: dict[str, Any], verdict: str) -> Exception:

@@ -1,8 +1,9 @@
 """Verdicts of complete searches, kept by content: an unchanged specification is answered without a search.
 
-A record is found by the text of the main file and everything that decides the answer (model, overrides, flaws,
-symmetry, the version of this tool). It names the files that were imported with their digests; a record with a file that
-changed since is ignored. Threads, budgets and output format do not change a complete answer and are no part of the key.
+A record is found by the fingerprint of the specification with all its imports, the name of its main file, and all else
+that decides the answer (model, overrides, flaws, symmetry, the code of this program). Neither key nor record has a
+path, so another checkout finds it. Threads, budgets and output format do not change a complete answer and are no part
+of the key.
 """
 
 from __future__ import annotations
@@ -11,20 +12,40 @@ import hashlib
 import json
 import os
 import tempfile
+from collections.abc import Iterable
+from dataclasses import dataclass
 from pathlib import Path
 
 from pyspec.base.cache import cache_dir
 from pyspec.base.program import digest, identity
+from pyspec.cli.output.paths import renamed
+from pyspec.cli.running.sources import Sources, resolve
 
-__all__ = ["digest", "key", "load", "store"]
+__all__ = ["Key", "digest", "key", "load", "store"]
 
 KEEP = 2000  # records; the oldest go when there are more
 
 
-def key(path: str, request: dict[str, object]) -> str:
-    """The name of the record for a specification file and a request about it."""
-    text = json.dumps([identity(), os.path.abspath(path), path, digest(path), request], sort_keys=True)
-    return hashlib.sha256(text.encode()).hexdigest()
+@dataclass(frozen=True)
+class Key:
+    """The name of a record, and the sources as they were when it was made."""
+
+    name: str
+    sources: Sources
+
+    def __str__(self) -> str:
+        return self.name
+
+    def placeholders(self) -> dict[str, str]:
+        """What stands for each file in the record. No path has a zero byte."""
+        return {file: f"\0{number}" for number, file in enumerate(self.sources.files)}
+
+
+def key(path: str, request: dict[str, object]) -> Key:
+    """The key of the record for a specification file and a request about it."""
+    sources = resolve(path)
+    text = json.dumps([identity(), Path(path).name, sources.fingerprint, request], sort_keys=True)
+    return Key(_checksum(text), sources)
 
 
 def _checksum(text: str) -> str:
@@ -35,31 +56,35 @@ def _folder() -> Path:
     return cache_dir() / "verdicts"
 
 
-def load(name: str) -> dict[str, object] | None:
-    """The report of an earlier run that is still valid, or None."""
+def load(name: Key) -> dict[str, object] | None:
+    """The report of an earlier run with the paths of this one, or None."""
     try:
         checksum, _, text = (_folder() / f"{name}.json").read_text(encoding="utf-8").partition("\n")
-        record = json.loads(text) if checksum == _checksum(text) else {}
-        if all(digest(file) == value for file, value in record["files"].items()):
-            report = record["report"]
-            return report if isinstance(report, dict) else None
-    except (OSError, RuntimeError, ValueError, KeyError, TypeError, AttributeError):
+        if checksum == _checksum(text):
+            return renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
+    except (OSError, RuntimeError, ValueError, AttributeError):
         pass  # absent, half-deleted or foreign: as if there were none
     return None
 
 
-def store(name: str, report: dict[str, object], files: dict[str, str]) -> None:
-    """Keeps a report; `files` are the digests of all files it depends on, taken before they were read.
+def store(name: Key, report: dict[str, object], files: Iterable[str]) -> None:
+    """Keeps a report that was made from these files, if they are the sources of the key and have not changed since.
 
     A cache that cannot be written is no mistake of the user's: the verdict is just not kept.
     """
+    main = name.sources.files[0]
+    same_files = set(map(Path, files)) == set(map(Path, name.sources.files))
+    if not same_files or not os.path.isfile(main) or resolve(main) != name.sources:
+        return
+    marks = name.placeholders()
+    marks.setdefault(str(Path(main)), marks[main])  # places in the text name `./a.pspec` as `a.pspec`
     temporary = None
     try:
         folder = _folder()
         folder.mkdir(parents=True, exist_ok=True)
         handle, temporary = tempfile.mkstemp(dir=folder, suffix=".part")
         with os.fdopen(handle, "w", encoding="utf-8") as stream:
-            text = json.dumps({"files": files, "report": report})
+            text = json.dumps(renamed(report, marks))
             stream.write(f"{_checksum(text)}\n{text}")
         os.replace(temporary, folder / f"{name}.json")
         _prune(folder)

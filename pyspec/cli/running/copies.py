@@ -15,9 +15,11 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.program import identity
 from pyspec.cli.output.diagnostics import to_json
-from pyspec.cli.output.report import Report, exit_code, of_errors
-from pyspec.cli.running.runner import Request, run
+from pyspec.cli.output.outcomes import RunResult, of_search
+from pyspec.cli.output.report import Report, of_errors
+from pyspec.cli.running.runner import Request, load, run
 from pyspec.editor.session import Session
 
 Asked = dict[str, Any]
@@ -29,6 +31,8 @@ def load_all() -> None:
     import pyspec.lang.queries.lints
     import pyspec.model.traces.explain
     import pyspec.native.search.engine  # noqa: F401
+
+    identity()  # of the code that is loaded now, not of what an upgrade puts in its place
 
 
 @dataclass
@@ -62,6 +66,8 @@ class Copies:
             return
         if "path" in what:
             self.session.opened = {Path(path): text for path, text in what["texts"].items()}
+            for path in self.session.opened:  # once it is closed, the file is read again, though it has not changed
+                self.session.stamps.pop(path, None)
             self.session.folders = [Path(folder) for folder in what.get("folders", ())]
             with contextlib.suppress(SpecError, RecursionError, OSError):
                 self.session.linked(Path(what["path"]))  # what is read here is known to every later copy
@@ -123,10 +129,11 @@ def _check(session: Session, what: Asked) -> Report:
     try:
         asked = {name: _frozen(value) for name, value in what["asked"].items()}
         request = Request(**{**asked, "path": path, "soon": True, "use_cache": _cached(what)})
-        report = run(request, None, session.correct(Path(path)))
+        spec = load(path, session.correct) if request.use_cache else session.correct(Path(path))
+        report = run(request, None, spec)
     except SpecError as wrong:
         return of_errors(wrong.diagnostics, path)
-    return {**report, "exit_code": exit_code(report, strict=False)}
+    return {**report, **RunResult(tuple(of_search(report))).to_json()}
 
 
 def _frozen(value: Any) -> Any:

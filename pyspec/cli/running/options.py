@@ -84,10 +84,10 @@ def spec_argument() -> Decorate:
     return click.argument("spec", metavar="SPEC", callback=bundled.find_all)
 
 
-def specs_argument(library: bool = True) -> Decorate:
-    """The SPEC arguments: files and folders, at least one; with `library` also names of specifications in it."""
+def specs_argument(library: bool = True, required: bool = True) -> Decorate:
+    """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
     callback = bundled.find_all if library else None
-    return click.argument("specs", nargs=-1, required=True, metavar="SPEC...", callback=callback)
+    return click.argument("specs", nargs=-1, required=required, metavar="SPEC...", callback=callback)
 
 
 def const_option() -> Decorate:

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import fnmatch
 import os
-import time
-from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.source import Span
 from pyspec.check.options import SearchOptions
 from pyspec.cli.output.diagnostics import to_json
 from pyspec.cli.output.progress import ProgressLine
-from pyspec.cli.output.report import Report, expectations, is_complete, needs_symmetry, of_result
-from pyspec.cli.running import cache
+from pyspec.cli.output.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
+from pyspec.cli.running import cache, sources
 
 if TYPE_CHECKING:
     from pyspec.cli.running.together import Together
@@ -70,44 +70,48 @@ Prepared = tuple["Instance", Request, "tuple[core.Expect, ...]"]
 
 @dataclass
 class Loaded:
-    """A specification that was read, and what its files said then."""
+    """A specification that was read, and its sources at that time."""
 
     spec: core.Spec | None = None
-    files: dict[str, str] = field(default_factory=dict)
+    read_from: sources.Sources | None = None
 
     def current(self) -> bool:
         """Whether the files still say the same."""
-        return all(cache.digest(file) == was for file, was in self.files.items())
+        return self.read_from is not None and sources.resolve(self.read_from.files[0]) == self.read_from
 
 
 @lru_cache(maxsize=1)
-def _loaded(path: str) -> Loaded:
+def _loaded(path: str, absolute: str) -> Loaded:
     """What is known of a path: of the last one only."""
     return Loaded()
 
 
-def load(path: str) -> core.Spec:
+def load(path: str, read: Callable[[Path], core.Spec] | None = None) -> core.Spec:
     """The specification in a file, with all mistakes found in one run as a SpecError. The last one is remembered, as
-    long as its files say the same."""
-    known = _loaded(os.path.abspath(path))
+    long as its files say the same. `read` takes the place of `load_spec`."""
+    known = _loaded(path, os.path.abspath(path))
     if known.spec is not None and known.current():
         return known.spec
     from pyspec.lang import load_spec
 
-    began = time.time()
-    known.spec = None
-    spec = load_spec(path)
-    known.files = {file: cache.digest(file) for file in (path, *spec.files)}
-    known.spec = spec if all(_older(file, began) for file in known.files) else None
+    before = sources.resolve(path)
+    try:
+        spec = (read or load_spec)(Path(path))
+    except SpecError as wrong:
+        if wrong.diagnostics[0].code.startswith("E02") and sources.has_parameters(path):
+            hint = f"`pyspec check --changed {path}` checks the protocols that import it"
+            raise error("E0006", "this is a module with parameters, not a protocol", Span(path), hint) from None
+        raise
+    known.spec, known.read_from = spec, before if os.path.isfile(path) else None
     return spec
 
 
-def _older(file: str, moment: float) -> bool:
-    """Whether a file was last changed well before a moment, so that what was read then is what it says now."""
-    try:
-        return os.stat(file).st_mtime < moment - 0.1
-    except OSError:
-        return False
+def remember(name: cache.Key, report: Report, spec: core.Spec) -> None:
+    """Stores a report in the cache if it is about the text of its key: `spec` may have been read before an edit."""
+    path = name.sources.files[0]
+    known = _loaded(path, os.path.abspath(path))
+    if known.spec is spec and known.read_from == name.sources:
+        cache.store(name, report, spec.files)
 
 
 def models(path: str, request: Request) -> list[str | None]:
@@ -128,7 +132,7 @@ def models(path: str, request: Request) -> list[str | None]:
     if not fitting:
         raise error("E0709", f"{spec.name} has no model {pattern}", hint=f"models of {spec.name}: {', '.join(names)}")
     if name:
-        cache.store(name, {"models": fitting}, {file: cache.digest(file) for file in spec.files})
+        remember(name, {"models": fitting}, spec)
     return fitting
 
 
@@ -152,15 +156,28 @@ def found(
 ) -> Report:
     """The report of a request, whatever its flaws change. `together` has what is compiled for several searches."""
     name = cache.key(request.path, request.decides()) if request.use_cache and not saved(request) else None
-    if name and (known := cache.load(name)):
+    if name and (known := cache.load(name)) and not _warns_of_compiler_in_vain(known):
         return {**known, "cached": True}
-    before = {request.path: cache.digest(request.path)}
     spec = spec or load(request.path)
-    files = {**{file: cache.digest(file) for file in spec.files}, **before}
     report = search(request, spec, progress, together)
-    if name and is_complete(report) and all(Path(file).exists() for file in files):
-        cache.store(name, report, files)
+    if name and is_complete(report) and not _cut_short(request, report):
+        remember(name, report, spec)
     return report
+
+
+def _warns_of_compiler_in_vain(report: Report) -> bool:
+    """Whether a report was made without a C compiler, and there is one now: its warning would fail `--strict`."""
+    if not any(one["code"] == "W0902" and one["hint"] for one in report["warnings"]):
+        return False
+    from pyspec.native.search.engine import available
+
+    return available()
+
+
+def _cut_short(request: Request, report: Report) -> bool:
+    """Whether a budget may have ended the search beyond the first violation; without it, more may be violated."""
+    budget = request.max_states or request.max_seconds or request.memory
+    return bool(budget) and any(p["verdict"] == "incomplete" for p in report["properties"])
 
 
 def search(
@@ -189,7 +206,7 @@ def search(
     if request.symmetry and not full_only and instance.symmetric and not reduced:
         never = [e for e in expects if needs_symmetry(e)]
         report["expectations"] += [
-            {"what": e.kind, "expected": e.number, "found": "no reduction by symmetry", "met": False} for e in never
+            of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never
         ]
     report["notes"] = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
     report["notes"] += result.notes
@@ -205,6 +222,9 @@ def search(
         second = of_result(execute(replace(request, symmetry=False), instance, progress), request.path)
         pinned = [e for e in expects if needs_symmetry(e) is False]
         report["expectations"] += expectations(pinned, second, symmetric=False)
+        if second["stopped_by"]:
+            report["stopped_by"] = second["stopped_by"]
+            report["verdict"] = "incomplete" if report["verdict"] == "holds" else report["verdict"]
     return report
 
 

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from pyspec.base.resources import processors
+from pyspec.base.resources import processors as processors
 from pyspec.cli.output.report import Report
 
 if TYPE_CHECKING:

@@ -1,0 +1,90 @@
+"""The result of a run for GitHub Actions: annotations, and the Markdown of the job summary."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from pyspec.cli.output.console import plain
+from pyspec.cli.output.outcomes import Outcome, RunResult, label, suite_of
+from pyspec.cli.output.paths import in_repository
+from pyspec.cli.output.report import Report
+
+SUMMARY_LIMIT = 900_000  # bytes; GitHub refuses a summary of more than a mebibyte
+CHART_LIMIT = 40_000  # characters; Mermaid refuses a diagram of more than 50,000
+MOST_CHARTS = 12  # pages with many diagrams are slow to open
+MOST_ROWS = 500  # of the table, so that there is room for the failures
+
+
+def workflow_commands(found: Sequence[Outcome]) -> list[str]:
+    """Workflow commands that show each failure at its line."""
+    return [_workflow_command(o) for o in found if o.problem]
+
+
+def _workflow_command(o: Outcome) -> str:
+    place = f"file={_property(in_repository(o.file))},line={max(o.line, 1)},col={max(o.column, 1)}," if o.file else ""
+    text = o.problem + (f"\n{o.excerpt}" if o.story else "")
+    return f"::error {place}title={_property(o.name)}::{_data(text)}"
+
+
+def _data(text: str) -> str:
+    return plain(text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A"))
+
+
+def _property(text: str) -> str:
+    return _data(text).replace(":", "%3A").replace(",", "%2C")
+
+
+def summary(reports: Sequence[Report], found: Sequence[Outcome]) -> str:
+    """The result, a table of the searches, then each failure with its chart and its steps, while there is room."""
+    result = RunResult(tuple(found))
+    text = "\n".join([f"## pyspec: {result.headline}", *_table(reports, result)]) + "\n"
+    size = len(text.encode())
+    for number, o in enumerate(result.failures):
+        part = _failure(o, charted=number < MOST_CHARTS)
+        size += len(part.encode())
+        if size > SUMMARY_LIMIT:
+            return text + f"\n... and {len(result.failures) - number} more: see the log.\n"
+        text += part
+    return text
+
+
+def _table(reports: Sequence[Report], result: RunResult) -> Iterator[str]:
+    if reports:
+        yield from ("", "| protocol | model | verdict | states |", "| --- | --- | --- | ---: |")
+    for r in reports[:MOST_ROWS]:
+        own = RunResult(tuple(o for o in result.failures if (o.spec, o.suite) == (r["file"], suite_of(r))))
+        states = f"{r['distinct']:,}" if "distinct" in r else ""
+        yield f"| {_inline(r['protocol'])} | {_inline(r.get('model', ''))} | {label(r, own.exit_code)} | {states} |"
+    if len(reports) > MOST_ROWS:
+        yield f"\n... and {len(reports) - MOST_ROWS} more searches."
+
+
+def _failure(o: Outcome, *, charted: bool) -> str:
+    lines = ["", f"### {_inline(o.suite)}: {_inline(o.problem)}"]
+    if o.file:
+        place = plain(f"{in_repository(o.file)}:{o.line}")
+        ticks, pad = _backticks(place, 1), " " * ("`" in place)
+        lines += ["", f"{ticks}{pad}{place}{pad}{ticks}"]
+    if charted and o.chart and len(o.chart) <= CHART_LIMIT:
+        lines += ["", _fenced("mermaid", o.chart.rstrip())]
+    if o.story:
+        block = _fenced("diff" if o.code == "snapshot" else "text", o.excerpt)
+        title = "step by step" if o.chart else "details"
+        lines += ["", f"<details><summary>{title}</summary>", "", block, "", "</details>"]
+    return "\n".join(lines) + "\n"
+
+
+def _backticks(text: str, least: int) -> str:
+    """A run of backticks that is longer than any in the text."""
+    return "`" * max([least, *(len(run) + 1 for run in re.findall("`+", text))])
+
+
+def _fenced(language: str, text: str) -> str:
+    fence = _backticks(text, 3)
+    return f"{fence}{language}\n{text.encode('utf-8', 'replace').decode()}\n{fence}"
+
+
+def _inline(text: str) -> str:
+    """Text that Markdown shows as it is. An underscore inside a word has no meaning and stays readable."""
+    return re.sub(r"[\\`*\[\]<>&|~#$!@]|(?<![^\W_])_|_(?![^\W_])", r"\\\g<0>", plain(" ".join(text.split())))

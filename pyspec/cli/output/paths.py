@@ -1,0 +1,50 @@
+"""The names of files in reports."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+#: Parts of a report that hold the user's values and no path.
+_TRACES = ("trace", "error_trace")
+
+
+def shown(file: str) -> str:
+    """A file's name for people: relative to the working directory, if it is inside."""
+    path = Path(os.path.abspath(file))
+    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else Path(file).as_posix()
+
+
+def in_repository(file: str) -> str:
+    """A file's name for code review: relative to the root of the repository if it is inside, else absolute.
+
+    Links are resolved: GitHub shows nothing for a file that is named through one.
+    """
+    here, workspace = Path.cwd(), os.path.realpath(os.environ.get("GITHUB_WORKSPACE") or ".")
+    folders = (here, *here.parents)
+    roots = [*(one for one in folders if os.path.exists(one / ".git")), *(f for f in folders if str(f) == workspace)]
+    for root in roots[:1] or [here]:
+        for path in (Path(os.path.realpath(file)), Path(os.path.abspath(file))):
+            if path.is_relative_to(root):
+                return path.relative_to(root).as_posix()
+    return Path(os.path.abspath(file)).as_posix()
+
+
+def renamed(report: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, Any]:
+    """A report with other names for its files: in the fields `file` and `files`, and as `FILE:LINE` in messages."""
+    either = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    place = re.compile(rf"(?<![^\s(])({either})(?=:\d)")
+
+    def change(key: str, value: Any) -> Any:
+        if isinstance(value, dict) and key not in _TRACES:
+            return {name: change(name, inner) for name, inner in value.items()}
+        if isinstance(value, list):
+            return [change(key, inner) for inner in value]
+        if not isinstance(value, str) or not names:
+            return value
+        return names.get(value, value) if key in ("file", "files") else place.sub(lambda m: names[m[1]], value)
+
+    return {key: change(key, value) for key, value in report.items()}

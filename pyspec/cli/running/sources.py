@@ -1,0 +1,93 @@
+"""The files that a specification consists of, and one fingerprint of them all.
+
+Imports are found without the parser, which takes longer to load than a cached verdict takes to print.
+`tests/cli/test_sources.py` compares the result with that of the linker.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from pyspec.base.text import Undecodable, read_text
+
+_MAX_BYTES = 4_000_000  # the linker refuses larger files
+_COMMENT_OR_STRING = re.compile(r'#[^\n]*|"""(?s:.*?)"""|"(?:[^"\\\n]|\\.)*"|"[^\n]*')
+_NAME = r"[A-Za-z_][A-Za-z_0-9]*"
+_REFERENCE = re.compile(rf"^(import|refines)\s+({_NAME}(?:\s*\.\s*{_NAME})*)", re.MULTILINE)
+_HEADER = re.compile(rf"^(protocol|module)\s+{_NAME}(\s*\(\s*{_NAME})?", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Sources:
+    """A specification with every module that it imports and every protocol that it refines, directly or not."""
+
+    files: tuple[str, ...]  # the main file as it was named, then the others as the linker names them
+    absent: tuple[str, ...]  # where an import was looked for in vain: a new file there changes the specification
+    fingerprint: str  # of the texts and of which imports which; independent of paths and line ends
+
+
+def resolve(path: str) -> Sources:
+    """Finds the sources of a specification. Missing and unreadable files are part of the fingerprint, not errors."""
+    files, absent = [path], []
+    graph: list[tuple[str | None, list[int | None]]] = []
+    for file in files:  # grows while it is read
+        text = _text(file)
+        targets: list[int | None] = []
+        for keyword, dotted in _REFERENCE.findall(_code(text)):
+            found, missed = _first_file(_candidates(keyword, dotted, file))
+            absent += missed
+            if found is not None and found not in files[1:]:
+                files.append(found)
+            targets.append(None if found is None else files.index(found, 1))
+        graph.append((text, targets))
+    fingerprint = hashlib.sha256(json.dumps(graph).encode()).hexdigest()
+    return Sources(tuple(files), tuple(dict.fromkeys(absent)), fingerprint)
+
+
+def is_module(path: str | Path) -> bool:
+    """Whether a file declares `module NAME`."""
+    header = _HEADER.search(_code(_text(path)))
+    return header is not None and header[1] == "module"
+
+
+def has_parameters(path: str | Path) -> bool:
+    """Whether a file is a module with parameters, which has a meaning only where it is imported."""
+    header = _HEADER.search(_code(_text(path)))
+    return header is not None and header[1] == "module" and header[2] is not None
+
+
+def _text(path: str | Path) -> str | None:
+    """The text of a regular file. A pipe can be read only once, so it is left to the parser."""
+    try:
+        return read_text(path) if os.path.isfile(path) and os.path.getsize(path) <= _MAX_BYTES else None
+    except (OSError, Undecodable):
+        return None
+
+
+def _code(text: str | None) -> str:
+    """A text without its comments and strings."""
+    return _COMMENT_OR_STRING.sub(" ", text or "")
+
+
+def _candidates(keyword: str, dotted: str, importer: str) -> Iterator[str]:
+    """Where the linker looks for the file of an `import` or a `refines`, in its order."""
+    here = Path(os.path.realpath(importer)).parent
+    relative = Path(*re.findall(_NAME, dotted)).with_suffix(".pspec")
+    for folder in (here, here / "lib", *here.parents) if keyword == "import" else (here,):
+        yield str(folder / relative)
+
+
+def _first_file(candidates: Iterator[str]) -> tuple[str | None, list[str]]:
+    """The first candidate that is a file, and those before it."""
+    missed: list[str] = []
+    for candidate in candidates:
+        if os.path.isfile(candidate):
+            return candidate, missed
+        missed.append(candidate)
+    return None, missed
