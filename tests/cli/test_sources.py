@@ -68,6 +68,14 @@ def test_the_sources_are_the_files_that_the_linker_reads(tmp_path: Path) -> None
     assert linked > cases * 0.8
 
 
+def test_a_chain_of_refinements_is_cached(pyspec_command: Any) -> None:
+    body = "var n: 0..1 = 0\naction up: n = 1\n"
+    write({"top.pspec": f"protocol top\n{body}", "middle.pspec": f"protocol middle\n{body}refines top with n = n\n"})
+    line = "check spec.pspec --engine python --json"
+    assert pyspec_command(line, f"protocol low\n{body}refines middle with n = n\n").code == 0
+    assert pyspec_command(line).json["cached"]
+
+
 def test_the_fingerprint_changes_with_any_source_and_with_nothing_else(tmp_path: Path) -> None:
     files = {
         "main.pspec": "protocol main\nimport one\nrefines top\n",

@@ -68,13 +68,13 @@ def load(name: Key) -> dict[str, object] | None:
 
 
 def store(name: Key, report: dict[str, object], files: Iterable[str]) -> None:
-    """Keeps a report that was made from these files, if they are the sources of the key and have not changed since.
+    """Keeps a report that was made from these files, if they are among the sources of the key and none has changed.
 
     A cache that cannot be written is no mistake of the user's: the verdict is just not kept.
     """
     main = name.sources.files[0]
-    same_files = set(map(Path, files)) == set(map(Path, name.sources.files))
-    if not same_files or not os.path.isfile(main) or resolve(main) != name.sources:
+    covered = set(map(Path, files)) <= set(map(Path, name.sources.files))
+    if not covered or not os.path.isfile(main) or resolve(main) != name.sources:
         return
     marks = name.placeholders()
     marks.setdefault(str(Path(main)), marks[main])  # places in the text name `./a.pspec` as `a.pspec`

@@ -1,7 +1,8 @@
 """The files that a specification consists of, and one fingerprint of them all.
 
 Imports are found without the parser, which takes longer to load than a cached verdict takes to print.
-`tests/cli/test_sources.py` compares the result with that of the linker.
+`tests/cli/test_sources.py` compares the result with that of the linker. It may have more files: the linker does not
+read what a refined or imported protocol refines in turn.
 """
 
 from __future__ import annotations
