@@ -23,6 +23,7 @@ from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import DEFINITION, property_of
 from pyspec.prove.conditions.obligations import STEP, Obligation, Obligations
 from pyspec.prove.encoding.logic import Truth
+from pyspec.prove.encoding.symbols import FIELD, name_of
 
 #: How an arc comes about if not by a function.
 EXISTS = "exists"
@@ -203,9 +204,9 @@ class _Walk:
         if kind == z3.Z3_OP_UNINTERPRETED:
             if not _is_finite(node.sort()):
                 varied = (arg.sort() for arg in node.children() if self._depends(arg, scope))
-                by = EXISTS if _FRESH in node.decl().name() else node.decl().name()
+                by = EXISTS if _FRESH in name_of(node.decl().name()) else name_of(node.decl().name())
                 self._arcs({sort_name(sort) for sort in varied if not _is_finite(sort)}, node.sort(), by)
-            name, _, of = node.decl().name().partition(":")
+            name, _, of = name_of(node.decl().name()).partition(":")
             if name in ("index", "at") and node.num_args() == 1:
                 self.found.positions.add(of)
         elif kind in _ARITHMETIC and not all(map(z3.is_int_value, node.children())):
@@ -254,7 +255,7 @@ def _children(node: Any, positive: bool | None) -> list[tuple[Any, bool | None]]
 
 
 def _is_position(node: Any) -> bool:
-    return bool(z3.is_app(node) and node.num_args() == 1 and node.decl().name().startswith("index:"))
+    return bool(z3.is_app(node) and node.num_args() == 1 and name_of(node.decl().name()).startswith("index:"))
 
 
 def _is_finite(sort: Any) -> bool:
@@ -263,13 +264,13 @@ def _is_finite(sort: Any) -> bool:
 
 def sort_name(sort: Any) -> str:
     """A sort as a specification calls it."""
-    return "int" if sort.kind() == z3.Z3_INT_SORT else str(sort.name())
+    return "int" if sort.kind() == z3.Z3_INT_SORT else name_of(sort.name())
 
 
 def _symbols(node: Any) -> set[str]:
     if not z3.is_app(node):
         return set()
-    own = {node.decl().name()} if node.decl().kind() == z3.Z3_OP_UNINTERPRETED else set()
+    own = {name_of(node.decl().name())} if node.decl().kind() == z3.Z3_OP_UNINTERPRETED else set()
     return own.union(*map(_symbols, node.children()))
 
 
@@ -340,7 +341,7 @@ _STARTS = {"index": "index of {}", "at": "the element of {} at an index", "in": 
 
 def spelled(symbol: str) -> str:
     """A symbol as a specification would say it."""
-    name = re.sub(r"~\d+", "", symbol).partition("/")[0].replace("@", "[...]")
+    name = re.sub(r"~\d+", "", symbol).partition("/")[0].replace("@", "[...]").replace(FIELD, ".")
     start, colon, rest = name.partition(":")
     if colon and start in _STARTS:
         return _STARTS[start].format(spelled(rest))

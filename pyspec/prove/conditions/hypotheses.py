@@ -13,6 +13,7 @@ from typing import Any
 import z3
 
 from pyspec.prove.conditions.smtlib import TOKEN
+from pyspec.prove.encoding.symbols import name_of
 from pyspec.prove.encoding.universe import COSTLY
 
 #: How the label of what a function means begins (see `pyspec.prove.encoding.opaque`).
@@ -34,7 +35,7 @@ class Hypotheses:
         """What each of them speaks of."""
         head, *asserts = self.text.split("(assert ")
         declared = set(re.findall(rf"\(declare-fun\s+({TOKEN.pattern})", head))
-        return [frozenset(name.strip("|").rstrip("'") for name in declared & {*TOKEN.findall(one)}) for one in asserts]
+        return [frozenset(name_of(name).rstrip("'") for name in declared & {*TOKEN.findall(one)}) for one in asserts]
 
     @cached_property
     def goal(self) -> frozenset[str]:

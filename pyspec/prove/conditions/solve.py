@@ -15,6 +15,7 @@ from pyspec.base.processes import context, end_with_parent
 from pyspec.prove.conditions import cvc5_solver
 from pyspec.prove.conditions.hypotheses import Hypotheses, Selection, flattened
 from pyspec.prove.encoding.ground import grounded
+from pyspec.prove.encoding.symbols import tracker
 
 #: Attempts end by work done, in z3's own measure, so that what is proved does not depend on how busy the machine is: so
 #: much of it takes about a second.
@@ -189,23 +190,25 @@ def _try(
     for number, formula in zip(
         numbers, grounded(formulas, context, attempt.members) if attempt.ground else formulas, strict=True
     ):
-        solver.assert_and_track(formula, f"a{number}")
+        solver.assert_and_track(formula, tracker(number))
     found = solver.check()
     if found == z3.unsat:
-        used = sorted(int(str(name)[1:]) for name in solver.unsat_core())
-        return "proved", tuple(given.labels[number] for number in used)
+        return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
     whole = attempt.uses.everything and not attempt.ground
     return ("refuted" if found == z3.sat and whole else "unknown"), ()
 
 
 def _ask_second(given: Hypotheses, attempt: Attempt, text: str, clock: float) -> tuple[str, tuple[str, ...]]:
     head = text[: text.index("(assert ")]
-    asserts = [(f"a{number}", given.formulas[number].sexpr()) for number in attempt.uses.choose(given)]
+    asserts = [(tracker(number), given.formulas[number].sexpr()) for number in attempt.uses.choose(given)]
     found, names = cvc5_solver.solve(head, asserts, attempt.name, clock)
     if found == "unsat":
-        numbers = sorted(int(name[1:]) for name in names)
-        return "proved", tuple(given.labels[number] for number in numbers)
+        return "proved", _labels(given, set(names))
     return ("refuted" if found == "sat" and attempt.uses.everything else "unknown"), ()
+
+
+def _labels(given: Hypotheses, core: set[str]) -> tuple[str, ...]:
+    return tuple(label for number, label in enumerate(given.labels) if tracker(number) in core)
 
 
 def solve_all(

@@ -28,7 +28,14 @@ def is_congruence(expr: core.Expr, functions: Functions) -> bool:
 
 
 def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
-    return rewritten(expr, lambda part: new if part == old else None)
+    """The expression with one term for another, except under a prime: there both are read in another state."""
+
+    def change(part: core.Expr) -> core.Expr | None:
+        if part == old:
+            return new
+        return part if isinstance(part, core.Prime) else None
+
+    return rewritten(expr, change)
 
 
 def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:

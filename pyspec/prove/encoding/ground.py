@@ -16,6 +16,7 @@ from typing import Any
 import z3
 
 from pyspec.prove.encoding.logic import array, conj, disj
+from pyspec.prove.encoding.symbols import name_of
 
 #: A formula with more instances than this stays as it is.
 MOST_INSTANCES = 400
@@ -53,7 +54,7 @@ def _nodes(formulas: Sequence[Any]) -> Iterator[Any]:
 def _sets_and_members(nodes: Sequence[Any]) -> set[str]:
     """The sorts of sets and of their members (the symbol of membership is called "in:" and the sort of the set)."""
     applied = (node.decl() for node in nodes if z3.is_app(node))
-    members = (symbol for symbol in applied if symbol.name().startswith("in:"))
+    members = (symbol for symbol in applied if name_of(symbol.name()).startswith("in:"))
     return {symbol.domain(at).name() for symbol in members for at in range(symbol.arity())}
 
 

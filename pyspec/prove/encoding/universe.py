@@ -22,6 +22,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import show
 from pyspec.prove.encoding import flat
 from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg
+from pyspec.prove.encoding.symbols import FIELD, symbol
 from pyspec.prove.encoding.values import (
     COLLECTIONS,
     BagVal,
@@ -87,12 +88,13 @@ class Universe:
 
     def _declared(self, name: str) -> Term:
         if name not in self._sorts:
-            self._sorts[name] = z3.DeclareSort(name, self.ctx)
+            self._sorts[name] = z3.DeclareSort(symbol("sort", name), self.ctx)
         return self._sorts[name]
 
     def _enumeration(self, name: str, members: tuple[str, ...]) -> Term:
         if name not in self._sorts:
-            made, values = z3.EnumSort(name, [f"{name}.{member}" for member in members], self.ctx)
+            constructors = [symbol("member", f"{name}:{member}") for member in members]
+            made, values = z3.EnumSort(symbol("sort", name), constructors, self.ctx)
             self._sorts[name], self._members[name] = made, tuple(values)
         return self._sorts[name]
 
@@ -116,12 +118,13 @@ class Universe:
     def apply(self, name: str, keys: tuple[Term, ...], of: ty.Type) -> Term:
         """A function symbol applied to keys; a constant if there are none."""
         if not keys:
-            made = z3.Const(name, self.sort(of))
+            made = z3.Const(symbol("function", name), self.sort(of))
             self.names.setdefault(name, made.decl())
             return made
         terms = [self.term(key) for key in keys]
         if name not in self._applied:
-            self.names[name] = declared = z3.Function(name, *[term.sort() for term in terms], self.sort(of))
+            sorts = [*(term.sort() for term in terms), self.sort(of)]
+            self.names[name] = declared = z3.Function(symbol("function", name), *sorts)
             self._applied[name] = declared, type(declared(*terms))
         declared, kind = self._applied[name]
         return kind(z3.Z3_mk_app(self.ctx.ctx, declared.ast, len(terms), array(terms)), self.ctx)
@@ -247,7 +250,11 @@ class Universe:
         return tuple(joined(row) for row in itertools.product(*map(self.shapes, parts)))
 
     def _sum(self, of: ty.Union, at: int, fields: Val) -> Sum:
-        rows = (fields if number == at else self.junk(case) for number, case in enumerate(of.cases))
+        # The union is part of the name: the cases of two unions may share theirs.
+        rows = (
+            fields if number == at else self.load(case, f"any:{of.name}^{case.name}")
+            for number, case in enumerate(of.cases)
+        )
         return Sum(tuple(number == at for number in range(len(of.cases))), tuple(rows))
 
     def decide(self, of: ty.Type, value: Val) -> flat.Decisions:
@@ -314,9 +321,9 @@ class Universe:
         if isinstance(of, ty.Option):
             return Opt(self.apply(f"{name}?", keys, ty.Bool()), self.load(of.item, f"{name}!", keys))
         if isinstance(of, ty.Record):
-            return Row(tuple(self.load(kind, f"{name}.{field}", keys) for field, kind in of.fields))
+            return Row(tuple(self.load(kind, f"{name}{FIELD}{field}", keys) for field, kind in of.fields))
         if isinstance(of, ty.Tuple):
-            return Row(tuple(self.load(kind, f"{name}.{at}", keys) for at, kind in enumerate(of.items)))
+            return Row(tuple(self.load(kind, f"{name}{FIELD}{at}", keys) for at, kind in enumerate(of.items)))
         if isinstance(of, ty.Union):
             return self._load_union(of, name, keys)
         if isinstance(of, ty.Map):
@@ -375,9 +382,9 @@ class Universe:
         if isinstance(of, ty.Option):
             return Opt(self._skolem(ty.Bool(), f"{name}?"), self._element(of.item, f"{name}!"))
         if isinstance(of, ty.Record):
-            return Row(tuple(self._element(kind, f"{name}.{field}") for field, kind in of.fields))
+            return Row(tuple(self._element(kind, f"{name}{FIELD}{field}") for field, kind in of.fields))
         if isinstance(of, ty.Tuple):
-            return Row(tuple(self._element(kind, f"{name}.{at}") for at, kind in enumerate(of.items)))
+            return Row(tuple(self._element(kind, f"{name}{FIELD}{at}") for at, kind in enumerate(of.items)))
         if isinstance(of, ty.Union):
             return self._load_union(of, name, tuple(self.bound))
         if isinstance(of, COLLECTIONS):
