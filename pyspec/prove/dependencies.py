@@ -16,7 +16,7 @@ def resting(results: Iterable[ObligationResult]) -> set[str]:
     """The conjuncts that are inductive: all their obligations are proved, from conjuncts of which the same is true."""
     everything = list(results)
     rests: dict[str, set[str]] = {}
-    broken: set[str] = set()
+    broken = _circular(everything)
     for result in everything:
         rests.setdefault(result.part, set()).update(filter(is_part, result.core))
         if result.status != "proved":
@@ -27,6 +27,22 @@ def resting(results: Iterable[ObligationResult]) -> set[str]:
         if not more:
             return labels - broken
         broken |= more
+
+
+def in_one_state(result: ObligationResult) -> bool:
+    """Whether an obligation shows something of a conjunct from others in the same state, without induction."""
+    return result.action is None and bool(result.part) and result.kind in ("follows", "implied", "defined")
+
+
+def _circular(results: Iterable[ObligationResult]) -> set[str]:
+    """The conjuncts whose truth or value is derived, in one state, from a cycle of such derivations."""
+    left: dict[str, set[str]] = {}
+    for result in filter(in_one_state, results):
+        left.setdefault(result.part, set()).update(filter(is_part, result.core))
+    while founded := [label for label, used in left.items() if not used & left.keys()]:
+        for label in founded:
+            del left[label]
+    return set(left)
 
 
 def used_properties(properties: Iterable[PropertyProof]) -> set[str]:

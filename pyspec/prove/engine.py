@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass, replace
 
-from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.resources import processors
-from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.prove import consistency
 from pyspec.prove.conditions import store
-from pyspec.prove.conditions.coverage import not_covered
+from pyspec.prove.conditions.coverage import assumed, not_covered
 from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
@@ -40,8 +39,10 @@ from pyspec.prove.counterexamples.induction import Cti, Place, Places, Target, a
 from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
-from pyspec.prove.dependencies import is_part, property_name, resting, used_properties
-from pyspec.prove.result import Fate, ObligationResult, ProofResult, PropertyProof, Verdict, folded, result_of
+from pyspec.prove.counterexamples.start import failing_start
+from pyspec.prove.dependencies import in_one_state, used_properties
+from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
+from pyspec.prove.verdicts import of_proof, of_properties
 
 #: The search for a counterexample that a flaw should have goes on for so many times the time of another.
 FLAWED = 6
@@ -109,6 +110,11 @@ class _Item:
         return self.result.status != "proved"
 
 
+def _of_a_conjunct(one: Obligation) -> bool:
+    """Whether an obligation says that a conjunct of an invariant or lemma has a value."""
+    return one.kind == "defined" and one.part is not None and one.action is None
+
+
 class _Proof:
     """One run."""
 
@@ -140,21 +146,23 @@ class _Proof:
     def run(self) -> ProofResult:
         """The whole of it."""
         started = time.monotonic()
-        unsupported = self.problem.leave_out_unsupported()
+        self.problem.leave_out_unsupported()
+        satisfiable = consistency.check(self.spec, self.flaws, self.instance, self.problem.about_states)
         if self.flaws and (found := self._first()) is not None:
             return untried(self.spec, self.setting, self.flaws, found, time.monotonic() - started)
         tasks = list(self._tasks())
         built = time.monotonic() - started
-        self.items = self._following(self.quick[:4], self._unknown(tasks))
-        follow = {item.result.part for item in self.items}
-        self.items += self._solved([(one, task) for one, task in tasks if not self._follows(one, follow)])
+        self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
+        following = self._following(self.quick[:4], self._unknown(tasks))
+        follow = {item.result.part for item in following}
+        left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
+        self.items = [*following, *self._solved(left), *self.items]
         self._refine()
         if self.instance is None:
             self._in_turns()
         if not self._enough():
             self._decide()
-        properties = self._properties(unsupported)
-        return self._result(properties, time.monotonic() - started, built)
+        return self._result(satisfiable, time.monotonic() - started, built)
 
     def _in_turns(self) -> None:
         """Attempts at a proof and looks for counterexamples in turn, each time for longer."""
@@ -200,20 +208,19 @@ class _Proof:
         found = (self._found(target, until, glance=True) for target in targets if time.monotonic() < until)
         return next(filter(None, found), None)
 
-    def _result(self, properties: list[PropertyProof], seconds: float, built: float) -> ProofResult:
+    def _result(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
+        results = [item.result for item in self.items]
+        properties = of_properties(self.spec, results, self.ctis, self.problem.unsupported, self.complete)
         used = used_properties(properties)
         lemmas = [prop.name for prop in self.spec.properties if prop.kind == "lemma"]
-        labels = {label for item in self.items for label in item.result.core}
-        axioms = self.problem.encoder.u.axioms.items()
-        assumed = [f"assumption {p.name}" for p in self.spec.properties if f"assume {p.name}" in labels]
-        verdict = self._verdict(properties)
+        verdict = of_proof(properties, any_size=self.instance is None, satisfiable=bool(satisfiable))
         complete = verdict in ("proved", "inductive")  # else nobody knows what the missing proofs need
         return ProofResult(
             self.spec.name,
             self.setting,
             verdict,
             tuple(properties),
-            (*dict.fromkeys(axiom.text for name, axiom in axioms if f"axiom {name}" in labels), *assumed),
+            assumed(self.spec, self.problem.encoder.u, {label for result in results for label in result.core}),
             solver_version(),
             seconds,
             built,
@@ -222,6 +229,7 @@ class _Proof:
             self.flaws,
             not_covered(self.spec),
             time.monotonic() > self.until,
+            satisfiable,
         )
 
     # ------------------------------------------------------------------------------------------------ solving
@@ -358,7 +366,7 @@ class _Proof:
     def _beside(self, result: ObligationResult, steps: set[str]) -> set[str]:
         """What a proof used that is about the same state or step: all, or only the step properties."""
         used = set(result.core)
-        return used if result.kind in ("follows", "implied") or result.by == "the others" else used & steps
+        return used if in_one_state(result) or result.by == "the others" else used & steps
 
     def _of(self, label: str) -> list[_Item]:
         return [item for item in self.items if item.result.part == label]
@@ -375,7 +383,10 @@ class _Proof:
         """The conjuncts of invariants that follow from the lemmas, and from the invariants before them; in a quarter of
         the time, since what does not follow can still be proved by induction."""
         until = time.monotonic() + self._left() / 4
-        several = (one for one in self.problem.following() if one.part and one.part.label in only)
+        # What the value of a lemma depends on must not follow from that lemma.
+        needed = {label for item in self.items if _of_a_conjunct(item.obligation) for label in item.result.core}
+        wanted = (one for one in self.problem.following() if one.part and one.part.label in only)
+        several = (one for one in wanted if one.part and one.part.label not in needed)
         tasks = [(one, self._task(one, attempts, until)) for one in several]
         return [item for item in self._solved(tasks) if not item.open]
 
@@ -405,6 +416,8 @@ class _Proof:
 
     def _look_nearby(self) -> None:
         """Looks for counterexamples among states of an instance that differ a little from those of runs."""
+        if self.options.cti_seconds <= 0:
+            return
         left = [item.result for item in self.items if item.open and item.result.prop not in self.ctis]
         names = {one.prop for one in left if one.kind == "step"}
         if self.instance is not None:  # else an integer may leave the range that only the instance gives it
@@ -425,6 +438,10 @@ class _Proof:
         """A counterexample for the first of the failed obligations that has one in a small instance."""
         failed = sorted(failed, key=lambda item: item.result.status != "refuted")
         until = min(time.monotonic() + self.options.cti_seconds, latest)
+        if any(item.obligation.subject for item in failed) and self.options.cti_seconds > 0:
+            if (found := failing_start(self.spec, self.flaws, self.instance)) is not None:
+                return found
+            failed = [item for item in failed if not item.obligation.subject]
         for target in dict.fromkeys(Target.of(item.obligation) for item in failed):
             if time.monotonic() > until:
                 break
@@ -438,54 +455,6 @@ class _Proof:
         if self.place is None:
             self.place = Place(self.instance)
         return at_place(self.place, target, Sizes(()), until)
-
-    # ------------------------------------------------------------------------------------------------- fates
-
-    def _properties(self, unsupported: dict[str, Diagnostic]) -> list[PropertyProof]:
-        shown: list[core.Property | None] = [p for p in self.spec.properties if p.kind in (*INDUCTIVE, *STEPS, "law")]
-        if any(not item.result.prop for item in self.items):
-            shown.append(None)
-        sound = resting(item.result for item in self.items)
-        return [self._property(prop, sound, unsupported.get(prop.name if prop else "")) for prop in shown]
-
-    def _property(self, prop: core.Property | None, sound: set[str], problem: Diagnostic | None) -> PropertyProof:
-        key = prop.name if prop is not None else ""
-        results = tuple(item.result for item in self.items if item.result.prop == key)
-        if not results and self.complete and problem is None:
-            results = (folded(key),)
-        weak = {label for one in results for label in one.core if is_part(label) and label not in sound}
-        rest = sorted(label for label in weak if property_name(label) != key or not key)
-        cti = self.ctis.get(key)
-        fate: Fate = "proved"
-        if problem is not None:
-            fate = "unsupported"
-        elif any(one.status != "proved" for one in results):
-            fate = "undecided" if cti is None else "refuted"
-        elif not self.complete:
-            fate = "undecided"
-        elif weak:
-            fate = "depends"
-        return PropertyProof(
-            key or "evaluation",
-            prop.kind if prop is not None else "defined",
-            fate,
-            results,
-            cti if fate == "refuted" else None,
-            fate == "undecided" and any(one.status == "refuted" for one in results),
-            tuple(label or "evaluation" for label in rest) if fate == "depends" else (),
-            problem,
-            prop.span if prop is not None else NOWHERE,
-        )
-
-    def _verdict(self, properties: Iterable[PropertyProof]) -> Verdict:
-        fates = {prop.fate for prop in properties}
-        if "refuted" in fates:
-            return "refuted"
-        if "undecided" in fates or "depends" in fates:
-            return "undecided"
-        if "unsupported" in fates:
-            return "unsupported"
-        return "proved" if self.instance is None else "inductive"
 
 
 __all__ = ["Options", "Progress", "prove", "prove_instance", "untried"]

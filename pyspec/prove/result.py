@@ -72,6 +72,7 @@ class ProofResult:
     flaws: tuple[str, ...] = ()
     not_covered: tuple[str, ...] = ()  # what the verdict says nothing of
     out_of_time: bool = False  # whether all the time allowed was spent
+    satisfiable: str = ""  # how the assumptions and the initial condition were shown to be satisfiable; "" if not
 
 
 def folded(prop: str) -> ObligationResult:

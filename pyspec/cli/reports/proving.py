@@ -64,9 +64,12 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
     if name and (known := cache.load(name)):
         return {**known, "cached": True}
     before = {path: cache.digest(path)}
-    spec = _asked_for(load(path), asked)
+    whole = load(path)
+    spec = _asked_for(whole, asked)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
     report = _prove(spec, path, asked, progress)
+    if asked.no_refinement and (skipped := [prop.name for prop in whole.properties if prop.kind == "refines"]):
+        report["not_covered"].append(f"{', '.join(skipped)} (--no-refinement)")
     if name and report["verdict"] != "undecided" and not needed.is_open(report):
         cache.store(name, report, files)
     return report
@@ -153,7 +156,7 @@ def _add_reached(result: ProofResult, report: Report) -> None:
     ]
     instances: dict[object, list[tuple[Cti, Report]]] = {}
     for cti, found in shown:
-        if cti.target.kind in ("initial", "law"):
+        if cti.target.kind in ("initial", "law") or not cti.trace.steps:
             found["reachable"] = "yes"
         else:
             instances.setdefault(cti.sizes, []).append((cti, found))
@@ -195,6 +198,7 @@ def _report(result: ProofResult, path: str) -> Report:
         "verdict": result.verdict,
         "solver": result.solver,
         "axioms": list(result.axioms),
+        "satisfiable": result.satisfiable or None,
         "properties": [_property(prop) for prop in result.properties],
         "obligations": [_obligation(one) for prop in result.properties for one in prop.obligations],
         "lemmas_used": list(result.used),
@@ -214,6 +218,8 @@ VERDICTS = {"refuted": "not inductive", "untried": "not tried"}
 
 
 def _property(prop: PropertyProof) -> Report:
+    from pyspec.check.search import diagnostic_of
+
     return {
         "name": prop.name,
         "kind": prop.kind,
@@ -229,6 +235,7 @@ def _property(prop: PropertyProof) -> Report:
         "breaks": None,
         "reachable": "",
         "problem": diagnostics.to_json(prop.problem) if prop.problem else None,
+        "error": diagnostics.to_json(diagnostic_of(prop.cti.error)) if prop.cti and prop.cti.error else None,
         "line": prop.span.line,
     }
 
@@ -251,7 +258,7 @@ def exit_code(report: Report) -> int:
     verdicts = {prop["verdict"] for prop in report["properties"]}
     if verdicts & {"false", "not inductive"}:
         return exits.FAILED
-    return exits.BUDGET if verdicts - {"proved"} else exits.OK
+    return exits.OK if verdicts <= {"proved"} and report["verdict"] in ("proved", "inductive") else exits.BUDGET
 
 
 # ----------------------------------------------------------------------------------------------------- story
@@ -325,9 +332,15 @@ def _tell_property(console: Console, prop: Report) -> None:
         console.print()
         where = f" ({prop['sizes']})" if prop["sizes"] else ""
         what = "Counterexample to" if prop["kind"] == "law" else "Counterexample to induction for"
-        console.print(Text(f"{what} {plain(prop['conjunct'] or prop['name'])}{where}", "bold"))
-        console.print(Text(prop["trace"]["text"].strip("\n")))
-        if prop["kind"] != "law":
+        heading = f"{what} {plain(prop['conjunct'] or prop['name'])}"
+        if prop["kind"] == "defined" and not prop["trace"]["steps"]:
+            heading = "The initial state cannot be evaluated"
+        console.print(Text(heading + where, "bold"))
+        if text := prop["trace"]["text"].strip("\n"):
+            console.print(Text(text))
+        if prop.get("error"):
+            diagnostics.show(console, [diagnostics.from_json(prop["error"])])
+        if prop["kind"] != "law" and prop["trace"]["steps"]:
             console.print(Text("  " + REACHED[prop["reachable"]]))
     elif prop["verdict"] == "undecided":
         for name in prop["open"]:
@@ -352,10 +365,18 @@ def _tell_rest(console: Console, report: Report) -> None:
     for axiom in report["axioms"]:
         console.print(Text(f"  assumed: {plain(axiom)}"))
     if report["exit_code"] == exits.OK:
+        if report.get("satisfiable"):
+            console.print(Text(f"  assumptions and initial state are satisfiable: {plain(report['satisfiable'])}"))
         for what in report["not_covered"]:
             console.print(Text(f"  not covered: {plain(what)}"))
     if report["out_of_time"]:
         console.print(Text("  all the time allowed was spent (--max-seconds)", "yellow"))
+
+
+VACUOUS = (
+    "every obligation is proved, but it is not known whether the assumptions and the initial condition can be "
+    "satisfied; add a model that satisfies them"
+)
 
 
 def _conclusion(report: Report) -> Text:
@@ -367,7 +388,7 @@ def _conclusion(report: Report) -> Text:
         return Text(f"not inductive: {', '.join(map(plain, names['not inductive']))}{cached}", "bold red")
     if report["exit_code"] != exits.OK:
         open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
-        return Text(f"undecided: {', '.join(map(plain, open_))}{cached}", "bold yellow")
+        return Text(f"undecided: {', '.join(map(plain, open_)) or VACUOUS}{cached}", "bold yellow")
     if not report["properties"]:
         return Text("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if all(prop["kind"] == "defined" for prop in report["properties"]):

@@ -1,18 +1,31 @@
-"""What a proof says nothing of, so that nobody takes it for more than it is."""
+"""What a proof assumes, and what it does not cover."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import type_parts
+from pyspec.model.instances.walk import bodies, expressions, type_parts
+from pyspec.prove.conditions.parts import ASSUMED
+from pyspec.prove.conditions.ranges import inhabited
+from pyspec.prove.encoding.universe import Universe
 
 #: Kinds of properties that are about whole behaviours, or about what cannot happen next.
 SEARCHED = (
     "deadlock_free",
     "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to",
 )  # fmt: skip
+
+
+def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[str, ...]:
+    """Everything that a proof assumes, in words. `used` has the labels of the hypotheses in its unsatisfiable cores."""
+    axioms = (axiom.text for name, axiom in universe.axioms.items() if f"axiom {name}" in used)
+    ranges = (text for text, _ in inhabited(spec) if ASSUMED + text in used)
+    own = (f"assumption {prop.name}" for prop in spec.properties if prop.kind == "assume")
+    verb = "has" if len(spec.sorts) == 1 else "each have"
+    sorts = [f"{', '.join(spec.sorts)} {verb} at least one element"] if spec.sorts and not universe.finite else []
+    return tuple(dict.fromkeys((*axioms, *own, *ranges, *sorts)))
 
 
 def not_covered(spec: core.Spec) -> tuple[str, ...]:
@@ -29,7 +42,8 @@ def _lines(spec: core.Spec) -> Iterator[str]:
     capped = [var.name for var in spec.vars if any(map(_capped, _types(var.type)))]
     if capped:
         yield f"steps that exceed the capacity of {', '.join(capped)} are not looked at"
-    if any(isinstance(of, ty.Int) for var in spec.vars for of in _types(var.type)):
+    domains = (node.of for body in bodies(spec) for node in expressions(body) if isinstance(node, core.Domain))
+    if any(isinstance(part, ty.Int) for of in (*(var.type for var in spec.vars), *domains) for part in _types(of)):
         yield "integers have no bounds here: they do not overflow"
 
 

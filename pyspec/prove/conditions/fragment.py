@@ -22,6 +22,7 @@ from pyspec.lang import core
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import DEFINITION, property_of
 from pyspec.prove.conditions.obligations import STEP, Obligation, Obligations
+from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.encoding.logic import Truth
 from pyspec.prove.encoding.symbols import FIELD, name_of
 
@@ -310,7 +311,7 @@ def _turned(way: tuple[str, ...]) -> tuple[str, ...]:
 def _places(spec: core.Spec, one: Obligation, axioms: Mapping[str, str]) -> Callable[[str], Place]:
     """What the hypotheses of an obligation were made from, by their labels; "" is its negated goal."""
     props = {prop.name: Place(f"{prop.kind} {prop.name}", prop.span.line) for prop in spec.properties}
-    own = Place("the initial state") if one.action is None else _action(spec, one.action)
+    own = Place(one.subject or "the initial state") if one.action is None else _action(spec, one.action)
     goal = props[one.part.prop.name] if one.part else own
     fixed = {STEP: own, "the initial state": own, "what the conjunct names": goal}
     told = "the evaluation of" if one.kind == "defined" else "the negation of"
@@ -323,6 +324,8 @@ def _places(spec: core.Spec, one: Obligation, axioms: Mapping[str, str]) -> Call
     functions = {f"{f.name}()": Place(f"def {f.name}", f.span.line) for f in spec.functions}
 
     def place(label: str) -> Place:
+        if label.startswith(ASSUMED):
+            return Place(f"the assumption that {label.removeprefix(ASSUMED)}")
         if label.startswith(DEFINITION):
             return functions[label.removeprefix(DEFINITION).rstrip("'")]
         return fixed[label] if label in fixed else props[property_of(label)]

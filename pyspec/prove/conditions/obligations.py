@@ -2,21 +2,33 @@
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.source import NOWHERE, Span
+from pyspec.base.source import Span
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.types import Type
 from pyspec.model.instances.instance import check_flaws
 from pyspec.model.instances.walk import nodes
-from pyspec.prove.encoding.constants import INITIALLY
+from pyspec.prove.conditions.parts import (
+    ASSUMED,
+    EVALUATION,
+    INDUCTIVE,
+    NAMED,
+    STEP,
+    STEPS,
+    Given,
+    Obligation,
+    Part,
+    conjuncts,
+    parts_of,
+)
+from pyspec.prove.conditions.ranges import inhabited
+from pyspec.prove.encoding.constants import INITIALLY, assume_few_byzantine
 from pyspec.prove.encoding.defined import defined, is_total
 from pyspec.prove.encoding.encode import Encoder, Env
 from pyspec.prove.encoding.equals import is_congruence
@@ -24,92 +36,12 @@ from pyspec.prove.encoding.execute import Run, execute
 from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.logic import Truth, conj, implies, neg
 from pyspec.prove.encoding.reading import reads
-from pyspec.prove.encoding.structure import fits
+from pyspec.prove.encoding.structure import fits, plain
 from pyspec.prove.encoding.values import Val
 from pyspec.prove.encoding.witnesses import witnessed
 
-#: Kinds of properties that induction proves, and that are assumed in the state before a step.
-INDUCTIVE = ("invariant", "lemma")
 #: A claim that needs no proof.
 TRUE = core.Lit(BOOL, True)
-#: The label of the hypothesis that an action takes a step.
-STEP = "the step"
-#: The label of the hypothesis that the step meets no evaluation error, as if it were one more conjunct.
-EVALUATION = ""
-#: The label of what is known of the things that a conjunct names.
-NAMED = "what the conjunct names"
-#: Hypotheses, each with its label.
-Given = list[tuple[str, Truth]]
-#: Kinds of properties about steps, proved from the inductive ones.
-STEPS = ("step", "refines")
-
-
-@dataclass(frozen=True)
-class Part:
-    """One conjunct of a property: proved on its own. `number` counts from 1, 0 if it is all of the property."""
-
-    prop: core.Property
-    number: int
-    body: core.Expr
-
-    @property
-    def label(self) -> str:
-        """`name`, or `name.2` for the second conjunct."""
-        return f"{self.prop.name}.{self.number}" if self.number else self.prop.name
-
-    @property
-    def span(self) -> Span:
-        """Where it stands."""
-        return self.body.span if self.body.span != NOWHERE else self.prop.span
-
-
-@dataclass(frozen=True)
-class Obligation:
-    """A goal that must follow from hypotheses (named), for every state, parameter and size.
-
-    `kind`: "initial" (the initial states satisfy `part`), "step" (`action` keeps it), "implied" (it follows from the
-    other conjuncts), "defined" (the action, or the property, evaluates without an error), "law".
-    """
-
-    kind: str
-    action: str | None
-    part: Part | None
-    hypotheses: tuple[tuple[str, Truth], ...]
-    goal: Truth
-    span: Span = NOWHERE
-
-    @property
-    def name(self) -> str:
-        """Unique within a proof."""
-        what = self.part.label if self.part else "evaluation"
-        if self.kind == "defined":
-            return f"{what} is defined" if self.part else f"{self.action} is defined"
-        if self.kind in _WITHOUT_A_STEP:
-            return f"{what} {_WITHOUT_A_STEP[self.kind]}"
-        return f"{what} initially" if self.action is None else f"{what} after {self.action}"
-
-
-#: How obligations that are about one state are called.
-_WITHOUT_A_STEP = {"implied": "from the others", "follows": "from the lemmas", "law": "for all values"}
-
-
-def conjuncts(expr: core.Expr) -> list[core.Expr]:
-    """A condition as a conjunction, also of what stands below `all`, `implies` and `let`."""
-    if isinstance(expr, core.Op) and expr.op == "and":
-        return [one for part in expr.args for one in conjuncts(part)]
-    if isinstance(expr, core.Quant) and expr.kind == "all":
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
-    if isinstance(expr, core.LetExpr):
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
-    if isinstance(expr, core.Op) and expr.op == "implies":
-        return [dataclasses.replace(expr, args=(expr.args[0], one)) for one in conjuncts(expr.args[1])]
-    return [expr]
-
-
-def parts_of(prop: core.Property) -> list[Part]:
-    """The conjuncts of a property."""
-    bodies = conjuncts(prop.body)
-    return [Part(prop, number if len(bodies) > 1 else 0, body) for number, body in enumerate(bodies, 1)]
 
 
 class Obligations:
@@ -126,6 +58,7 @@ class Obligations:
         self.parts = self._parts(INDUCTIVE)
         self.step_parts = self._parts(STEPS)
         self.law_parts = self._parts(("law",))
+        self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
         self._assumed: dict[str, Truth] = {}
         self._written = {node.var for action in spec.actions for node in nodes(action) if isinstance(node, core.Assign)}
         self._places = {prop.name: place for place, prop in enumerate(spec.properties)}
@@ -157,8 +90,7 @@ class Obligations:
 
     def leave_out_unsupported(self) -> dict[str, Diagnostic]:
         """Leaves out the properties that have no encoding, and says why."""
-        found: dict[str, Diagnostic] = {}
-        env = Env(self.before, self.before)
+        found, env = self.unsupported, Env(self.before, self.before)
         for part in (*self.parts, *self.step_parts, *self.law_parts):
             scope = replace(env, locals=self.law_values(part.prop))
             try:
@@ -185,34 +117,12 @@ class Obligations:
         """What the specification assumes of its constants."""
         e = self.encoder
         if not e.finite:
-            self._byzantine()
+            assume_few_byzantine(e, self.before)
         return [
             self._hypothesis(f"assume {prop.name}", partial(e.truth, prop.body, Env({})))
             for prop in self.spec.properties
             if prop.kind == "assume"
         ]
-
-    def _byzantine(self) -> None:
-        """Quorums of more than two thirds, of nodes of which less than a third are Byzantine."""
-        for liars in (var for var in self.spec.vars if var.kind == "byzantine"):
-            for decl in (const for const in self.spec.consts if const.quorum == "byzantine"):
-                assert isinstance(liars.type, ty.Set)
-                if self.spec.types.get(decl.quorum_of or "") == liars.type.item:
-                    self._meet_in_a_correct_node(decl.name, liars.name)
-
-    def _meet_in_a_correct_node(self, quorums: str, liars: str) -> None:
-        system, wrong = self.encoder.const(quorums), self.before[liars]
-
-        def correct(p: Val, q: Val) -> Truth:
-            return p.each("exists", lambda x: conj((q.contains(x), neg(wrong.contains(x)))))
-
-        name = f"correct {quorums}"
-        text = (
-            f"less than a third of the nodes are Byzantine: any two quorums of {quorums} have a correct one in common"
-        )
-        self.encoder.u.axiom(
-            name, text, lambda: system.each("all", lambda p: system.each("all", lambda q: correct(p, q)))
-        )
 
     def types(self) -> Given:
         """That the variables lie within their types before the step, since stores are checked; and that those which no
@@ -290,34 +200,44 @@ class Obligations:
                 yield from self._goal("follows", None, part, given, partial(self._claim, part, env))
             known.append(part)
 
+    @property
+    def about_states(self) -> bool:
+        """Whether anything is claimed of states or steps. Laws alone do not depend on the initial state."""
+        return bool(self.parts or self.step_parts or self.spec.actions)
+
     def all(self) -> Iterator[Obligation]:
         """Every obligation of the specification."""
         yield from self.initial()
+        yield from self.initial_values() if self.about_states else ()
         for action in self.spec.actions:
             yield from self.steps(action)
         yield from self.definitions()
         yield from self.laws()
 
     def initial(self) -> Iterator[Obligation]:
-        """The initial states satisfy every conjunct."""
-        if not self.parts and not any(prop.kind == "refines" for prop in self.spec.properties):
-            return  # laws alone: whether the initial state has an encoding does not matter
-        e = self.encoder
-        with e.u.collecting() as facts:
-            state, guards = self._initial_state()
-            env = Env(state)
-            guards += [e.truth(cond, env) for cond in self.spec.init_where]
-            begin = [("the initial state", conj((*facts, *guards))), *self.assumptions()]
-        if any(formula is False for _, formula in begin):
+        """The initial states satisfy every conjunct, and are initial states of a refined protocol."""
+        refined = [
+            Part(prop, 0, prop.second) for prop in self.spec.properties if prop.kind == "refines" and prop.second
+        ]
+        if not self.parts and not refined:
             return
+        env, begin = self.start()
+        if any(formula is False for _, formula in begin):
+            return  # there is no initial state: `pyspec.prove.consistency` refuses the specification
         for part in self.parts:
             yield from self._goal("initial", None, part, begin, partial(self._claim, part, env))
-        for prop in self.spec.properties:
-            if prop.kind == "refines" and prop.second is not None:
-                second = Part(prop, 0, prop.second)
-                yield from self._goal("initial", None, second, begin, partial(e.truth, second.body, env))
+        for part in refined:
+            yield from self._goal("initial", None, part, begin, partial(self._true, part.body, env))
 
-    def _initial_state(self) -> tuple[dict[str, Val], list[Truth]]:
+    def start(self) -> tuple[Env, Given]:
+        """Any initial state, and what is known of it."""
+        with self.encoder.u.collecting() as facts:
+            env, guards = self._initial_state()
+            guards += [self.encoder.truth(cond, env) for cond in self.spec.init_where]
+            return env, [("the initial state", conj((*facts, *guards))), *self.assumptions()]
+
+    def _initial_state(self) -> tuple[Env, list[Truth]]:
+        """Any combination of initial values, before `init where` has filtered them."""
         e, state, guards = self.encoder, {}, []
         for var in self.spec.vars:
             if var.init is not None:
@@ -327,10 +247,47 @@ class Obligations:
             elif var.choices is not None:
                 state[var.name], guard = e.value(var.choices, Env({})).pick(f"{var.name} at first")
                 guards.append(guard)
-        return state, guards
+        return Env(state), guards
+
+    def ranges(self) -> Given:
+        """That the types of the variables have values, for any size: `var x: 0..N` implies that N is not negative."""
+        several = () if self.encoder.finite else inhabited(self.spec)
+        return [self._hypothesis(ASSUMED + text, partial(self._truth_before, cond)) for text, cond in several]
+
+    def initial_values(self) -> Iterator[Obligation]:
+        """Initial values are defined and fit their types, and `init where` is defined. Steps assume the types."""
+        several = [var for var in self.spec.vars if not self._told_by_quorums(var)]
+        goals = [(f"the initial value of {var.name}", var.span, partial(self._fits_at_first, var)) for var in several]
+        if not all(is_total(self.encoder, cond) for cond in self.spec.init_where):
+            goals.append(("init where", self.spec.init_where[0].span, self._filter_is_defined))
+        for subject, span, make in goals:
+            try:
+                with self.encoder.u.collecting() as facts:
+                    goal = make()
+            except SpecError as problem:
+                self.unsupported.setdefault(EVALUATION, problem.diagnostics[0])
+                continue
+            if goal is not True:
+                given = [*self.assumptions(), *self.ranges(), ("the initial state", conj(facts))]
+                made = self._obligation("initial", None, None, given, goal, span)  # with the axioms of initial states
+                yield replace(made, kind="defined", subject=subject)
+
+    def _fits_at_first(self, var: core.Var) -> Truth:
+        e, written = self.encoder, var.init or var.choices
+        if written is None or (plain(var.type) and is_total(e, written)):
+            return True
+        value, within = e.value(written, Env({})), partial(fits, e.u, var.type)
+        return conj((defined(e, written, Env({})), within(value) if var.init else value.each("all", within)))
+
+    def _filter_is_defined(self) -> Truth:
+        env, guards = self._initial_state()
+        return implies(conj(guards), defined(self.encoder, core.Op(BOOL, "and", self.spec.init_where), env))
+
+    def _true(self, body: core.Expr, env: Env) -> Truth:
+        return conj((defined(self.encoder, body, env), self.encoder.truth(body, env)))
 
     def _claim(self, part: Part, env: Env) -> Truth:
-        return self.encoder.truth(part.body if self.encoder.finite else with_greatest(part.body), env)
+        return self.encoder.truth(with_greatest(part.body) if self.encoder.finite_sets else part.body, env)
 
     def _goal(
         self, kind: str, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
@@ -379,6 +336,9 @@ class Obligations:
                 known = self._both_sides(run, given) if part.prop.kind == "refines" else given
                 known = [*known, *self._earlier(part.prop, also)]
                 yield from self._goal("step", name, part, known, partial(self._claim, part, steps))
+                if not is_total(self.encoder, part.body):
+                    make = partial(defined, self.encoder, part.body, steps)
+                    yield from self._goal("defined", name, part, self._both_sides(run, given), make)
 
     def _earlier(self, prop: core.Property, steps: Given) -> Given:
         """Of step properties those that another names and that stand before it: so none rests on itself."""
@@ -387,7 +347,7 @@ class Obligations:
         return [one for one in steps if one[0] in labels]
 
     def _both_sides(self, run: Run, given: Given) -> Given:
-        """The hypotheses of a refinement: nothing rests on it, so it may rest on all that is known of both states."""
+        """All that is known of a step and both its states: for goals that no other proof uses."""
         steps = self._step_hypotheses(Env(self.before, run.state))
         return [*given, *self._afterwards(run.state, frozenset()), *steps]
 
@@ -425,8 +385,8 @@ class Obligations:
         e.opaque.forget_run()
         with e.u.collecting() as facts:
             found = execute(e, action, self.before)
-        for plain in found:
-            run = dataclasses.replace(plain, facts=tuple(facts))
+        for one in found:
+            run = replace(one, facts=tuple(facts))
             step = (STEP, conj((*facts, *run.conds)))
             yield run, [*self.assumptions(), *self.types(), *self.induction(), step]
 
@@ -440,13 +400,13 @@ class Obligations:
             yield self._obligation("defined", name, None, base, goal, span)
 
     def definitions(self) -> Iterator[Obligation]:
-        """Invariants, lemmas and step properties have a value in every state that satisfies the invariants."""
+        """Each conjunct of an invariant or lemma has a value wherever the others hold. It does not assume itself: what
+        the encoding makes of an undefined expression is arbitrary."""
         e, env = self.encoder, Env(self.before)
-        given = [*self.assumptions(), *self.types(), *self.induction()]
         for part in self.parts:
             if not is_total(e, part.body):
-                make = partial(defined, e, part.body, env)
-                yield from self._goal("defined", None, part, given, make)
+                given = [*self.assumptions(), *self.types(), *self.induction(frozenset({part.label}))]
+                yield from self._goal("defined", None, part, given, partial(defined, e, part.body, env))
 
     def laws(self) -> Iterator[Obligation]:
         """Laws hold for all values of their parameters."""
@@ -459,7 +419,11 @@ class Obligations:
                 partial(_all_fit, e, [(kinds[name], value) for name, value in values.items()]),
             )
             env = Env({}, None, values)
-            yield from self._goal("law", None, part, [*self.assumptions(), within], partial(self._claim, part, env))
+            yield from self._goal("law", None, part, [*self.assumptions(), within], partial(self._law, part, env))
+
+    def _law(self, part: Part, env: Env) -> Truth:
+        """A law without a value for some parameters is false."""
+        return conj((defined(self.encoder, part.body, env), self._claim(part, env)))
 
     def law_values(self, prop: core.Property) -> dict[str, Val]:
         """The parameters of a law as symbols."""
@@ -486,4 +450,7 @@ def _all_fit(e: Encoder, values: list[tuple[Type, Val]]) -> Truth:
     return conj(fits(e.u, of, value) for of, value in values)
 
 
-__all__ = ["INDUCTIVE", "Obligation", "Obligations", "Part", "conjuncts", "neg", "parts_of", "reads"]
+__all__ = [
+    "EVALUATION", "INDUCTIVE", "NAMED", "STEP", "STEPS", "Given", "Obligation", "Obligations", "Part", "conjuncts",
+    "neg", "parts_of", "reads",
+]  # fmt: skip

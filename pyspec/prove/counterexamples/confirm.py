@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 
 from pyspec.lang import core
@@ -13,11 +14,15 @@ from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import EngineDisagreement, step_of
 from pyspec.model.traces.trace import Failing, Step, Trace
 from pyspec.prove.conditions.obligations import Obligation, Obligations
-from pyspec.prove.encoding.decode import Decoder, TooLarge
+from pyspec.prove.encoding.decode import Decoder
 from pyspec.prove.encoding.execute import Run
 
 #: The first state of a counterexample that need not be reachable.
 SOME_STATE = "a state that satisfies every invariant"
+
+
+class Unconfirmed(Exception):
+    """A model of the solver is no counterexample, for a reason that is no bug of the encoding."""
 
 
 @dataclass(frozen=True)
@@ -45,6 +50,7 @@ class Confirmation:
         self, problem: Obligations, machine: Machine, run: Run | None, obligation: Obligation, target: Target
     ) -> None:
         self.problem, self.machine, self.run, self.obligation, self.target = problem, machine, run, obligation, target
+        self.error: EvaluationError | None = None  # what the confirmed counterexample ends in
 
     def confirmed(self, decoder: Decoder) -> Trace:
         """What a model says as a trace; the interpreter must agree."""
@@ -61,7 +67,7 @@ class Confirmation:
             raise EngineDisagreement(f"z3 takes {runner.name}{args!r} in {state!r}, which the interpreter does not")
         after = self._wrong_successor(runner, state, args)
         steps = (Step(None, (), state), step_of(runner, args, after))
-        failing = Failing(self._property()) if self.target.label else None
+        failing = Failing(self._property()) if self.target.label and self.error is None else None
         return Trace(steps, None, failing, self.machine.instance, SOME_STATE)
 
     def _confirmed_law(self, decoder: Decoder) -> Trace:
@@ -71,8 +77,8 @@ class Confirmation:
         values = {name: decoder.value(of, symbols[name]) for name, of in part.prop.params}
         try:
             true = evaluate(part.body, Scope({}, None, self.problem.functions, dict(values))) is True
-        except EvaluationError:
-            true = False
+        except EvaluationError as error:
+            true, self.error = False, error
         if true:
             raise EngineDisagreement(f"z3 violates {part.label} with {values!r}, the interpreter does not")
         return Trace((), None, Failing(part.prop.name, tuple(values.items())), self.machine.instance)
@@ -80,46 +86,59 @@ class Confirmation:
     def _confirmed_state(self, values: dict[str, Value]) -> Trace:
         failing = Failing(self._property())
         if self.target.kind == "initial":
-            for state in self.machine.initial():
-                if not self._holds(state.values()):
-                    return Trace((Step(None, (), state),), None, failing, self.machine.instance)
+            for state in self._initial():
+                if self._fails(state.values()):
+                    return Trace((Step(None, (), state),), None, None if self.error else failing, self.machine.instance)
             raise EngineDisagreement(f"z3 finds an initial state that violates {self.target.label}; there is none")
         self._satisfies(values)
-        return Trace((Step(None, (), self.machine.state(values)),), None, failing, self.machine.instance, SOME_STATE)
+        if not self._fails(values):
+            raise Unconfirmed  # the encoding asks for more than the language: a quantifier may stop before the error
+        return Trace((Step(None, (), self.machine.state(values)),), None, None, self.machine.instance, SOME_STATE)
+
+    def _initial(self) -> list[State]:
+        try:
+            return self.machine.initial()
+        except EvaluationError:
+            raise Unconfirmed from None  # reported by the obligations about initial values
 
     def _property(self) -> str:
         return self.target.prop
 
     def _satisfies(self, values: dict[str, Value]) -> None:
-        assumed = {part.prop.name for part in self.problem.parts}
-        for prop in self.problem.spec.properties:
-            if prop.name in assumed and not self._true(prop.body, values):
-                raise EngineDisagreement(f"z3 assumes {prop.name}, which the interpreter finds false in {values!r}")
+        scope = Scope(values, None, self.problem.functions)
+        for part in self.problem.parts:
+            assumed = (self.target.kind, self.target.label) != ("defined", part.label)
+            with suppress(EvaluationError):  # a conjunct without a value has an obligation of its own
+                if assumed and not evaluate(part.body, scope):
+                    raise EngineDisagreement(f"z3 assumes {part.label}, which is false in {values!r}")
 
-    def _true(self, body: core.Expr, values: dict[str, Value], after: dict[str, Value] | None = None) -> bool:
-        try:
-            return evaluate(body, Scope(values, after, self.problem.functions)) is True
-        except EvaluationError:
-            return self.target.kind == "defined"
-
-    def _holds(self, values: dict[str, Value], before: dict[str, Value] | None = None) -> bool:
+    def _fails(self, values: dict[str, Value], before: dict[str, Value] | None = None) -> bool:
+        """Whether the conjunct has no value, or is false where that is what the solver says."""
         part = self.obligation.part
         assert part is not None
-        if before is not None and part.prop.kind in core.STEP_KINDS:
-            return self._true(part.body, before, values)
-        return self._true(part.body, values)
+        of_step = before is not None and part.prop.kind in core.STEP_KINDS
+        state, after = (before, values) if before is not None and of_step else (values, None)
+        try:
+            true = evaluate(part.body, Scope(state, after, self.problem.functions))
+        except EvaluationError as error:
+            self.error = error
+            return True
+        return not true and self.target.kind != "defined"
 
     def _wrong_successor(self, runner: Runner, state: State, args: Args) -> State | None:
         """The successor that violates the conjunct; None for a step that ends in an evaluation error, as wanted."""
         try:
             for after in self.machine.each_run(runner, state, args):
-                if self.target.label and not self._holds(after.values(), state.values()):
+                if self.target.label and self._fails(after.values(), state.values()):
                     return after
         except EvaluationError as problem:
             if not self.target.label:
+                self.error = problem
                 return None
             if problem.kind == "capacity":  # of another run than the one that the solver means
-                raise TooLarge from None
+                raise Unconfirmed from None
             raise
+        if self.target.kind == "defined":
+            raise Unconfirmed  # as for a state
         what = f"{self.target.label or 'evaluation'} by {runner.name}{args!r} from {state!r}"
         raise EngineDisagreement(f"z3 violates {what}, the interpreter does not")

@@ -14,6 +14,7 @@ import z3
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
@@ -22,7 +23,7 @@ from pyspec.model.traces.trace import Trace
 from pyspec.prove.conditions.free import names, settled
 from pyspec.prove.conditions.obligations import NAMED, STEP, Given, Obligation, Obligations
 from pyspec.prove.conditions.solve import SLACK
-from pyspec.prove.counterexamples.confirm import Confirmation, Target
+from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
 from pyspec.prove.counterexamples.sizes import (
     Sizes,
     fewest,
@@ -45,12 +46,14 @@ from pyspec.prove.encoding.values import MapVal, SeqVal, SetVal, Val
 
 @dataclass(frozen=True)
 class Cti:
-    """A counterexample to induction: a trace of one step (of none for an initial state) of a finite instance."""
+    """A counterexample to induction: a trace of one step (of none for an initial state) of a finite instance.
+    `error` is the evaluation error that it ends in, if any."""
 
     target: Target
     sizes: Sizes
     trace: Trace
     instance: Instance
+    error: EvaluationError | None = None
 
 
 class Place:
@@ -97,6 +100,8 @@ class Place:
         """Tells the solver of steps a hypothesis, unless it is about one step only."""
         if label in (STEP, NAMED):
             return False
+        if any(label == part.label for part in self.problem.step_parts):
+            return True  # not assumed at all: it would hide the counterexamples to that step property
         if label not in self._told:
             self._told.add(label)
             self._solver.add(problem_term(self.problem, formula))
@@ -201,9 +206,9 @@ def _settled(spec: core.Spec, found: Cti) -> Cti:
 def at_place(place: Place, target: Target, sizes: Sizes, until: float) -> Cti | None:
     """A counterexample in an instance, confirmed by the interpreter; None if there is none, or not in time."""
     for run, obligation in _candidates(place, target):
-        trace = Search(place, run, obligation, target).solve(until)
-        if trace is not None:
-            return Cti(target, sizes, trace, place.made)
+        search = Search(place, run, obligation, target)
+        if (trace := search.solve(until)) is not None:
+            return Cti(target, sizes, trace, place.made, search.confirmation.error)
     return None
 
 
@@ -219,7 +224,8 @@ def _candidates(place: Place, target: Target) -> Iterator[tuple[Run | None, Obli
         return
     action = next((a for a in problem.spec.actions if a.name == target.action), None)
     if action is not None:
-        yield from problem.steps_with_runs(action, wanted, place.runs(action))
+        steps = problem.steps_with_runs(action, wanted, place.runs(action))
+        yield from ((run, one) for run, one in steps if one.kind == target.kind)
 
 
 class Search:
@@ -228,6 +234,7 @@ class Search:
     def __init__(self, place: Place, run: Run | None, obligation: Obligation, target: Target) -> None:
         self.place, self.run, self.obligation, self.target = place, run, obligation, target
         self.problem, self.machine = place.problem, place.machine
+        self.confirmation = Confirmation(self.problem, self.machine, run, obligation, target)
         self.solver: Any = None
         self._best: Any = None  # the plainest model so far
 
@@ -235,16 +242,15 @@ class Search:
         """A counterexample, if there is one; `polish`: seconds of work to make it plainer."""
         with self.place.solver(self.run, self.obligation) as self.solver:
             self._add(neg(self.obligation.goal))
-            if self.run is not None and self.obligation.kind == "step":  # no evaluation error: it is looked for apart
+            if self.run is not None and self.obligation.part is not None:  # no evaluation error: it is looked for apart
                 self._add(conj(implies(check.guard, check.cond) for check in self.run.checks))
             first = self._check(until)
             if first is None:
                 return None
             decoder = Decoder(self.problem.encoder.u, self._plainest(first, until, polish))
-        found = Confirmation(self.problem, self.machine, self.run, self.obligation, self.target)
         try:
-            return found.confirmed(decoder)
-        except TooLarge:
+            return self.confirmation.confirmed(decoder)
+        except (TooLarge, Unconfirmed):
             return None
 
     def _add(self, formula: Truth) -> None:
@@ -272,7 +278,10 @@ class Search:
 
     def _wishes(self) -> Iterator[Truth]:
         """That variables, and then their cells, are as in the first initial state."""
-        initial = self.machine.initial()
+        try:
+            initial = self.machine.initial()
+        except EvaluationError:
+            return
         if not initial or self.target.kind in ("initial", "law"):
             return
         u = self.problem.encoder.u

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 from random import Random
 
 from pyspec.lang import core
@@ -75,9 +76,12 @@ class Nearby:
 
     def _reached(self, until: float) -> Iterator[State]:
         """States of random runs."""
-        initial = self.machine.initial()
+        try:
+            initial = self.machine.initial()
+        except EvaluationError:
+            initial = []
         kept: dict[State, None] = dict.fromkeys(initial)
-        for _ in range(RUNS):
+        for _ in range(RUNS if initial else 0):
             state = self.chance.choice(initial)
             for _ in range(STEPS):
                 after = self._random_step(state)
@@ -197,7 +201,8 @@ class Nearby:
                         yield prop.name, self._cti(target, state, runner, args, after)
         except EvaluationError as wrong:
             if "" in names and wrong.kind != "capacity":  # a bound of the model
-                yield "", self._cti(Target(runner.name, "", "", "defined"), state, runner, args, None)
+                found = self._cti(Target(runner.name, "", "", "defined"), state, runner, args, None)
+                yield "", replace(found, error=wrong)
 
     def _false(self, prop: core.Property, state: State, after: State) -> str | None:
         """The label of the first conjunct that is false after the step (of it)."""

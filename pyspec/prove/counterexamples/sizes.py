@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import SpecError
@@ -91,6 +92,15 @@ def _instance(spec: core.Spec, overrides: dict[str, int], flaws: tuple[str, ...]
         return instantiate(spec, _with_few_integers(spec, model), {**wide, **unnamed}, flaws)
     except SpecError:
         return None
+
+
+def resized(spec: core.Spec, model: core.Model, values: dict[str, int], flaws: tuple[str, ...]) -> Instance | None:
+    """The instance of a model with other sizes and constants; None if the specification does not allow them."""
+    model, unnamed = _resized(model, values)
+    for block in (model, _with_few_integers(spec, model)):
+        with suppress(SpecError):
+            return instantiate(spec, block, unnamed, flaws)
+    return None
 
 
 def _resized(model: core.Model, sizes: dict[str, int]) -> tuple[core.Model, dict[str, int]]:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.walk import expressions
-from pyspec.prove.encoding.logic import Truth, conj
+from pyspec.prove.encoding.logic import Truth, conj, neg
 from pyspec.prove.encoding.structure import fits, lift
 from pyspec.prove.encoding.values import SetVal, Val
 
@@ -38,7 +40,7 @@ def constant(e: Encoder, name: str) -> Val:
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     """A quorum system: any that satisfies the assumptions about it; without such, what its kind says."""
     sort = e.spec.types[decl.quorum_of or ""]
-    if decl.quorum == "majority" and not _assumed(e.spec, decl.name):
+    if decl.quorum == "majority" and not _assumed(e.spec, decl.name) and not _listed(e.spec, decl.name):
         return majorities(e, sort)
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), decl.name)
     if not _assumed(e.spec, decl.name):
@@ -54,6 +56,36 @@ def _assumed(spec: core.Spec, name: str) -> bool:
     """Whether an assumption speaks of a constant."""
     bodies = [prop.body for prop in spec.properties if prop.kind == "assume"]
     return any(isinstance(node, core.Const) and node.name == name for body in bodies for node in expressions(body))
+
+
+def _listed(spec: core.Spec, name: str) -> bool:
+    """Whether a model or a flaw lists the quorums of a system: they need not be majorities then."""
+    blocks = (*(model.settings for model in spec.models), *(flaw.overrides for flaw in spec.flaws))
+    return any((setting.kind, setting.name) == ("const", name) for block in blocks for setting in block)
+
+
+def assume_few_byzantine(e: Encoder, state: Mapping[str, Val]) -> None:
+    """Adds the axioms that two Byzantine quorums share a correct node."""
+    for var, decl in byzantine_quorums(e.spec):
+        name = decl.name
+        text = f"less than a third of the nodes are Byzantine: any two quorums of {name} have a correct one in common"
+        e.u.axiom(f"correct {name} of {var.name}", text, partial(_share_a_correct_node, e.const(name), state[var.name]))
+
+
+def byzantine_quorums(spec: core.Spec) -> Iterator[tuple[core.Var, core.ConstDecl]]:
+    """Each set of Byzantine nodes with each Byzantine quorum system of its sort."""
+    for var in (var for var in spec.vars if var.kind == "byzantine"):
+        assert isinstance(var.type, ty.Set)
+        for decl in spec.consts:
+            if decl.quorum == "byzantine" and spec.types.get(decl.quorum_of or "") == var.type.item:
+                yield var, decl
+
+
+def _share_a_correct_node(system: SetVal, byzantine: SetVal) -> Truth:
+    def correct(p: Val, q: Val) -> Truth:
+        return p.each("exists", lambda x: conj((q.contains(x), neg(byzantine.contains(x)))))
+
+    return system.each("all", lambda p: system.each("all", lambda q: correct(p, q)))
 
 
 def majorities(e: Encoder, sort: ty.Type) -> SetVal:

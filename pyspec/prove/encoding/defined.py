@@ -13,7 +13,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.instances.bounds import item_type, narrowed
 from pyspec.model.instances.walk import nodes
 from pyspec.prove.encoding import order
-from pyspec.prove.encoding.encode import Encoder, Env, called, position
+from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
 from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import fits, plain
@@ -152,7 +152,7 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
 
     found = domain.each("exists", test)
     tested = True
-    if cond is not None and not e.finite:
+    if cond is not None and e.finite_sets:
         found = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
     if cond is not None:
         tested = _all_of(e, domain, lambda x: defined(e, cond, env.bind(expr.var, x, of)))
@@ -160,7 +160,8 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
 
 
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Truth:
-    return conj((defined(e, expr.init, env), defined(e, expr.domain, env)))
+    steps = (implies(here, defined(e, expr.body, scope)) for here, scope in iterations(e, expr, env)[0])
+    return conj((defined(e, expr.init, env), defined(e, expr.domain, env), *steps))
 
 
 def _call(e: Encoder, expr: core.Call, env: Env) -> Truth:

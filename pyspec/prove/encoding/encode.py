@@ -12,7 +12,7 @@ from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
 from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.encoding import constants, halves, order
-from pyspec.prove.encoding.greatest import last_exists, tested_both_ways
+from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, same
 from pyspec.prove.encoding.opaque import Opaque
 from pyspec.prove.encoding.repeated import Repeated
@@ -64,7 +64,9 @@ class Encoder:
         self.functions = {function.name: function for function in spec.functions}
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # by id: whether nothing in it can fail; it stays alive
-        self.both_ways = set() if finite else tested_both_ways(spec)
+        self.infinite = not finite and has_infinite_sets(spec)
+        self.finite_sets = not finite and not self.infinite  # whether `greatest` may add what finiteness implies
+        self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
         self.opaque = Opaque(self)
         self.repeated = Repeated(self)
 
@@ -283,6 +285,8 @@ def choose(
     element, which admits more than the language does."""
     item = domain.item
     ordered = isinstance(item, ty.Int | ty.Range | ty.Enum) or (isinstance(item, ty.Sort) and item.ordered)
+    if e.infinite and isinstance(item, ty.Int):  # an infinite set of integers need not have a least one
+        ordered = False
     if e.finite and not ordered:
         return _first(e, collection, env, domain, test)
     x = e.u.element(item, "chosen")
@@ -305,20 +309,21 @@ def _first(e: Encoder, collection: core.Expr, env: Env, domain: SetVal, test: Ca
     return found
 
 
-def _fold(e: Encoder, expr: core.Fold, env: Env) -> Val:
+def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth, Env]], Val]:
+    """For each element that a fold may visit, whether it does and the scope of the body; and the result."""
     acc, domain = e.value(expr.init, env), e.value(expr.domain, env)
-    of = item_type(expr.domain, env.types)
-
-    def step(x: Val, old: Val) -> Val:
-        return e.value(expr.body, env.bind(expr.acc, old).bind(expr.var, x, of))
-
     if isinstance(domain, SeqVal):
-        for at in range(e.longest(expr.domain, domain, "a fold over a sequence")):
-            acc = choice(e.u, at < domain.length, step(domain.at(at), acc), acc)
-        return acc
-    for x in e.elements(expr.domain, env, "a fold"):
-        acc = choice(e.u, domain.contains(x), step(x, acc), acc)
-    return acc
+        items = [
+            (at < domain.length, domain.at(at))
+            for at in range(e.longest(expr.domain, domain, "a fold over a sequence"))
+        ]
+    else:
+        items = [(domain.contains(x), x) for x in e.elements(expr.domain, env, "a fold")]
+    of, found = item_type(expr.domain, env.types), []
+    for here, x in items:
+        found.append((here, env.bind(expr.acc, acc).bind(expr.var, x, of)))
+        acc = choice(e.u, here, e.value(expr.body, found[-1][1]), acc)
+    return found, acc
 
 
 def _call(e: Encoder, expr: core.Call, env: Env) -> Val:
@@ -426,7 +431,7 @@ EXPRESSIONS: dict[type, Callable[..., Val]] = {
     core.SeqComp: _seq_comp,
     core.MapComp: _map_comp,
     core.Choose: _choose,
-    core.Fold: _fold,
+    core.Fold: lambda e, expr, env: iterations(e, expr, env)[1],
     core.Domain: _domain,
     core.RecordExpr: _record,
     core.CaseExpr: _case,

@@ -12,7 +12,7 @@ from typing import cast
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import expressions, locals_in, nodes
+from pyspec.model.instances.walk import bodies, expressions, locals_in, nodes, type_parts
 
 
 def with_greatest(goal: core.Expr) -> core.Expr:
@@ -94,6 +94,25 @@ def last_exists(bound: core.Quant) -> core.Expr | None:
 
 
 _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
+
+
+def has_infinite_sets(spec: core.Spec) -> bool:
+    """Whether a set with all integers in it is used as a value, and not just to bind a name or to test membership."""
+    found, harmless = set(), set()
+    for node in (node for body in bodies(spec) for node in nodes(body)):
+        if isinstance(node, core.Domain) and _is_unbounded(node.of):
+            found.add(id(node))
+        elif isinstance(node, core.Quant | core.Param | core.Any):
+            harmless.add(id(node.domain))
+        elif isinstance(node, core.Var):
+            harmless.add(id(node.choices))
+        elif isinstance(node, core.Op) and node.op == "set.in":
+            harmless.add(id(node.args[1]))
+    return bool(found - harmless)
+
+
+def _is_unbounded(of: ty.Type) -> bool:
+    return isinstance(of, ty.Int | ty.Seq | ty.Bag) or any(map(_is_unbounded, type_parts(of)))
 
 
 def _is_finite(domain: core.Expr) -> bool:

@@ -127,7 +127,8 @@ def _writes(e: Encoder, s: core.For) -> Writes:
         if isinstance(node, core.When | core.Any | core.Either | core.For | core.Assert):
             raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
     for node in assigned:
-        how = _how(s.var, node, allowed)
+        of = next(var.type for var in e.spec.vars if var.name == node.var)
+        how = None if isinstance(of, ty.Seq) else _how(s.var, node, allowed)
         if how is None or found.setdefault(node.var, how) != how:
             raise unsupported(f"a `for` loop whose iterations share {node.var}", node.span, HINT)
     _reads_its_own(e, s, found, allowed)

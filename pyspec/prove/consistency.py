@@ -1,0 +1,100 @@
+"""Checks that a proof is not vacuous: some constants satisfy the assumptions, and with them there is an initial state.
+
+The best evidence is an initial state that the evaluator computes for a concrete instance, since that does not depend on
+the encoding. The solver is asked only when no model gives one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import replace
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.source import NOWHERE
+from pyspec.lang import core
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.walk import bodies, expressions
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.conditions.parts import ASSUMED
+from pyspec.prove.counterexamples.start import Question, initial_states, instances, with_values, without_steps
+from pyspec.prove.encoding.constants import byzantine_quorums
+from pyspec.prove.encoding.reading import reads
+
+#: The evidence when only the solver has any.
+BY_SOLVER = "z3 finds such values"
+
+
+def check(spec: core.Spec, flaws: tuple[str, ...], instance: Instance | None, states: bool) -> str:
+    """The evidence that the assumptions, and the initial condition if `states` matter, can be satisfied; "" if that is
+    not known. Raises SpecError if they cannot."""
+    bare = without_steps(spec)
+    if not states:
+        bare = replace(bare, vars=(), init_where=(), functions=_pure(spec))
+    if instance is not None:
+        return _witness([("this model", replace(instance, spec=bare))], any_size=False) or _ask(bare, flaws, True)
+    return _witness(instances(bare, flaws), any_size=True) or _ask(bare, flaws, False)
+
+
+def _pure(spec: core.Spec) -> tuple[core.Function, ...]:
+    functions = {function.name: function for function in spec.functions}
+    return tuple(function for function in spec.functions if not reads(function.body, functions))
+
+
+def _witness(candidates: Iterable[tuple[str, Instance]], any_size: bool) -> str:
+    """The description of the first instance that has an initial state of the kind that the proof is about."""
+    for text, made in candidates:
+        if any_size and not all(made.sort(name).elements for name in made.spec.sorts):
+            continue
+        limited = [(var.name, made.sort(decl.quorum_of or "")) for var, decl in byzantine_quorums(made.spec)]
+        with suppress(EvaluationError):
+            for state in initial_states(made):
+                if not any_size or all(3 * _size(state[name]) < _size(sort.elements) for name, sort in limited):
+                    return text
+    return ""
+
+
+def _size(value: object) -> int:
+    assert isinstance(value, frozenset | tuple)
+    return len(value)
+
+
+def _ask(spec: core.Spec, flaws: tuple[str, ...], finite: bool) -> str:
+    """The evidence that the solver gives, confirmed by the evaluator where possible."""
+    try:
+        problem = Obligations(spec, finite=finite, flaws=flaws)
+        question = Question(problem, [*problem.start()[1], *problem.ranges()])
+    except SpecError:
+        return ""  # no encoding
+    if question.answer == "unsat":
+        raise _contradiction(problem, question.conflict())
+    if question.answer != "sat":
+        return ""
+    if finite:
+        return BY_SOLVER
+    found = _witness(with_values(spec, flaws, question.values()), any_size=True)
+    return found or (BY_SOLVER if _exact(problem) else "")
+
+
+def _exact(problem: Obligations) -> bool:
+    """Whether a model of the encoding is one of the specification. Majorities, quorums, sets of sets and `choose` are
+    over-approximated."""
+    chooses = any(isinstance(node, core.Choose) for body in bodies(problem.spec) for node in expressions(body))
+    return not chooses and not any("[" in name for name in problem.encoder.u.sorts)
+
+
+def _contradiction(problem: Obligations, labels: list[str]) -> SpecError:
+    spec, axioms = problem.spec, problem.encoder.u.axioms
+    assumptions = [prop for prop in spec.properties if f"assume {prop.name}" in labels]
+    causes = [f"assumption {prop.name}" for prop in assumptions]
+    causes += [axiom.text for name, axiom in axioms.items() if f"axiom {name}" in labels]
+    causes += [label.removeprefix(ASSUMED) for label in labels if label.startswith(ASSUMED)]
+    hint = "anything follows from a contradiction" + ("; no sort is empty in a proof" if spec.sorts else "")
+    if "the initial state" not in labels:
+        place = assumptions[-1].span if assumptions else NOWHERE
+        return error("E0884", f"the assumptions contradict each other: {'; '.join(causes)}", place, hint)
+    chosen = (var.span for var in spec.vars if var.choices is not None)
+    place = spec.init_where[0].span if spec.init_where else next(chosen, NOWHERE)
+    given = f", given: {'; '.join(causes)}" if causes else ""
+    return error("E0885", f"there is no initial state{given}", place, hint)

@@ -1,0 +1,140 @@
+"""Initial states of concrete instances, computed by the evaluator: as evidence that there are any, and as
+counterexamples to the obligations about initial values."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+import z3
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import fits
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.operators import elements
+from pyspec.model.data.values import Value
+from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.instance import Instance, choose_model
+from pyspec.model.traces.trace import Trace
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.conditions.parts import Given
+from pyspec.prove.conditions.solve import WORK
+from pyspec.prove.counterexamples.confirm import Target
+from pyspec.prove.counterexamples.induction import Cti
+from pyspec.prove.counterexamples.sizes import LARGEST, Sizes, resized
+from pyspec.prove.encoding.decode import Decoder
+from pyspec.prove.encoding.logic import neg
+from pyspec.prove.encoding.symbols import tracker
+
+#: How many combinations of initial values are tried in one instance.
+COMBINATIONS = 5_000
+
+
+def without_steps(spec: core.Spec) -> core.Spec:
+    """The constants, assumptions and initial values of a specification."""
+    assumptions = tuple(prop for prop in spec.properties if prop.kind == "assume")
+    models = tuple(
+        replace(model, settings=tuple(one for one in model.settings if one.kind not in ("limit", "view")))
+        for model in spec.models
+    )
+    return replace(spec, actions=(), properties=assumptions, refines=(), models=models)
+
+
+def initial_states(instance: Instance) -> Iterator[dict[str, Value]]:
+    """The initial states among the first combinations of initial values. Raises EvaluationError as a search would."""
+    spec = instance.spec
+    constants = Scope(functions={function.name: function for function in spec.functions})
+    for row in itertools.islice(itertools.product(*(_values(var, constants) for var in spec.vars)), COMBINATIONS):
+        state = dict(zip((var.name for var in spec.vars), row, strict=True))
+        if all(evaluate(cond, Scope(state, None, constants.functions)) for cond in spec.init_where):
+            yield state
+
+
+def _values(var: core.Var, scope: Scope) -> list[Value]:
+    written = var.init or var.choices
+    assert written is not None
+    found: Any = evaluate(written, scope)
+    try:
+        return [fits(value, var.type, var.name) for value in ((found,) if var.init else elements(found))]
+    except EvaluationError as error:
+        error.span = written.span
+        raise
+
+
+def instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[tuple[str, Instance]]:
+    """The instances of the models, then of the default model at small sizes, each with a description."""
+    for model in spec.models:
+        if (made := resized(spec, model, {}, flaws)) is not None:
+            yield f"model {model.name}", made
+    for size in range(1, LARGEST + 1) if spec.sorts else (1,):
+        yield from with_values(spec, flaws, dict.fromkeys(spec.sorts, size))
+
+
+def with_values(spec: core.Spec, flaws: tuple[str, ...], values: dict[str, int]) -> Iterator[tuple[str, Instance]]:
+    """The default model with these sizes and constants, if the specification allows them."""
+    if (made := resized(spec, choose_model(spec, None), values, flaws)) is not None:
+        yield Sizes(tuple(values.items())).text() or "the default constants", made
+
+
+class Question:
+    """Whether some hypotheses can all be true. The limit is on the solver's work, so load changes no answer."""
+
+    def __init__(self, problem: Obligations, given: Given) -> None:
+        self.problem, u = problem, problem.encoder.u
+        scalars = (one for one in problem.spec.consts if isinstance(one.type, ty.Int | ty.Range | ty.Bool))
+        self._constants = {
+            one: problem.encoder.const(one.name) for one in scalars if not one.name.startswith("budget.")
+        }
+        axioms = [(f"axiom {name}", axiom.formula) for name, axiom in u.axioms.items()]
+        self._given = [*problem.encoder.opaque.definitions(), *axioms, *given]
+        self._solver = z3.SimpleSolver(ctx=u.ctx)
+        self._solver.set("rlimit", 2 * WORK)
+        self._solver.set("core.minimize", True)
+        for number, (_, formula) in enumerate(self._given):
+            self._solver.assert_and_track(u.term(formula), tracker(number))
+        self.answer = str(self._solver.check())
+
+    def conflict(self) -> list[str]:
+        """After "unsat": the labels of hypotheses that contradict each other."""
+        names = {literal.decl().name() for literal in self._solver.unsat_core()}
+        return [label for number, (label, _) in enumerate(self._given) if tracker(number) in names]
+
+    def values(self) -> dict[str, int]:
+        """After "sat": the sizes of the sorts, and the integer and Boolean constants, in the solver's model."""
+        spec, u, model = self.problem.spec, self.problem.encoder.u, self._solver.model()
+        read, sorts = Decoder(u, model), {name: u.sort(spec.types[name]) for name in spec.sorts}
+        found = {name: len(model.get_universe(sort)) if sort in model.sorts() else 1 for name, sort in sorts.items()}
+        for decl, term in self._constants.items():
+            found[decl.name] = read.truth(term) if isinstance(decl.type, ty.Bool) else read.number(term)
+        return found
+
+
+def failing_start(spec: core.Spec, flaws: tuple[str, ...], instance: Instance | None) -> Cti | None:
+    """An instance in which the initial state cannot be evaluated: the one given, or any."""
+    for made in [instance] if instance is not None else (made for _, made in _suspects(without_steps(spec), flaws)):
+        try:
+            list(initial_states(made))
+        except EvaluationError as error:
+            return Cti(Target(None, "", "", "defined"), _sizes(made), Trace((), instance=made), made, error)
+    return None
+
+
+def _sizes(made: Instance) -> Sizes:
+    sorts = ((name, len(made.sort(name).elements or ())) for name in made.spec.sorts)
+    constants = ((name, value) for name, value in made.constants.items() if not name.startswith("budget."))
+    return Sizes((*sorts, *((name, value) for name, value in constants if isinstance(value, int))))
+
+
+def _suspects(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[tuple[str, Instance]]:
+    """The instances that the solver suggests for the obligations about initial values, then the usual ones."""
+    with suppress(SpecError):
+        problem = Obligations(spec, flaws=flaws)
+        for one in problem.initial_values():
+            question = Question(problem, [*one.hypotheses, ("the goal is false", neg(one.goal))])
+            yield from with_values(spec, flaws, question.values()) if question.answer == "sat" else ()
+    yield from instances(spec, flaws)

@@ -1,0 +1,75 @@
+"""From the results of obligations to the verdict of each property, and of the whole proof."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.source import NOWHERE
+from pyspec.lang import core
+from pyspec.prove.conditions.parts import EVALUATION, INDUCTIVE, STEPS
+from pyspec.prove.counterexamples.induction import Cti
+from pyspec.prove.dependencies import is_part, property_name, resting
+from pyspec.prove.result import Fate, ObligationResult, PropertyProof, Verdict, folded
+
+
+def of_properties(
+    spec: core.Spec,
+    results: Sequence[ObligationResult],
+    ctis: Mapping[str, Cti],
+    unsupported: Mapping[str, Diagnostic],
+    complete: bool,
+) -> list[PropertyProof]:
+    """The verdict of each property, then that of evaluation if it has obligations. `complete` says whether all
+    obligations were made."""
+    sound = resting(results)
+
+    def verdict(prop: core.Property | None) -> PropertyProof:
+        key = prop.name if prop is not None else EVALUATION
+        own, cti, problem = tuple(one for one in results if one.prop == key), ctis.get(key), unsupported.get(key)
+        if not own and complete and problem is None:
+            own = (folded(key),)
+        weak = {label for one in own for label in one.core if is_part(label) and label not in sound}
+        fate = _fate(own, cti, problem, complete, bool(weak))
+        others = sorted(label for label in weak if property_name(label) != key or not key)
+        return PropertyProof(
+            key or "evaluation",
+            prop.kind if prop is not None else "defined",
+            fate,
+            own,
+            cti if fate == "refuted" else None,
+            fate == "undecided" and any(one.status == "refuted" for one in own),
+            tuple(label or "evaluation" for label in others or sorted(weak)) if fate == "depends" else (),
+            problem,
+            prop.span if prop is not None else NOWHERE,
+        )
+
+    found = [verdict(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "law")]
+    evaluated = not complete or EVALUATION in unsupported or any(one.prop == EVALUATION for one in results)
+    return [*found, verdict(None)] if evaluated else found
+
+
+def _fate(
+    results: Sequence[ObligationResult], cti: Cti | None, problem: Diagnostic | None, complete: bool, depends: bool
+) -> Fate:
+    if problem is not None:
+        return "unsupported"
+    if any(one.status != "proved" for one in results):
+        return "undecided" if cti is None else "refuted"
+    if not complete:
+        return "undecided"
+    return "depends" if depends else "proved"
+
+
+def of_proof(properties: Iterable[PropertyProof], *, any_size: bool, satisfiable: bool) -> Verdict:
+    """The verdict of a proof. It is undecided unless the assumptions are known to be `satisfiable`."""
+    fates = {prop.fate for prop in properties}
+    if "refuted" in fates:
+        return "refuted"
+    if "undecided" in fates or "depends" in fates:
+        return "undecided"
+    if "unsupported" in fates:
+        return "unsupported"
+    if not satisfiable:
+        return "undecided"
+    return "proved" if any_size else "inductive"
