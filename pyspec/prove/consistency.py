@@ -64,7 +64,7 @@ def _ask(spec: core.Spec, flaws: tuple[str, ...], finite: bool) -> str:
     """The evidence that the solver gives, confirmed by the evaluator where possible."""
     try:
         problem = Obligations(spec, finite=finite, flaws=flaws)
-        question = Question(problem, [*problem.start()[1], *problem.ranges()])
+        question = Question(problem, problem.start()[1])
     except SpecError:
         return ""  # no encoding
     if question.answer == "unsat":

@@ -234,7 +234,7 @@ class Obligations:
         with self.encoder.u.collecting() as facts:
             env, guards = self._initial_state()
             guards += [self.encoder.truth(cond, env) for cond in self.spec.init_where]
-            return env, [("the initial state", conj((*facts, *guards))), *self.assumptions()]
+            return env, [("the initial state", conj((*facts, *guards))), *self.assumptions(), *self.ranges()]
 
     def _initial_state(self) -> tuple[Env, list[Truth]]:
         """Any combination of initial values, before `init where` has filtered them."""

@@ -99,7 +99,7 @@ class Encoder:
 
     def longest(self, expr: core.Expr, value: SeqVal, what: str) -> int:
         """The greatest length that a sequence may have (finite setting, or if it is known)."""
-        if value.most is None:
+        if value.most is None or value.most > ENUMERABLE:
             raise (too_large if self.finite else unsupported)(what, expr.span, _HINTS.get(what, _HINTS["a fold"]))
         return value.most
 

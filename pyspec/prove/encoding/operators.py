@@ -360,7 +360,7 @@ STRICT: dict[str, Callable[..., Val]] = {
     "set.flatten": _flatten,
     "bag.in": _bag_in,
     "bag.count": lambda e, expr, a, x: a.count(x),
-    "bag.add": lambda e, expr, a, b: BagVal(a.item, lambda x: add(a.count(x), b.count(x))),
+    "bag.add": lambda e, expr, a, b: BagVal(joined_item(a, b), lambda x: add(a.count(x), b.count(x))),
     "bag.diff": _bag_diff,
     "bag.support": lambda e, expr, a: e.u.predicate(a.item, lambda x: a.count(x) > 0),
     "seq.in": lambda e, expr, x, a: sequence_items(e, a).contains(x),

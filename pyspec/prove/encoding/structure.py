@@ -79,7 +79,7 @@ def _seqs(u: Universe, a: SeqVal, b: SeqVal) -> Truth:
 
 
 def _bags(u: Universe, a: BagVal, b: BagVal) -> Truth:
-    return u.quantify("all", a.item, lambda x: same(a.count(x), b.count(x)))
+    return u.quantify("all", joined_item(a, b), lambda x: same(a.count(x), b.count(x)))
 
 
 _EQUAL: dict[type, Callable[..., Truth]] = {
@@ -166,8 +166,8 @@ def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
     return SetVal(item, contains, each, u.picker(item, contains), root=root, touched=touched)
 
 
-def joined_item(a: SetVal, b: SetVal) -> ty.Type:
-    """The type of the elements of either of two sets."""
+def joined_item(a: SetVal | BagVal, b: SetVal | BagVal) -> ty.Type:
+    """The type of the elements of either of two sets or bags."""
     return a.item if a.item == b.item else value_type(a.item)
 
 
@@ -188,7 +188,7 @@ def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
 
 
 def _choose_bag(u: Universe, cond: Truth, a: BagVal, b: BagVal) -> BagVal:
-    return BagVal(a.item, lambda x: ite(cond, a.count(x), b.count(x)))
+    return BagVal(joined_item(a, b), lambda x: ite(cond, a.count(x), b.count(x)))
 
 
 _CHOICE: dict[type, Callable[..., Val]] = {
@@ -244,7 +244,7 @@ def _fits_bag(u: Universe, of: ty.Bag, value: BagVal) -> Truth:
     def counted(x: Val) -> Truth:
         return conj((value.count(x) >= 0, implies(value.count(x) > 0, fits(u, of.item, x))))
 
-    return conj((u.quantify("all", of.item, counted), _room(u, of, value.count)))
+    return conj((u.quantify("all", value.item, counted), _room(u, of, value.count)))
 
 
 def _fits_map(u: Universe, of: ty.Map, value: MapVal) -> Truth:
@@ -258,6 +258,7 @@ def _fits_sum(u: Universe, of: ty.Union, value: Sum) -> Truth:
 
 _FITS: dict[type, Callable[..., Truth]] = {
     ty.Range: _fits_range,
+    ty.Sort: lambda u, of, value: of.elements != (),
     ty.Option: lambda u, of, value: implies(value.defined, fits(u, of.item, value.value)),
     ty.Record: lambda u, of, value: conj(fits(u, k, x) for (_, k), x in zip(of.fields, value.items, strict=True)),
     ty.Tuple: lambda u, of, value: conj(fits(u, k, x) for k, x in zip(of.items, value.items, strict=True)),
@@ -282,6 +283,8 @@ def plain(of: ty.Type) -> bool:
     """Whether every value of the sorts that stand for a type is a value of it: nothing to ask."""
     if isinstance(of, ty.Range | ty.Seq | ty.Bag):
         return False
+    if isinstance(of, ty.Sort):
+        return of.elements != ()
     if isinstance(of, ty.Option | ty.Set):
         return plain(of.item) and (isinstance(of, ty.Option) or of.capacity is None)
     if isinstance(of, ty.Map):

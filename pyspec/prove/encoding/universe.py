@@ -83,7 +83,8 @@ class Universe:
         if isinstance(of, ty.Enum):
             return self._enumeration(of.name, of.members)
         if isinstance(of, ty.Sort):
-            return self._enumeration(of.name, of.elements or ()) if self.finite else self._declared(of.name)
+            # A sort of z3 cannot be empty. An empty one gets a member that does not fit its type.
+            return self._enumeration(of.name, of.elements or ("",)) if self.finite else self._declared(of.name)
         return self._declared(kind_name(of))
 
     def _declared(self, name: str) -> Term:
