@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rich.console import Console
@@ -33,7 +34,9 @@ ENDS = {
 
 def suggest_file(path: str, asked: Asked, max_seconds: float, told: Callable[[str], None]) -> Report:
     """The report of a search for lemmas."""
+    from pyspec.lang.modules.link import read
     from pyspec.prove.engine import Options as ProofOptions
+    from pyspec.prove.lemmas.pasted import confirmed
     from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.suggest import Options, suggest
 
@@ -46,7 +49,7 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, told: Callable[[st
         return report | {"reason": reason, "exit_code": exits.FAILED, "seconds": 0.0, "rounds": 0}
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
     left = max(1.0, max_seconds - (time.monotonic() - began))
-    found = suggest(spec, _explore, Options(left, proof), told)
+    found = confirmed(read(Path(path)), spec, suggest(spec, _explore, Options(left, proof), told), proof)
     return report | {
         "status": found.status,
         "reason": found.reason,

@@ -1,0 +1,40 @@
+"""Checks suggested lemmas in the form in which a user pastes them: as text at the end of the file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.source import Source
+from pyspec.lang import core, load
+from pyspec.prove import engine
+from pyspec.prove.lemmas.spell import lemma_line
+from pyspec.prove.suggest import Suggestions
+
+
+def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
+    """The suggestions whose text parses. They stay "inductive" only if the file with that text is proved."""
+    lemmas = found.lemmas
+    if (whole := _pasted(source, spec, lemmas)) is None:
+        lemmas = tuple(one for one in lemmas if _pasted(source, spec, [one]) is not None)
+        whole = _pasted(source, spec, lemmas)
+    if found.status != "inductive" or whole is None:
+        return replace(found, lemmas=lemmas, status="partial" if lemmas else "nothing")
+    asked = tuple(prop for prop in whole.properties if prop.kind not in ("refines", "law"))
+    proof = engine.prove(replace(whole, properties=asked), (), replace(options, cti_seconds=0.0))
+    left = [p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")]
+    if proof.satisfiable and not left:
+        return replace(found, lemmas=lemmas, proof=proof)
+    unproved = ", ".join(left) or "whether there is an initial state"
+    reason = f"with the lemmas as printed the prover leaves open: {unproved}"
+    kept = tuple(one for one in lemmas if one.name not in left)
+    return replace(found, status="partial" if kept else "nothing", lemmas=kept, proof=proof, reason=reason)
+
+
+def _pasted(source: Source, spec: core.Spec, lemmas: Iterable[core.Property]) -> core.Spec | None:
+    text = "\n".join((source.text, *(lemma_line(spec, one) for one in lemmas), ""))
+    try:
+        return load(Source(source.file, text))
+    except SpecError:
+        return None
