@@ -22,7 +22,9 @@ from pyspec.lang import core
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import DEFINITION, property_of
 from pyspec.prove.conditions.obligations import STEP, Obligation, Obligations
+from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.encoding.logic import Truth
+from pyspec.prove.encoding.symbols import FIELD, name_of
 
 #: How an arc comes about if not by a function.
 EXISTS = "exists"
@@ -203,9 +205,9 @@ class _Walk:
         if kind == z3.Z3_OP_UNINTERPRETED:
             if not _is_finite(node.sort()):
                 varied = (arg.sort() for arg in node.children() if self._depends(arg, scope))
-                by = EXISTS if _FRESH in node.decl().name() else node.decl().name()
+                by = EXISTS if _FRESH in name_of(node.decl().name()) else name_of(node.decl().name())
                 self._arcs({sort_name(sort) for sort in varied if not _is_finite(sort)}, node.sort(), by)
-            name, _, of = node.decl().name().partition(":")
+            name, _, of = name_of(node.decl().name()).partition(":")
             if name in ("index", "at") and node.num_args() == 1:
                 self.found.positions.add(of)
         elif kind in _ARITHMETIC and not all(map(z3.is_int_value, node.children())):
@@ -254,7 +256,7 @@ def _children(node: Any, positive: bool | None) -> list[tuple[Any, bool | None]]
 
 
 def _is_position(node: Any) -> bool:
-    return bool(z3.is_app(node) and node.num_args() == 1 and node.decl().name().startswith("index:"))
+    return bool(z3.is_app(node) and node.num_args() == 1 and name_of(node.decl().name()).startswith("index:"))
 
 
 def _is_finite(sort: Any) -> bool:
@@ -263,13 +265,13 @@ def _is_finite(sort: Any) -> bool:
 
 def sort_name(sort: Any) -> str:
     """A sort as a specification calls it."""
-    return "int" if sort.kind() == z3.Z3_INT_SORT else str(sort.name())
+    return "int" if sort.kind() == z3.Z3_INT_SORT else name_of(sort.name())
 
 
 def _symbols(node: Any) -> set[str]:
     if not z3.is_app(node):
         return set()
-    own = {node.decl().name()} if node.decl().kind() == z3.Z3_OP_UNINTERPRETED else set()
+    own = {name_of(node.decl().name())} if node.decl().kind() == z3.Z3_OP_UNINTERPRETED else set()
     return own.union(*map(_symbols, node.children()))
 
 
@@ -309,7 +311,7 @@ def _turned(way: tuple[str, ...]) -> tuple[str, ...]:
 def _places(spec: core.Spec, one: Obligation, axioms: Mapping[str, str]) -> Callable[[str], Place]:
     """What the hypotheses of an obligation were made from, by their labels; "" is its negated goal."""
     props = {prop.name: Place(f"{prop.kind} {prop.name}", prop.span.line) for prop in spec.properties}
-    own = Place("the initial state") if one.action is None else _action(spec, one.action)
+    own = Place(one.subject or "the initial state") if one.action is None else _action(spec, one.action)
     goal = props[one.part.prop.name] if one.part else own
     fixed = {STEP: own, "the initial state": own, "what the conjunct names": goal}
     told = "the evaluation of" if one.kind == "defined" else "the negation of"
@@ -322,6 +324,8 @@ def _places(spec: core.Spec, one: Obligation, axioms: Mapping[str, str]) -> Call
     functions = {f"{f.name}()": Place(f"def {f.name}", f.span.line) for f in spec.functions}
 
     def place(label: str) -> Place:
+        if label.startswith(ASSUMED):
+            return Place(f"the assumption that {label.removeprefix(ASSUMED)}")
         if label.startswith(DEFINITION):
             return functions[label.removeprefix(DEFINITION).rstrip("'")]
         return fixed[label] if label in fixed else props[property_of(label)]
@@ -340,7 +344,7 @@ _STARTS = {"index": "index of {}", "at": "the element of {} at an index", "in": 
 
 def spelled(symbol: str) -> str:
     """A symbol as a specification would say it."""
-    name = re.sub(r"~\d+", "", symbol).partition("/")[0].replace("@", "[...]")
+    name = re.sub(r"~\d+", "", symbol).partition("/")[0].replace("@", "[...]").replace(FIELD, ".")
     start, colon, rest = name.partition(":")
     if colon and start in _STARTS:
         return _STARTS[start].format(spelled(rest))
