@@ -170,9 +170,10 @@ def test_flaws_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name
     assert looks_red(agree("merge 1.json 2.json", case.code, case.place)) == bool(case.code)
 
 
-@pytest.mark.parametrize("name", ["holds", "invariant", "type"])
-def test_the_merge_of_proofs(agree: Any, pyspec_command: Any, name: str) -> None:
+@pytest.mark.parametrize("name", ["holds", "invariant", "type", "module_property"])
+def test_prove_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name: str) -> None:
     CASES[name].write(Path())
+    agree("prove . --no-search", CASES[name].code, CASES[name].place)
     done = pyspec_command("prove . --no-search --json --shard 1/1")
     Path("1.json").write_text(done.out)
     assert done.code == CASES[name].code

@@ -17,6 +17,7 @@ from pyspec.base.source import Span
 from pyspec.cli.commands.check import spec_files
 from pyspec.cli.output import diagnostics, exits, table
 from pyspec.cli.output.console import count, duration, make_console
+from pyspec.cli.output.outcomes import RunResult, of_proof
 from pyspec.cli.output.report import Report, of_errors
 from pyspec.cli.reports.explaining import explain_file
 from pyspec.cli.reports.explaining import tell as tell_fragment
@@ -25,9 +26,10 @@ from pyspec.cli.reports.suggesting import suggest_file
 from pyspec.cli.reports.suggesting import tell as tell_lemmas
 from pyspec.cli.running import options, shards
 from pyspec.cli.running.isolated import apart
+from pyspec.cli.running.reporting import ReportingCommand, Reports
 
 
-@click.command("prove")
+@click.command("prove", cls=ReportingCommand)
 @options.specs_argument()
 @click.option("--any-size", is_flag=True, help="Prove for any number of nodes (the default without -m).")
 @options.model_options()
@@ -52,6 +54,7 @@ def command(
     max_seconds: float | None,
     explain: bool,
     as_json: bool,
+    ci: Reports,
     shard: shards.Shard | None,
     **asked: Any,
 ) -> int:
@@ -91,16 +94,17 @@ def command(
         reports.append(report)
         if not as_json:
             _teller(report)(console, report)
-    code = exits.worst(report["exit_code"] for report in reports)
+    result = RunResult(tuple(one for report in reports for one in of_proof(report)))
+    ci.write(result)
     if as_json and shard:
-        print(shard.report("prove", paths, (request.decides(), suggest, explain), results=reports, exit_code=code))
+        print(shard.report("prove", paths, (request.decides(), suggest, explain), results=reports, **result.to_json()))
     elif as_json:
         single = len(paths) == 1 and not Path(specs[0]).is_dir()
-        print(json.dumps(reports[0] if single else {"results": reports, "exit_code": code}))
+        print(json.dumps({**(reports[0] if single else {"results": reports}), **result.to_json()}))
     elif len(reports) > 1 and not suggest and not explain:
         console.print()
         table.show(console, [_row(report) for report in reports], COLUMNS)
-    return code
+    return result.exit_code
 
 
 def show(reports: Sequence[Report]) -> None:

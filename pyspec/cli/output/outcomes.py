@@ -293,16 +293,21 @@ def of_proof(report: Json) -> list[Outcome]:
     if report.get("verdict") == "error":
         return of_errors(report, suite)
     found = [_of_claim(report, suite, one) for one in report.get("properties", ())]
+    if report.get("verdict") == "undecided" and report.get("satisfiable", True) is None:
+        problem = "it is not known whether the assumptions and the initial condition can be satisfied"
+        found.append(Outcome("", suite, "assumptions", problem, code="proof", severity=exits.BUDGET))
     whole = RunResult(tuple(found)).at_least(report["exit_code"], suite)
     return [replace(one, file=one.file or report["file"], spec=report["file"]) for one in whole.outcomes]
 
 
 def _of_claim(report: Json, suite: str, found: Json) -> Outcome:
-    passed = replace(_at(report, suite, found["name"], found), code="proof")
+    error = found.get("error")
+    passed = replace(_at(report, suite, found["name"], error or found), code="proof")
     if found["verdict"] == "proved":
         return passed
     severity = exits.FAILED if found["verdict"] in ("false", "not inductive") else exits.BUDGET
     problem = f"{found['kind']} {found['name']} is not proved: {found['verdict']}"
+    problem += f" ({error['code']} {error['message']})" if error else ""
     return _with_trace(replace(passed, problem=problem, severity=severity), found["trace"])
 
 

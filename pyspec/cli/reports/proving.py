@@ -12,7 +12,7 @@ from rich.text import Text
 from pyspec.base.diagnostics import SpecError
 from pyspec.cli.output import diagnostics, exits
 from pyspec.cli.output.console import duration, make_console, plain, plural
-from pyspec.cli.output.report import Report, of_trace
+from pyspec.cli.output.report import Report, of_trace, place
 from pyspec.cli.reports import needed
 from pyspec.cli.reports.falsifying import break_line, mark_false, search_model, violated
 from pyspec.cli.running import cache
@@ -236,7 +236,7 @@ def _property(prop: PropertyProof) -> Report:
         "reachable": "",
         "problem": diagnostics.to_json(prop.problem) if prop.problem else None,
         "error": diagnostics.to_json(diagnostic_of(prop.cti.error)) if prop.cti and prop.cti.error else None,
-        "line": prop.span.line,
+        **place(prop.span),
     }
 
 
