@@ -173,8 +173,8 @@ def _clocks(seconds: float, until: float) -> Iterator[float]:
         yield min(seconds, until - began)
     now = time.monotonic()
     share = (time.process_time() - worked) / max(now - began, seconds)
-    if began + seconds <= now < until and 0.1 < share < 0.7:
-        yield min(seconds / share, until - now)
+    if began + seconds <= now < until and share < 0.7:
+        yield min(seconds / max(share, 0.02), until - now)
 
 
 def _try(
