@@ -104,9 +104,9 @@ class Symbolic:
 
     def layers(self) -> Iterator[Found]:
         with self.u.collecting() as facts:
-            state, guards = self.problem._initial_state()
-            guards += [self.e.truth(cond, Env(state)) for cond in self.problem.spec.init_where]
-        self.path += [*facts, *guards]
+            first, given = self.problem.start()
+        state = first.state
+        self.path += [*facts, *(formula for _, formula in given)]
         for depth in range(1, DEPTH + 2):
             yield self._found(state, runs := self._runs(state))
             state = self._step(runs, depth)

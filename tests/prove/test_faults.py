@@ -36,13 +36,13 @@ def test_who_says_nothing_of_crashes_has_none_and_is_told() -> None:
 @pytest.mark.parametrize("budget", ["crashes <= 1", "Server.crashes <= 1"])
 def test_where_a_model_grants_crashes_the_proof_is_about_them(budget: str) -> None:
     result = _prove(more=f"model faulty:\n    Server = 2\n    {budget}\n")
-    assert (result.verdict, result.axioms) == ("refuted", ())
+    assert (result.verdict, result.axioms) == ("refuted", ("Server has at least one element",))
     cti = result.properties[0].cti
     assert cti is not None and cti.target.action == "crash"
 
 
 def test_a_stable_field_speaks_of_crashes() -> None:
-    assert _prove("stable ").axioms == ()
+    assert _prove("stable ").axioms == ("Server has at least one element",)
     assert _prove(more="").verdict == "proved"
     other = SPEC.replace("KEPT ", "").replace("    action take", "    stable seen: bool = false\n    action take")
     assert prove(load_text(other), options=Options(seconds=2, cti_seconds=5, threads=1)).verdict == "refuted"

@@ -6,6 +6,7 @@ So no name of a specification can be a word of SMT-LIB, a built-in of a solver, 
 
 from __future__ import annotations
 
+import re
 from typing import Literal
 from urllib.parse import quote, unquote
 
@@ -24,7 +25,7 @@ def symbol(kind: Kind, name: str) -> str:
 
 def name_of(symbol: str) -> str:
     """The encoder's name for a symbol, as `z3` gives it or as it stands in a script."""
-    return unquote(symbol.strip("|")[2:])
+    return unquote(re.sub("^[smf]_", "", symbol.strip("|")))
 
 
 def tracker(number: int) -> str:

@@ -24,7 +24,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
-from pyspec.prove.counterexamples.confirm import Confirmation, Target
+from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.encoding.decode import Decoder, TooLarge
@@ -238,7 +238,7 @@ class Induction:
         found = Confirmation(self.problem, self.machine, step.run, goal.obligation, target)
         try:
             trace = found.confirmed(Decoder(self.problem.encoder.u, step.solver.model()))
-        except TooLarge:
+        except (TooLarge, Unconfirmed):
             return None
         return Cti(target, self.sizes, trace, self.instance)
 
