@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from pyspec.conform.transactions.clients import real_time, session_order
-from pyspec.conform.transactions.cycles import inferred_cycle, named_cycles
-from pyspec.conform.transactions.dependencies import MOST_OF_A_KIND, Anomaly, Dependency, Observed
+from pyspec.conform.transactions.cycles import named_cycles
+from pyspec.conform.transactions.dependencies import Anomaly, Dependency, Findings, Observed
 from pyspec.conform.transactions.history import Transaction, Transactions, bad, show
-from pyspec.conform.transactions.initial import initial_values
+from pyspec.conform.transactions.inferred import inferred_cycle
+from pyspec.conform.transactions.initial import Initial
 from pyspec.conform.transactions.levels import LEVELS, NAMES, WEAKER, Level
 from pyspec.conform.transactions.lists import observe_lists
-from pyspec.conform.transactions.order import Search
+from pyspec.conform.transactions.order import Forced, OutOfTime, Search
 from pyspec.conform.transactions.points import Points
 from pyspec.conform.transactions.registers import observe_registers
-from pyspec.conform.transactions.sessions import Sessions
-from pyspec.conform.transactions.writers import Writers, report_lost_updates
+from pyspec.conform.transactions.sessions import check_session
+from pyspec.conform.transactions.visible import Visible
+from pyspec.conform.transactions.writers import Writers, report_lost_updates, took_effect
 
 
 @dataclass
@@ -34,36 +38,41 @@ class Verdict:
 
 
 class Checker:
-    """One history, looked at once, for any number of levels. `initial` is what registers hold before the first write.
+    """Checks one history against any number of levels. Raises SpecError if the history cannot be checked.
 
-    Raises SpecError where the history cannot be judged.
+    `initial` is the value of all registers before the first write, or a mapping from keys to their values.
     """
 
     def __init__(self, history: Transactions, initial: Any = None) -> None:
         self.history = history
-        self.observed = _observe(history, initial)
-        taking_part = {one for d in self.observed.dependencies for one in (d.before, d.after)}
-        self._took_effect = [
-            one for one in history.all if one.committed or (one.outcome == "info" and one.id in taking_part)
-        ]
+        stated = Initial(initial)
+        self._lists, self._registers = _kinds(history, stated)
+        self._writers = Writers(history, stated, self._lists)
+        self._happened = took_effect(history, self._lists)
+
+    @cached_property
+    def observed(self) -> Observed:
+        """The dependencies and anomalies that the reads show."""
+        return self._observe(dirty_reads=False)
 
     def check(self, level: str, max_seconds: float = 60.0) -> Verdict:
         """Whether the history satisfies a level or session guarantee."""
         if level not in NAMES:
             raise ValueError(f"there is no isolation level {level!r}, only {', '.join(NAMES)}")
         if level not in LEVELS:
-            return self._session(level)
+            return self._session(level, max_seconds)
         rules = LEVELS[level]
-        dependencies = [*self.observed.dependencies, *self._clients(rules)]
-        seen = [one for name in sorted(rules.forbidden) for one in self.observed.anomalies.get(name, ())]
-        counts = {name: number for name, number in self.observed.counts.items() if name in rules.forbidden}
+        observed = self.observed if rules.inferring else self._observe(dirty_reads=True)
+        dependencies = [*observed.dependencies, *self._clients(rules)]
+        seen = [one for name in sorted(rules.forbidden) for one in observed.anomalies.get(name, ())]
+        counts = {name: number for name, number in observed.counts.items() if name in rules.forbidden}
         points = Points(rules, len(self.history.all))
-        open_keys = self.observed.open if rules.inferring else []
+        open_keys = observed.open if rules.inferring else []
         search = Search(points, dependencies, open_keys, self._wish(points), time.monotonic() + max_seconds)
         decision = search.decide()
         if decision.holds is False:
             cycles = named_cycles(rules, len(self.history.all), dependencies)
-            seen = [*(cycles or self._inferred(rules, [*dependencies, *decision.forced], max_seconds)), *seen]
+            seen = [*(cycles or self._inferred(rules, dependencies, decision.forced, max_seconds)), *seen]
         if seen:
             return Verdict(level, "violated", seen, counts)
         return Verdict(level, "holds" if decision.holds else "unknown", why=decision.why)
@@ -84,25 +93,46 @@ class Checker:
                 todo += WEAKER[level]
         return [one for one in found if not any(one in _all_weaker(other) for other in found)]
 
-    def _inferred(self, rules: Level, dependencies: list[Dependency], max_seconds: float) -> list[Anomaly]:
-        """What a history shows whose reads alone have no cycle: the anomaly of the weakest level that it violates."""
+    def _observe(self, dirty_reads: bool) -> Observed:
+        found = Observed()
+        happened = {one.id for one in self.history.all if one.committed} if dirty_reads else self._happened
+        observe_lists(found, self.history, self._writers, self._lists, happened, dirty_reads)
+        observe_registers(found, self.history, self._writers, self._registers, self._happened)
+        report_lost_updates(found, self.history)
+        return found
+
+    def _inferred(
+        self, rules: Level, known: list[Dependency], forced: list[Forced], max_seconds: float
+    ) -> list[Anomaly]:
+        """For a history whose reads alone show no cycle: the anomaly of the weakest level that it violates."""
         for weaker in [level for level in LEVELS if level in _all_weaker(rules.name)]:
             found = self.check(weaker, max_seconds)
-            cycles = [one for one in found.anomalies if one.cycle or one.name == "no-order"]
+            cycles = [one for one in found.anomalies if one.cycle or one.name.startswith("no-order")]
             if cycles:
                 return cycles
-        return [inferred_cycle(rules, len(self.history.all), dependencies)]
+        return [inferred_cycle(Points(rules, len(self.history.all)), known, forced)]
 
-    def _session(self, guarantee: str) -> Verdict:
-        found = list(Sessions(self.observed, self.history.all).violations(guarantee))
-        counts = {guarantee: len(found)} if found else {}
-        return Verdict(guarantee, "violated" if found else "holds", found[:MOST_OF_A_KIND], counts)
+    @cached_property
+    def _visible(self) -> Visible:
+        return Visible(self.history, self._writers, self._lists)
+
+    def _session(self, guarantee: str, max_seconds: float) -> Verdict:
+        try:
+            found, verdict = check_session(self._visible, guarantee, time.monotonic() + max_seconds), "holds"
+        except OutOfTime:
+            found, verdict = Findings(), "unknown"
+        parts = (found, self._visible.anomalies)
+        seen = [one for part in parts for kept in part.anomalies.values() for one in kept]
+        if seen:
+            return Verdict(guarantee, "violated", seen, dict(Counter(found.counts) + Counter(parts[1].counts)))
+        return Verdict(guarantee, verdict, why="time ran out" if verdict == "unknown" else "")
 
     def _clients(self, level: Level) -> Iterable[Dependency]:
+        happened = [one for one in self.history.all if one.id in self._happened]
         if "so" in level.kinds:
-            yield from session_order(self._took_effect)
+            yield from session_order(happened)
         if "rt" in level.kinds:
-            yield from real_time(self._took_effect)
+            yield from real_time(happened)
 
     def _wish(self, points: Points) -> list[float]:
         """When each point probably was: starts at calls, commits at returns."""
@@ -124,35 +154,23 @@ def _all_weaker(level: str) -> set[str]:
     return found
 
 
-def _observe(history: Transactions, initial: Any) -> Observed:
-    """All that the reads of a history tell."""
-    found = Observed()
-    lists, registers = _kinds(history)
-    first, notes = initial_values(history, registers) if initial is None else ({}, [])
-    history.notes += notes
-    writers = Writers(history, initial, first)
-    observe_lists(found, history, writers, lists)
-    observe_registers(found, history, writers, registers)
-    report_lost_updates(found, history)
-    return found
-
-
-def _kinds(history: Transactions) -> tuple[set[Any], set[Any]]:
-    """The keys that are lists, and those that are registers."""
+def _kinds(history: Transactions, initial: Initial) -> tuple[set[Any], set[Any]]:
+    """The keys that are lists, and those that are registers: a key is a list if something is appended to it."""
     appended: dict[Any, Transaction] = {}
     written: dict[Any, Transaction] = {}
     read: dict[Any, bool] = {}
     for transaction in history.all:
         for step in transaction.steps:
-            if step.f == "r":
-                read[step.key] = read.get(step.key, False) or isinstance(step.value, tuple)
-            else:
+            if step.f != "r":
                 (appended if step.f == "append" else written).setdefault(step.key, transaction)
-    for key in appended.keys() & written.keys():
-        raise bad(
-            history.file,
-            written[key].line,
-            f"key {show(key)} is a register here and a list in line {appended[key].line}",
-        )
-    lists = set(appended) | {key for key, is_list in read.items() if is_list and key not in written}
+            elif transaction.committed:
+                read[step.key] = read.get(step.key, False) or step.value == ()
+    for key, transaction in appended.items():
+        if key in written:
+            message = f"key {show(key)} is a register here and a list in line {transaction.line}"
+            raise bad(history.file, written[key].line, message)
+        if isinstance(initial.of(key), tuple) and initial.of(key):
+            message = f"key {show(key)} is a list, and lists begin empty"
+            raise bad(history.file, transaction.line, message, "append the initial elements in a first transaction")
+    lists = set(appended) | {key for key, empty in read.items() if empty and key not in written and not initial.of(key)}
     return lists, (set(written) | set(read)) - lists

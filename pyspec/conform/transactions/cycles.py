@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import deque
 from collections.abc import Iterable
 from itertools import pairwise
@@ -60,21 +59,6 @@ def named_cycles(level: Level, transactions: int, dependencies: Iterable[Depende
     return list(found.values())
 
 
-_SEVERITY: Final = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
-
-
-def inferred_cycle(level: Level, transactions: int, dependencies: Iterable[Dependency]) -> Anomaly:
-    """A cycle of which some dependencies only follow from the level itself: that of a history that satisfies all weaker
-    levels. So its name is no worse than what those allow, whatever orders of versions the level has led to."""
-    cycle = shortest(Points(level, transactions), list(dependencies))
-    if not cycle:
-        return Anomaly("no-order", f"no order of the versions is one that {level.name} allows", ())
-    mildest = "G1c" if "rw" not in level.kinds else "G-single" if level.snapshots else "G2-item"
-    base, suffix, _ = re.split("(-process|-realtime|$)", name_of(cycle), maxsplit=1)
-    name = max(base, mildest, key=_SEVERITY.index) + suffix
-    return Anomaly(name, "", tuple(one.before for one in cycle), cycle)
-
-
 def shortest(points: Points, dependencies: list[Dependency]) -> tuple[Dependency, ...]:
     """A cycle with few dependencies; empty if there is none."""
     edges: dict[tuple[int, int], Dependency] = {}
@@ -87,7 +71,7 @@ def shortest(points: Points, dependencies: list[Dependency]) -> tuple[Dependency
     for members in sorted(components(after), key=len):
         inside = set(members)
         for start in sorted(members):
-            path, used = _through(start, after, inside, len(best))
+            path, used = cycle_through(start, after, inside, len(best))
             steps -= used
             if path:
                 best = path
@@ -128,7 +112,7 @@ def with_one_read(dependencies: list[Dependency], transactions: int) -> tuple[De
     return ()
 
 
-def _through(start: int, after: Successors, inside: set[int], most: int) -> tuple[list[int], int]:
+def cycle_through(start: int, after: Successors, inside: set[int], most: int = 0) -> tuple[list[int], int]:
     """The shortest cycle through a point that is shorter than `most` (if given), and the number of edges looked at."""
     came: dict[int, int] = {start: -1}
     depth = {start: 1}

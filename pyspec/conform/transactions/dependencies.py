@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 KINDS: Final = ("ww", "wr", "rw", "so", "rt")
-INITIAL: Final = ("initial",)
+INITIAL: Final = object()
 """The version that a key has before any transaction wrote it."""
 MOST_OF_A_KIND: Final = 10
 """Anomalies of one name that are kept; the others are counted."""
@@ -32,6 +32,17 @@ class Dependency:
     new: Any = None
     #: Whether the order of the versions follows from what transactions read and then wrote, not from a read alone.
     inferred: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Premise:
+    """Why the search put the version of `writer` before that of `overwriter`: the dependencies of `path` lead from
+    `writer` to `overwriter`, or to a transaction that read the version of `overwriter`."""
+
+    key: Any
+    writer: int
+    overwriter: int
+    path: tuple[Dependency, ...]
 
 
 @dataclass(slots=True)
@@ -52,48 +63,32 @@ class Anomaly:
     transactions: tuple[int, ...]
     #: For a cycle: the dependencies, each from one transaction of it to the next.
     cycle: tuple[Dependency, ...] = ()
-
-
-class Versions:
-    """What is known of the order of one key's versions."""
-
-    def __init__(self, chain: tuple[Any, ...] = ()) -> None:
-        self._place = {version: place for place, version in enumerate((INITIAL, *chain))}
-        self._later: dict[Any, set[Any]] = defaultdict(set)
-
-    def link(self, old: Any, new: Any) -> None:
-        """`old` comes before `new`."""
-        self._later[old].add(new)
-
-    def precedes(self, old: Any, new: Any) -> bool:
-        """Whether `old` is known to come before `new`."""
-        if old == new or new == INITIAL:
-            return False
-        if old == INITIAL:
-            return True
-        if old in self._place:  # what no read shows comes after all that reads show
-            return self._place[old] < self._place.get(new, len(self._place))
-        seen, todo = {old}, [old]
-        while todo:
-            for one in self._later.get(todo.pop(), ()):
-                if one == new:
-                    return True
-                if one not in seen:
-                    seen.add(one)
-                    todo.append(one)
-        return False
+    #: For a cycle with dependencies that the search inferred: what they follow from.
+    premises: tuple[Premise, ...] = ()
 
 
 @dataclass
-class Observed:
-    """What the reads of a history tell without any search."""
+class Findings:
+    """Anomalies by name: the first few of each, and how many there are."""
+
+    anomalies: dict[str, list[Anomaly]] = field(default_factory=dict)
+    counts: dict[str, int] = field(default_factory=dict)
+
+    def report(self, name: str, message: str, *transactions: int) -> None:
+        """Adds an anomaly that a message explains."""
+        self.counts[name] = self.counts.get(name, 0) + 1
+        kept = self.anomalies.setdefault(name, [])
+        if len(kept) < MOST_OF_A_KIND:
+            kept.append(Anomaly(name, message, transactions))
+
+
+@dataclass
+class Observed(Findings):
+    """What the reads of a history show without any search."""
 
     dependencies: list[Dependency] = field(default_factory=list)
     open: list[Open] = field(default_factory=list)
-    anomalies: dict[str, list[Anomaly]] = field(default_factory=dict)
-    counts: dict[str, int] = field(default_factory=dict)
-    #: key -> its versions; transaction -> key -> the version that it read from others, or wrote last
-    versions: dict[Any, Versions] = field(default_factory=dict)
+    #: transaction -> key -> the version that it read from others, or wrote last
     reads: dict[int, dict[Any, Any]] = field(default_factory=lambda: defaultdict(dict))
     writes: dict[int, dict[Any, Any]] = field(default_factory=lambda: defaultdict(dict))
     #: key and version -> the transaction that wrote it
@@ -103,10 +98,3 @@ class Observed:
         """One more dependency, unless a transaction would depend on itself."""
         if before != after:
             self.dependencies.append(Dependency(kind, before, after, key, old, new, inferred))
-
-    def report(self, name: str, message: str, *transactions: int) -> None:
-        """One more anomaly that needs no cycle."""
-        self.counts[name] = self.counts.get(name, 0) + 1
-        kept = self.anomalies.setdefault(name, [])
-        if len(kept) < MOST_OF_A_KIND:
-            kept.append(Anomaly(name, message, transactions))

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from enum import Enum
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
-from pyspec.conform.operations import FOREVER, Recording
-from pyspec.conform.operations.events import SIMPLE
+from pyspec.conform.operations import FOREVER, Call, Recording
 
 NAMES: Final = {
     "append": "append", ":append": "append",
@@ -25,6 +25,18 @@ NAMES: Final = {
 
 _MOST_SHOWN: Final = 12
 """Elements of a list that are shown whole."""
+_MOST_STEPS_SHOWN: Final = 100
+_SIMPLE: Final = frozenset({int, str, float, type(None)})
+
+
+class Truth(Enum):
+    """A truth value of a history. Python's own are equal to 0 and 1, which a database tells apart from them."""
+
+    FALSE = False
+    TRUE = True
+
+    def __str__(self) -> str:
+        return self.name.lower()
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +71,9 @@ class Transaction:
         return self.outcome == "ok"
 
     def __str__(self) -> str:
-        return "[" + ", ".join(map(str, self.steps)) + "]"
+        more = len(self.steps) - _MOST_STEPS_SHOWN
+        shown = ", ".join(map(str, self.steps[:_MOST_STEPS_SHOWN]))
+        return f"[{shown}, ... {more:,} more]" if more > 0 else f"[{shown}]"
 
 
 @dataclass
@@ -83,8 +97,10 @@ def show(value: Any) -> str:
 
 def plain(value: Any) -> Any:
     """A value that can be compared and looked up."""
-    if type(value) in SIMPLE or (type(value) is tuple and SIMPLE.issuperset(map(type, value))):
+    if type(value) in _SIMPLE or (type(value) is tuple and _SIMPLE.issuperset(map(type, value))):
         return value
+    if isinstance(value, bool):
+        return Truth(value)
     if isinstance(value, (list, tuple)):
         return tuple(map(plain, value))
     if isinstance(value, (set, frozenset)):
@@ -94,8 +110,8 @@ def plain(value: Any) -> Any:
     return value
 
 
-def steps(value: Any, file: str, line: int) -> tuple[Step, ...]:
-    """The steps of a transaction, as a history has them."""
+def steps(value: Any, file: str, line: int, keys: dict[str, Any] | None = None) -> tuple[Step, ...]:
+    """The steps of a transaction. `keys` collects the first spelling of each key, so that 5 and "5" are one key."""
     if not isinstance(value, (list, tuple)):
         raise bad(file, line, f"a transaction is a list of steps [f, key, value], not {show(value)}")
     if value and not isinstance(value[0], (list, tuple)):  # one step without its brackets
@@ -107,24 +123,36 @@ def steps(value: Any, file: str, line: int) -> tuple[Step, ...]:
             raise bad(
                 file, line, f"{show(step)} is no step of a transaction", "steps are append, w (write) and r (read)"
             )
-        found.append(Step(name, plain(step[1]), plain(step[2]) if len(step) == 3 else None))
+        key = plain(step[1])
+        if keys is not None and isinstance(key, int | str):
+            key = keys.setdefault(str(key), key)
+        found.append(Step(name, key, plain(step[2]) if len(step) == 3 else None))
     return tuple(found)
 
 
 def transactions(recording: Recording) -> Transactions:
     """The transactions that clients called. Raises SpecError at a call that is none."""
+    if not recording.calls:
+        raise error("E0828", "the history has no transaction", Span(recording.file))
     found = Transactions(recording.file, notes=list(recording.notes))
+    keys: dict[str, Any] = {}
     for call in recording.calls:
         line = call.line if call.end_line is None else call.end_line
-        told = call.returned if call.outcome == "ok" and call.returned is not None else call.value
+        value = call.returned if call.outcome == "ok" and call.returned is not None else call.value
+        made = steps(value, recording.file, line, keys)
+        if _lacks_results(call) and any(step.f == "r" for step in made):
+            message = "this transaction committed, but its line does not say what it read"
+            raise bad(recording.file, line, message, "repeat the steps in `value`, with their results")
         alone = call.end_line == call.line and call.end == call.start  # a return whose call the history lacks
-        found.all.append(
-            Transaction(
-                len(found.all), call.process, line, call.outcome, steps(told, recording.file, line),
-                -1 if alone else call.start, None if call.end == FOREVER else call.end,
-            )
-        )  # fmt: skip
+        start, end = -1 if alone else call.start, None if call.end == FOREVER else call.end
+        found.all.append(Transaction(len(found.all), call.process, line, call.outcome, made, start, end))
+    if not any(one.committed for one in found.all):
+        found.notes.append("no transaction committed, so there is no read to check")
     return found
+
+
+def _lacks_results(call: Call) -> bool:
+    return call.outcome == "ok" and call.returned is None and call.end_fields is not call.fields
 
 
 def bad(file: str, line: int, message: str, hint: str | None = None) -> Exception:

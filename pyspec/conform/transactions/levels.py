@@ -10,9 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-_READ_COMMITTED = frozenset(
-    {"duplicate-elements", "incompatible-order", "garbage-read", "dirty-update", "G1a", "G1b", "future-read"}
-)
+_READ_UNCOMMITTED = frozenset({"duplicate-elements", "incompatible-order", "garbage-read"})
+_READ_COMMITTED = _READ_UNCOMMITTED | {"dirty-update", "G1a", "G1b", "future-read"}
 _ATOMIC = _READ_COMMITTED | {"internal", "lost-update"}
 
 
@@ -28,10 +27,15 @@ class Level:
     #: Whether orders of versions that only follow from what a transaction read and then wrote are believed.
     inferring: bool = True
 
+    @property
+    def suffix(self) -> str:
+        """The ending of the names of anomalies that this level forbids and no weaker one."""
+        return "-realtime" if "rt" in self.kinds else "-process" if "so" in self.kinds else ""
+
 
 _ALL = ("ww", "wr", "rw")
 _LEVELS = (
-    Level("read-uncommitted", ("ww",), frozenset({"duplicate-elements"}), inferring=False),
+    Level("read-uncommitted", ("ww",), _READ_UNCOMMITTED, inferring=False),
     Level("read-committed", ("ww", "wr"), _READ_COMMITTED),
     Level("snapshot-isolation", _ALL, _ATOMIC, snapshots=True),
     Level("serializable", _ALL, _ATOMIC),

@@ -10,9 +10,9 @@ from collections import defaultdict
 from itertools import pairwise
 from typing import Any
 
-from pyspec.conform.transactions.dependencies import INITIAL, Observed, Open, Versions
+from pyspec.conform.transactions.dependencies import INITIAL, Observed, Open
 from pyspec.conform.transactions.history import Transaction, Transactions, show
-from pyspec.conform.transactions.writers import Writers, check_source, report_intermediate
+from pyspec.conform.transactions.writers import Writers, check_source, describe_read, is_list_value, report_intermediate
 
 
 class _Key:
@@ -25,68 +25,87 @@ class _Key:
         #: (who, what it read from others): only reads that come before own appends
         self.reads: list[tuple[Transaction, tuple[Any, ...]]] = []
         self.all_reads: list[tuple[Transaction, tuple[Any, ...]]] = []
-        #: reads that differ from what the transaction had seen before
+        #: the other reads, unless the transaction's earlier steps explain them
         self.changed: list[tuple[Transaction, tuple[Any, ...]]] = []
 
 
-def observe_lists(found: Observed, history: Transactions, writers: Writers, keys: set[Any]) -> None:
-    """Enter what the lists of a history tell."""
-    lists = {key: _Key(key) for key in keys}
+def observe_lists(
+    found: Observed, history: Transactions, writers: Writers, keys: set[Any], happened: set[int], dirty_reads: bool
+) -> None:
+    """Enters what the lists of a history show. `dirty_reads`: elements that may never have committed are ignored."""
+    lists = {step.key: _Key(step.key) for one in history.all for step in one.steps if step.key in keys}
     for transaction in history.all:
         if transaction.committed:
-            _own_steps(found, transaction, lists)
+            _own_steps(found, writers, transaction, lists, dirty_reads)
     for one in lists.values():
         _sources(found, writers, one)
-    happened = {t.id for t in history.all if t.committed} | _seen(lists, writers)
     unseen = _unseen(history, lists, happened)
     for one in lists.values():
         _order(found, writers, one, unseen[one.key])
 
 
-def _own_steps(found: Observed, transaction: Transaction, lists: dict[Any, _Key]) -> None:
-    """Collect reads, each held against what the transaction itself did before."""
-    known: dict[Any, tuple[Any, ...]] = {}  # key -> the whole list
-    added: dict[Any, tuple[Any, ...]] = {}  # key -> own elements at the end of a list that was not read yet
+def _own_steps(
+    found: Observed, writers: Writers, transaction: Transaction, lists: dict[Any, _Key], dirty_reads: bool
+) -> None:
+    """Collects the reads of a transaction, and checks each against its earlier steps."""
+    known: dict[Any, tuple[Any, ...]] = {}  # key -> its last read
+    added: dict[Any, list[Any]] = defaultdict(list)  # key -> what was appended since
+    appends = {step.key for step in transaction.steps if step.f == "append"}
     for place, step in enumerate(transaction.steps):
         if step.key not in lists:
             continue
         if step.f == "append":
-            if step.key in known:
-                known[step.key] += (step.value,)
-            else:
-                added[step.key] = (*added.get(step.key, ()), step.value)
+            added[step.key].append(step.value)
             continue
-        value = tuple(step.value) if isinstance(step.value, tuple) else ()
-        _hold(found, transaction, place, value, known.get(step.key), added.get(step.key, ()))
+        if not is_list_value(found, transaction, step.key, step.value):
+            continue
+        value = step.value or ()
+        if dirty_reads and len(set(value)) == len(value):  # an element twice is an anomaly whoever wrote it
+            value = tuple(one for one in value if _is_final(writers, step.key, one))
+        own = tuple(added.pop(step.key, ()))
+        expected = known[step.key] + own if step.key in known else None
+        ahead = _appended_later(writers, transaction, place, value) if step.key in appends else []
+        _check_own(found, transaction, step.key, value, ahead, expected, own)
+        one = lists[step.key]
         if value != known.get(step.key):
-            one = lists[step.key]
             one.all_reads.append((transaction, value))
-            if step.key in known:
-                one.changed.append((transaction, value))
-            elif step.key not in added:
+            if expected is None and not own:
                 one.reads.append((transaction, value))
+            elif value != expected:
+                one.changed.append((transaction, value))
             if len(value) > len(one.longest):
                 one.longest, one.shown_by = value, transaction
         known[step.key] = value
 
 
-def _hold(
-    found: Observed, transaction: Transaction, place: int, value: tuple[Any, ...],
-    known: tuple[Any, ...] | None, added: tuple[Any, ...],
+def _is_final(writers: Writers, key: Any, element: Any) -> bool:
+    """Whether no rollback can have removed an element."""
+    write = writers.of(key, element)
+    return write is None or write.transaction.committed
+
+
+def _appended_later(writers: Writers, transaction: Transaction, place: int, value: tuple[Any, ...]) -> list[Any]:
+    key = transaction.steps[place].key
+    return [
+        element
+        for element in value
+        if (write := writers.of(key, element)) is not None and write.transaction is transaction and write.place > place
+    ]
+
+
+def _check_own(
+    found: Observed, transaction: Transaction, key: Any, value: tuple[Any, ...],
+    ahead: list[Any], expected: tuple[Any, ...] | None, own: tuple[Any, ...],
 ) -> None:  # fmt: skip
-    step = transaction.steps[place]
-    later = {s.value for s in transaction.steps[place + 1 :] if s.f == "append" and s.key == step.key}
-    ahead = [element for element in value if element in later] if later else []
     if ahead:
         name, why = "future-read", f"appended {show(ahead[0])} only later"
-    elif known is not None and value != known:
-        name, why = "internal", f"what it had seen and done there before makes {show(known)}"
-    elif known is None and added and value[-len(added) :] != added:
-        name, why = "internal", f"what it had appended there before makes [... {' '.join(map(show, added))}]"
+    elif expected is not None and value != expected:
+        name, why = "internal", f"what it had seen and done there before makes {show(expected)}"
+    elif expected is None and own and value[-len(own) :] != own:
+        name, why = "internal", f"what it had appended there before makes [... {show(own)[1:]}"
     else:
         return
-    said = f"{transaction} (line {transaction.line}) read {show(value)} from key {show(step.key)}"
-    found.report(name, f"{said}, but {why}", transaction.id)
+    found.report(name, f"{describe_read(transaction, key, value)}, but {why}", transaction.id)
 
 
 def _sources(found: Observed, writers: Writers, one: _Key) -> None:
@@ -100,7 +119,7 @@ def _sources(found: Observed, writers: Writers, one: _Key) -> None:
                 f"(line {one.shown_by.line}) read {show(one.longest)}",
                 reader.id, one.shown_by.id,
             )  # fmt: skip
-        elif reader is not one.shown_by:
+        elif value is not one.longest:
             continue  # what a shorter prefix shows is shown by the longest one
         if len(set(value)) < len(value):
             found.report(
@@ -125,11 +144,11 @@ def _parts(found: Observed, writers: Writers, one: _Key, reader: Transaction, va
         if writer.outcome == "fail":
             aborted = writer
             continue
-        own = [step.value for step in writer.steps if step.f == "append" and step.key == one.key]
-        missed = [other for other in own[: own.index(element)] if place.get(other, at) >= at]
+        missed = [writer.steps[write.previous].value] if write.previous is not None else []
+        missed = [other for other in missed if place.get(other, at) >= at]
         if not missed and aborted is None:
             continue
-        said = f"{reader} (line {reader.line}) read {show(value)} from key {show(one.key)}"
+        said = describe_read(reader, one.key, value)
         if missed:
             why = f"but {writer} (line {writer.line}) appended {show(missed[0])} before {show(element)}"
             found.report("incompatible-order", f"{said}, {why}", reader.id, writer.id)
@@ -137,17 +156,6 @@ def _parts(found: Observed, writers: Writers, one: _Key, reader: Transaction, va
             why = f"{writer} (line {writer.line}) appended to what {aborted} (line {aborted.line}) had left"
             found.report("dirty-update", f"{said}: {why}, which was aborted", writer.id, aborted.id)
             aborted = None
-
-
-def _seen(lists: dict[Any, _Key], writers: Writers) -> set[int]:
-    """Transactions of unknown outcome whose elements are read: they took effect."""
-    seen = set()
-    for one in lists.values():
-        for element in one.longest:
-            write = writers.of(one.key, element)
-            if write is not None and write.transaction.outcome == "info":
-                seen.add(write.transaction.id)
-    return seen
 
 
 def _unseen(history: Transactions, lists: dict[Any, _Key], happened: set[int]) -> dict[Any, list[tuple[int, Any]]]:
@@ -169,7 +177,6 @@ def _order(found: Observed, writers: Writers, one: _Key, unseen: list[tuple[int,
     key = one.key
     chain = [(element, write.transaction.id) for element in dict.fromkeys(one.longest)
              if (write := writers.of(key, element)) is not None and write.transaction.outcome != "fail"]  # fmt: skip
-    found.versions[key] = Versions(tuple(element for element, _ in chain))
     for element, who in [*chain, *((element, who) for who, element in unseen)]:
         found.writes[who][key] = element
         found.writers[key, element] = who

@@ -23,17 +23,26 @@ MOST_POINTS = 30_000
 """Step 2 keeps a set of earlier points for each point: some 100 MB at this size."""
 
 
+@dataclass(frozen=True, slots=True)
+class Forced:
+    """A dependency that step 2 found: the version of `writer` comes before that of `dependency.after`."""
+
+    dependency: Dependency
+    key: Open
+    writer: int
+
+
 @dataclass
 class Decision:
     """`holds` is None if time or size did not suffice. `forced` are the dependencies that step 2 found."""
 
     holds: bool | None
-    forced: list[Dependency] = field(default_factory=list)
+    forced: list[Forced] = field(default_factory=list)
     why: str = ""
 
 
-class _OutOfTime(Exception):
-    pass
+class OutOfTime(Exception):
+    """The time limit of a check has passed."""
 
 
 class Search:
@@ -47,37 +56,38 @@ class Search:
         self.wish = wish
         self.until = until
         self.after = points.graph(known)
-        self.forced: list[Dependency] = []
+        self.forced: list[Forced] = []
 
     def decide(self) -> Decision:
         """The answer."""
         if sort(self.after, self.wish) is None:
             return Decision(False)
-        if self._witness(self.after) is None:
-            return Decision(True)
-        if len(self.after) > MOST_POINTS:
-            return Decision(
-                None, why=f"the order of some versions is open, and more than {MOST_POINTS:,} points are too many"
-            )
         try:
-            return Decision(self._search(self.after, root=True), self.forced)
-        except _OutOfTime:
+            if self._witness(self.after) is None:
+                return Decision(True)
+            if len(self.after) > MOST_POINTS:
+                why = f"the order of some versions is open, and more than {MOST_POINTS:,} points are too many"
+                return Decision(None, why=why)
+            return Decision(self._search(), self.forced)
+        except OutOfTime:
             return Decision(None, self.forced, "time ran out")
 
-    def _search(self, after: Successors, root: bool = False) -> bool:
-        """Whether some order closes no cycle; `after` is changed."""
-        if not self._saturate(after, root):
-            return False
-        pair = self._witness(after)
-        if pair is None:
-            return True
-        key, first, second = pair
-        for before, behind in ((first, second), (second, first)):
-            branch = [set(targets) for targets in after]
-            self._put(branch, key, before, behind)
-            if self._search(branch):
-                return True
-        return False
+    def _search(self) -> bool:
+        """Whether some order closes no cycle. Depth first, with a stack: there may be thousands of choices."""
+        after, root = self.after, True
+        untried: list[tuple[Successors, Open, int, int]] = []
+        while True:
+            if self._saturate(after, root):
+                pair = self._witness(after)
+                if pair is None:
+                    return True
+                key, first, second = pair
+                untried += [(after, key, second, first), (after, key, first, second)]
+            if not untried:
+                return False
+            parent, key, before, behind = untried.pop()
+            after, root = [set(targets) for targets in parent], False
+            self._put(after, key, before, behind)
 
     def _put(self, after: Successors, key: Open, before: int, behind: int) -> None:
         """Enter that one writer's version comes before another's."""
@@ -95,7 +105,7 @@ class Search:
     def _witness(self, after: Successors) -> tuple[Open, int, int] | None:
         """None if the order of a topological sort closes no cycle; else two neighbours in it that stand in the way."""
         if time.monotonic() > self.until:
-            raise _OutOfTime
+            raise OutOfTime
         order = sort(after, self.wish)
         assert order is not None
         place = [0] * len(after)
@@ -122,7 +132,7 @@ class Search:
         """Enter what holds in every order; False if that closes a cycle."""
         while True:
             if time.monotonic() > self.until:
-                raise _OutOfTime
+                raise OutOfTime
             order = sort(after, self.wish)
             if order is None:
                 return False
@@ -130,14 +140,14 @@ class Search:
             new = [found for key in self.open for found in self._forced(key, place, earlier)]
             if not new:
                 return True
-            for kind, before, behind, key in new:
-                start, end = self.points.edge(kind, before, behind)
+            for one in new:
+                start, end = self.points.edge(one.dependency.kind, one.dependency.before, one.dependency.after)
                 after[start].add(end)
-                if root:
-                    self.forced.append(Dependency(kind, before, behind, key, inferred=True))
+            if root:
+                self.forced += new
 
-    def _forced(self, key: Open, place: list[int], earlier: list[int]) -> Iterable[tuple[str, int, int, object]]:
-        """(kind, before, after, key) of dependencies that one key's readers force."""
+    def _forced(self, key: Open, place: list[int], earlier: list[int]) -> Iterable[Forced]:
+        """The dependencies that one key's readers force."""
         start, commit = self.points.start, self.points.commit
         at = {place[commit(who)]: who for who in key.writers}
         writers = sum(1 << where for where in at)
@@ -153,7 +163,7 @@ class Search:
                 for kind, a, b in self._between(key, who, behind):
                     first, second = self.points.edge(kind, a, b)
                     if not earlier[second] >> place[first] & 1:
-                        yield kind, a, b, key.key
+                        yield Forced(Dependency(kind, a, b, key.key, inferred=True), key, who)
 
 
 def _ancestors(after: Successors, order: list[int]) -> tuple[list[int], list[int]]:

@@ -9,17 +9,18 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
-from pyspec.conform.transactions.dependencies import INITIAL, Observed, Open, Versions
-from pyspec.conform.transactions.history import Step, Transaction, Transactions, show
-from pyspec.conform.transactions.writers import Writers, check_source, report_intermediate
+from pyspec.conform.transactions.dependencies import INITIAL, Observed, Open
+from pyspec.conform.transactions.history import Transaction, Transactions, show
+from pyspec.conform.transactions.writers import Writers, check_source, describe_read, report_intermediate
 
 
-def observe_registers(found: Observed, history: Transactions, writers: Writers, keys: set[Any]) -> None:
+def observe_registers(
+    found: Observed, history: Transactions, writers: Writers, keys: set[Any], happened: set[int]
+) -> None:
     """Enter what the registers of a history tell."""
-    happened = {t.id for t in history.all if t.committed}
     for transaction in history.all:
         if transaction.committed:
-            _reads(found, writers, transaction, keys, happened)
+            _reads(found, writers, transaction, keys)
     written: dict[Any, list[int]] = defaultdict(list)
     for transaction in history.all:
         if transaction.id in happened:
@@ -36,11 +37,11 @@ def observe_registers(found: Observed, history: Transactions, writers: Writers, 
         for key, version in reads.items():
             if key in keys:
                 readers[key, version].append(who)
-    for key in keys:
+    for key in written:
         _order(found, key, written[key], readers)
 
 
-def _reads(found: Observed, writers: Writers, transaction: Transaction, keys: set[Any], happened: set[int]) -> None:
+def _reads(found: Observed, writers: Writers, transaction: Transaction, keys: set[Any]) -> None:
     state: dict[Any, Any] = {}
     for place, step in enumerate(transaction.steps):
         if step.key not in keys:
@@ -49,24 +50,22 @@ def _reads(found: Observed, writers: Writers, transaction: Transaction, keys: se
             state[step.key] = step.value
             continue
         first = step.key not in state
-        later = transaction.steps[place + 1 :]
-        if any(one.f == "w" and one.value == step.value and one.key == step.key for one in later):
-            found.report("future-read", f"{_said(transaction, step)}, but wrote it only later", transaction.id)
+        write = writers.of(step.key, step.value)
+        if write is not None and write.transaction is transaction and write.place > place:
+            found.report(
+                "future-read",
+                f"{describe_read(transaction, step.key, step.value)}, but wrote it only later",
+                transaction.id,
+            )
         elif not first and state[step.key] != step.value:
             had = f"after it had seen or written {show(state[step.key])} there"
-            found.report("internal", f"{_said(transaction, step)} {had}", transaction.id)
+            found.report("internal", f"{describe_read(transaction, step.key, step.value)} {had}", transaction.id)
         if first or state[step.key] != step.value:
-            _source(found, writers, transaction, step.key, step.value, happened, first)
+            _source(found, writers, transaction, step.key, step.value, first)
         state[step.key] = step.value
 
 
-def _said(transaction: Transaction, step: Step) -> str:
-    return f"{transaction} (line {transaction.line}) read {show(step.value)} from key {show(step.key)}"
-
-
-def _source(
-    found: Observed, writers: Writers, reader: Transaction, key: Any, value: Any, happened: set[int], first: bool
-) -> None:
+def _source(found: Observed, writers: Writers, reader: Transaction, key: Any, value: Any, first: bool) -> None:
     """Enters who wrote what was read; only the `first` read of a key tells what its transaction knew of it."""
     if writers.is_initial(key, value):
         if first:
@@ -77,7 +76,6 @@ def _source(
         return
     if write.transaction is reader:
         return
-    happened.add(write.transaction.id)
     report_intermediate(found, write, reader, key, value)
     if first:
         found.reads[reader.id][key] = value if write.last else _last(write.transaction, key)
@@ -90,7 +88,6 @@ def _last(transaction: Transaction, key: Any) -> Any:
 
 
 def _order(found: Observed, key: Any, written: list[int], readers: dict[tuple[Any, Any], list[int]]) -> None:
-    versions = found.versions[key] = Versions()
     for reader in readers[key, INITIAL]:
         for writer in written:
             found.depend("rw", reader, writer, key, INITIAL, found.writes[writer][key])
@@ -98,7 +95,6 @@ def _order(found: Observed, key: Any, written: list[int], readers: dict[tuple[An
         old, new = found.reads.get(writer, {}).get(key, INITIAL), found.writes[writer][key]
         if old == INITIAL:
             continue
-        versions.link(old, new)
         found.depend("ww", found.writers[key, old], writer, key, old, new, inferred=True)
         for reader in readers[key, old]:
             found.depend("rw", reader, writer, key, old, new, inferred=True)

@@ -17,7 +17,7 @@ MEANINGS = {
     "lost-update": "lost update: several transactions read one version and each replaced it",
     "internal": "a transaction did not see what it had read or written itself",
     "future-read": "a transaction read what it wrote only later",
-    "garbage-read": "a value was read that nobody wrote",
+    "garbage-read": "a value was read that nobody wrote (if a register held it at the start, state it with --initial)",
     "incompatible-order": "what reads show of a list has no order",
     "dirty-update": "dirty update: a transaction built on what another one wrote that was aborted",
     "duplicate-elements": "one append is there twice",
@@ -33,6 +33,7 @@ _IN_TIME = {
     "G-single": "stale read: a transaction missed what {} puts before it",
     "G-nonadjacent": "long fork: what readers saw in different orders contradicts {}",
     "G2-item": "what each transaction missed contradicts {}",
+    "no-order": "every order of the writes that explains all reads contradicts {}",
 }
 """Cycles that need the order of a process, or of real time."""
 _MOST = 3
@@ -65,14 +66,17 @@ def meaning(name: str) -> str:
 def explain(history: Transactions, anomaly: Anomaly) -> list[str]:
     """One anomaly: its transactions, and why each comes before the next."""
     if not anomaly.cycle:
-        return [anomaly.message]
-    names: dict[int, str] = {}
-    for one in anomaly.cycle:
-        names.setdefault(one.before, f"T{len(names) + 1}")
+        return anomaly.message.split("\n")
+    names = {who: f"T{number}" for number, who in enumerate(dict.fromkeys(anomaly.transactions), 1)}
     lines = [f"{name} = {history.all[who]} (line {history.all[who].line})" for who, name in names.items()]
     for number, one in enumerate(anomaly.cycle):
         end = ": a contradiction" if number == len(anomaly.cycle) - 1 else ""
         lines.append(f"{names[one.before]} before {names[one.after]}: {reason(one, names)}{end}")
+    for premise in anomaly.premises:
+        a, b, last = names[premise.writer], names[premise.overwriter], names[premise.path[-1].after]
+        reader = "" if last == b else f"{last} read the version of {b}, and "
+        lines.append(f"{b} wrote key {show(premise.key)} later than {a}, because {reader}{a} comes before {last}:")
+        lines += [f"  {names[one.before]} before {names[one.after]}: {reason(one, names)}" for one in premise.path]
     return lines
 
 

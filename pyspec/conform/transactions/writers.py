@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
 from dataclasses import dataclass
 from typing import Any
 
-from pyspec.conform.transactions.dependencies import INITIAL, Observed
+from pyspec.conform.transactions.dependencies import INITIAL, Findings, Observed
 from pyspec.conform.transactions.history import Transaction, Transactions, bad, show
+from pyspec.conform.transactions.initial import Initial
 
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """One write of a transaction; `last` unless the transaction wrote the key again."""
+    """One write of a transaction. `place` is its index among the steps, and `previous` that of the transaction's write
+    to the key before it. `last` is true unless the transaction wrote the key again."""
 
     transaction: Transaction
+    place: int
+    previous: int | None
     last: bool
 
 
@@ -22,18 +26,21 @@ class Writers:
     """All writes of a history by key and value. Raises SpecError where two transactions wrote the same value to a key:
     then no read tells which of them it saw."""
 
-    def __init__(self, history: Transactions, initial: Any, first: Mapping[Any, Any]) -> None:
-        self.initial = initial
-        self.first = first
+    def __init__(self, history: Transactions, initial: Initial, lists: set[Any]) -> None:
+        self._initial = initial
+        self._lists = lists
         self._writes: dict[tuple[Any, Any], Write] = {}
         for transaction in history.all:
             last = {step.key: place for place, step in enumerate(transaction.steps) if step.f != "r"}
+            previous: dict[Any, int] = {}
             for place, step in enumerate(transaction.steps):
                 if step.f != "r":
-                    self._enter(history.file, step.key, step.value, Write(transaction, last[step.key] == place))
+                    write = Write(transaction, place, previous.get(step.key), last[step.key] == place)
+                    self._enter(history.file, step.key, step.value, write)
+                    previous[step.key] = place
 
     def _enter(self, file: str, key: Any, value: Any, write: Write) -> None:
-        if value == self.initial and write.transaction.outcome != "fail":
+        if key not in self._lists and self.is_initial(key, value) and write.transaction.outcome != "fail":
             raise bad(
                 file, write.transaction.line, f"{show(value)} is written to key {show(key)}, which also begins with it",
                 "reads tell who wrote a value only if each value is written to a key once",
@@ -55,17 +62,44 @@ class Writers:
 
     def is_initial(self, key: Any, value: Any) -> bool:
         """Whether a read of this value saw a register before its first write."""
-        return bool(value == self.first.get(key, self.initial))
+        return bool(value == self._initial.of(key))
+
+
+def took_effect(history: Transactions, lists: set[Any]) -> set[int]:
+    """The transactions that committed, and the indeterminate ones of which some write was read."""
+    read: dict[Any, set[Any]] = defaultdict(set)
+    unsure = [one for one in history.all if one.outcome == "info"]
+    committed = [one for one in history.all if one.committed]
+    for transaction in committed if unsure else ():
+        for step in transaction.steps:
+            if step.f == "r":
+                is_list = step.key in lists and isinstance(step.value, tuple)
+                read[step.key].update(step.value if is_list else (step.value,))
+    seen = [one for one in unsure if any(step.f != "r" and step.value in read[step.key] for step in one.steps)]
+    return {one.id for one in committed + seen}
+
+
+def describe_read(reader: Transaction, key: Any, value: Any) -> str:
+    """A read as messages show it."""
+    return f"{reader} (line {reader.line}) read {show(value)} from key {show(key)}"
+
+
+def is_list_value(found: Findings, reader: Transaction, key: Any, value: Any) -> bool:
+    """Whether the read of a list returned a list or nothing; any other result is reported."""
+    if value is None or isinstance(value, tuple):
+        return True
+    found.report("garbage-read", f"{describe_read(reader, key, value)}, but that key is a list", reader.id)
+    return False
 
 
 def check_source(
-    found: Observed, writers: Writers, reader: Transaction, key: Any, value: Any, whole: Any
+    found: Findings, writers: Writers, reader: Transaction, key: Any, value: Any, whole: Any
 ) -> Write | None:
     """The write that a committed read of `whole` saw, if it took effect; what nothing explains is an anomaly."""
     write = writers.of(key, value)
     if write is not None and write.transaction.outcome != "fail":
         return write
-    read = f"{reader} (line {reader.line}) read {show(whole)} from key {show(key)}"
+    read = describe_read(reader, key, whole)
     if write is None:
         found.report("garbage-read", f"{read}, but nobody wrote {show(value)}", reader.id)
     else:
@@ -76,13 +110,13 @@ def check_source(
     return None
 
 
-def report_intermediate(found: Observed, write: Write, reader: Transaction, key: Any, value: Any) -> None:
+def report_intermediate(found: Findings, write: Write, reader: Transaction, key: Any, value: Any) -> None:
     """A read of a version that its transaction overwrote."""
     if not write.last and write.transaction is not reader:
         found.report(
             "G1b",
             f"{reader} (line {reader.line}) read {show(value)} from key {show(key)}, which "
-            f"{write.transaction} (line {write.transaction.line}) wrote on its way and then overwrote",
+            f"{write.transaction} (line {write.transaction.line}) wrote and then overwrote",
             reader.id, write.transaction.id,
         )  # fmt: skip
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
-from pyspec.conform.transactions import LEVELS, Checker
+from pyspec.base.diagnostics import SpecError
+from pyspec.conform.operations import make_calls
+from pyspec.conform.transactions import LEVELS, NAMES, Checker, transactions
 from pyspec.conform.transactions.story import story
 from tests.conform.transactions.short import history
 
@@ -20,20 +24,26 @@ CASES = [
     ("G2-item", "1: a x 1, r y []\n2: a y 1, r x []", ["snapshot-isolation"]),
     ("internal", "1: a x 1, r x []", ["read-committed"]),
     ("future-read", "1: r x [1], a x 1", ["read-uncommitted"]),
-    ("incompatible-order", "1: a x 1\n2: a x 2\n3: r x [1 2]\n4: r x [2]", ["read-uncommitted"]),
-    ("garbage-read", "1: r x [7]", ["read-uncommitted"]),
+    ("incompatible-order", "1: a x 1\n2: a x 2\n3: r x [1 2]\n4: r x [2]", []),
+    ("garbage-read", "1: r x [7]", []),
     ("duplicate-elements", "1: a x 1\n2: r x [1 1]", []),
     ("G1c", "1: w x 1, r y 1\n2: w y 1, r x 1", ["read-uncommitted"]),
     ("G1a", "1 fail: w x 1\n2: r x 1", ["read-uncommitted"]),
     ("G1b", "1: w x 1, w x 2\n2: r x 1", ["read-uncommitted"]),
     ("G-single", "1: w x 1, w y 1\n2: r x 1, r y nil", ["read-committed"]),
-    ("lost-update", "2: r x 0, w x 1\n3: r x 0, w x 2", ["read-committed"]),
+    ("lost-update", "2: r x nil, w x 1\n3: r x nil, w x 2", ["read-committed"]),
     ("lost-update", "1: w x 0\n2: r x 0, w x 1\n3: r x 0, w x 2", ["read-committed"]),
     ("G2-item", "1: w x 1, r y nil\n2: w y 1, r x nil", ["snapshot-isolation"]),
     ("internal", "0: w x 1\n1: r x 1, r x nil", ["read-committed"]),
-    ("garbage-read", "1: r x 7, r y nil", ["read-uncommitted"]),
+    ("garbage-read", "1: r x 7, r y nil", []),
+    ("garbage-read", "1: w x 1\n2: r x 7", []),
+    ("garbage-read", "1: a x 1\n2: r x 1", []),
+    ("incompatible-order", "1 fail: a x 1\n2: a x 2\n3: r x [1]\n4: r x [2]", ["read-uncommitted"]),
+    ("incompatible-order", "1: r x [], a x 1, r x [1]\n2: a x 2\n3: r x [2 1]", []),
+    ("G-single", "1 info: w x 1, a y 1\n2: r y [1], r x nil", ["read-committed"]),
+    ("G-single", "1 info: w x 1, a y 1\n2: r x 1, r y []", ["read-committed"]),
     ("dirty-update", "1 fail: a x 1\n2: a x 2\n3: r x [1 2]", ["read-uncommitted"]),
-    ("incompatible-order", "1: a x 1, a x 2\n2: r x [2]", ["read-uncommitted"]),
+    ("incompatible-order", "1: a x 1, a x 2\n2: r x [2]", []),
     ("G0", "1: a x 1, a x 2\n2: a x 3\n3: r x [1 3 2]", []),
     ("G1a", "1 fail: a x 1\n2: r x [], r x [1]", ["read-uncommitted"]),
     ("G1a", "1 fail: w x 1\n2: r x nil, r x 1", ["read-uncommitted"]),
@@ -110,3 +120,44 @@ def test_an_anomaly_of_real_time_or_of_a_process(name: str, text: str, allowed: 
     assert set(allowed) <= set(checker.strongest("strict-serializable"))
     order = "real time" if name.endswith("realtime") else "the order of a process"
     assert any(line.startswith(name) and order in line for line in story(found, verdict))
+
+
+def test_an_inferred_cycle_names_and_shows_the_order_of_the_process() -> None:
+    found = history("1: w x 1\n--\n1: r x 2\n2: r x nil, w x 2")
+    checker = Checker(found)
+    verdict = checker.check("strong-session-serializable")
+    assert checker.strongest("strong-session-serializable") == ["serializable"]
+    assert [one.name for one in verdict.anomalies] == ["G-single-process"]
+    assert story(found, verdict)[-1].strip() == "T1 before T3: one process ran T1, then T3"
+
+
+def committed(*values: Any) -> Any:
+    return transactions(make_calls(enumerate([{"type": "ok", "value": one} for one in values], 1), lenient=True))
+
+
+@pytest.mark.parametrize("level", NAMES)
+def test_a_value_that_nobody_wrote_must_be_the_stated_initial_value(level: str) -> None:
+    found = committed([["r", "x", 7], ["r", 5, [1, 2]]], [["w", "x", 1], ["append", "y", 7]])
+    assert Checker(found, {"x": 7, "5": [1, 2]}).check(level).verdict == "holds"
+    for initial in (None, 7, {"x": 8, "5": [1, 2]}, {"x": 7}):
+        assert {one.name for one in Checker(found, initial).check(level).anomalies} == {"garbage-read"}
+
+
+def test_true_is_not_the_number_that_was_written() -> None:
+    assert Checker(committed([["w", "x", 1]], [["r", "x", True]])).check("read-committed").verdict == "violated"
+    assert Checker(committed([["w", "x", True]], [["r", "x", True]])).check("serializable").verdict == "holds"
+
+
+def test_a_number_and_its_numeral_are_one_key() -> None:
+    assert Checker(committed([["w", 5, 1]], [["r", "5", None]])).check("read-your-writes").verdict == "violated"
+
+
+def test_a_commit_without_its_results_is_not_taken_for_empty_reads() -> None:
+    lines = [{"process": 1, "type": "invoke", "f": "txn", "value": [["r", "x", None]]}, {"process": 1, "type": "ok"}]
+    with pytest.raises(SpecError, match="does not say what it read"):
+        transactions(make_calls(enumerate(lines, 1)))
+
+
+def test_a_history_without_transactions_has_no_verdict() -> None:
+    with pytest.raises(SpecError, match="no transaction"):
+        transactions(make_calls([(1, {"process": "nemesis", "type": "info", "f": "start"})]))
