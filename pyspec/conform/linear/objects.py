@@ -7,13 +7,16 @@ from dataclasses import replace
 from typing import Any
 
 from pyspec.conform.linear.history import FOREVER, UNKNOWN, Operation
-from pyspec.conform.linear.table import State, Table, done, freeze, maybe, refused, seen, when
+from pyspec.conform.linear.table import Rule, State, Table, done, freeze, maybe, refused, seen, when
+from pyspec.conform.operations.events import whole
 
 # -------------------------------------------------------------------------------------------------- locks
 
 
 def _owner(op: Operation) -> Hashable:
-    return freeze(op.args.get("owner", op.process))
+    """The owner 1 is the process 1, whose name is a text."""
+    owner = whole(op.args.get("owner"))
+    return op.process if owner is None else str(owner) if isinstance(owner, int) else freeze(owner)
 
 
 def _acquire(state: Any, op: Operation) -> Iterable[State]:
@@ -39,6 +42,11 @@ def _release(state: Any, op: Operation) -> Iterable[State]:
     return when(refused(op), state)
 
 
+def _extend(state: Any, op: Operation) -> Iterable[State]:
+    """Succeeds for the holder and for nobody else; the holder and the token stay."""
+    return when(op.result not in (False, 0) if state[0] == _owner(op) else refused(op), state)
+
+
 def _lease(state: Any, op: Operation) -> Iterable[State]:
     """As acquire, but whoever held the lock may have lost it meanwhile."""
     holder, last = state
@@ -47,14 +55,26 @@ def _lease(state: Any, op: Operation) -> Iterable[State]:
     return (*_granted(last, op), *when(maybe(op), state))
 
 
+def _expiring(rule: Rule) -> Rule:
+    """A rule for a lease: if its holder is refused, the lease has expired."""
+
+    def step(state: Any, op: Operation) -> Iterable[State]:
+        holder, last = state
+        return rule((None, last) if holder == _owner(op) and op.result in (False, 0) else state, op)
+
+    return step
+
+
 class Lock(Table):
-    """A lock (for each key): acquire -> token, true or false; release -> true or false. Tokens grow. The owner is the
-    process, or the field `owner`."""
+    """A lock (for each key): acquire -> token, true or false; extend and release -> true or false. Tokens grow. The
+    owner is the process, or the field `owner`."""
 
     name = "lock"
     start = (None, -1)
-    rules = {"acquire": _acquire, "lock": _acquire, "release": _release, "unlock": _release}
-    refusing = (_acquire, _release)
+    rules = {
+        "acquire": _acquire, "lock": _acquire, "release": _release, "unlock": _release,
+        "extend": _extend, "renew": _extend,
+    }  # fmt: skip
 
     def state_of(self, value: Any) -> State:
         """Who holds it."""
@@ -64,12 +84,22 @@ class Lock(Table):
         """Who owns a lock is a part of what is done."""
         return *super().alike(operation), _owner(operation)
 
+    def looks(self, operation: Operation) -> bool:
+        """Whether it changes nothing. An acquire that returns the token 0, and a release that returns null, do."""
+        rule, result = self.rules[operation.f], operation.result
+        if rule is _acquire:
+            return result is False or result is None
+        return rule is _extend or (rule is _release and result in (False, 0))
+
 
 class Lease(Lock):
-    """A lock that its holder may lose at any time: what is left is that tokens grow."""
+    """A lock that its holder may lose at any time. Tokens grow, and a lease that was lost cannot be extended."""
 
     name = "lease"
-    rules = {**Lock.rules, "acquire": _lease, "lock": _lease}
+    rules = {
+        "acquire": _lease, "lock": _lease, "release": _expiring(_release), "unlock": _expiring(_release),
+        "extend": _expiring(_extend), "renew": _expiring(_extend),
+    }  # fmt: skip
 
 
 def _take(state: Any, op: Operation) -> Iterable[State]:

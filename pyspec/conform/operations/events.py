@@ -69,7 +69,12 @@ def _events(line: int, row: dict[str, Any], name: str) -> list[Event]:
 
 def word(value: Any) -> str | None:
     """A name as text; Clojure's keywords may have kept their colon."""
-    return None if value is None else str(value).removeprefix(":")
+    return None if value is None else str(whole(value)).strip().removeprefix(":")
+
+
+def whole(value: Any) -> Any:
+    """A whole number as an int: data frames and spreadsheets write the process or key 1 as 1.0."""
+    return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 def tuples(value: Any) -> Any:
