@@ -135,11 +135,12 @@ class Checker:
             yield from real_time(happened)
 
     def _wish(self, points: Points) -> list[float]:
-        """When each point probably was: starts at calls, commits at returns."""
-        wish = [0.0] * points.size
+        """When each point probably was. Only the commits of writers order versions; all other points come as early as
+        they can, so that a stale read holds no writer back."""
+        wish = [float("-inf")] * points.size
         for one in self.history.all:
-            wish[points.start(one.id)] = one.start
-            wish[points.commit(one.id)] = one.start if one.end is None else one.end
+            if any(step.f != "r" for step in one.steps):
+                wish[points.commit(one.id)] = one.start if one.end is None else one.end
         return wish
 
 

@@ -131,6 +131,12 @@ def test_an_inferred_cycle_names_and_shows_the_order_of_the_process() -> None:
     assert story(found, verdict)[-1].strip() == "T1 before T3: one process ran T1, then T3"
 
 
+def test_stale_reads_do_not_disturb_the_first_guess_of_the_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pyspec.conform.transactions.order.MOST_POINTS", 0)  # as in a history too large to search
+    found = history("1: w x 1, w y 1\n--\n2: w x 2\n--\n3: r x 2, r y 1\n--\n4: r y nil")
+    assert Checker(found).check("serializable").verdict == "holds"
+
+
 def committed(*values: Any) -> Any:
     return transactions(make_calls(enumerate([{"type": "ok", "value": one} for one in values], 1), lenient=True))
 

@@ -54,6 +54,15 @@ def assert_names_agree(checker: Checker, verdict: Verdict, expected: dict[str, b
                 assert not anomaly.cycle or edge in "\n".join(explain(checker.history, anomaly)), where
 
 
+def test_writes_follow_reads_in_several_passes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Large histories have more candidates than one pass takes; here each pass takes one."""
+    monkeypatch.setattr("pyspec.conform.transactions.causality._BITS", 1)
+    for seed in range(COUNT):
+        history = random_history(seed)
+        verdict = Checker(transactions(make_calls(enumerate(records(history), 1)))).check("writes-follow-reads")
+        assert (verdict.verdict == "holds") == DEFINITIONS["writes-follow-reads"](history), f"seed {seed}"
+
+
 def test_the_oracle_defines_every_level() -> None:
     assert set(DEFINITIONS) == set(NAMES)
 
