@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import codecs
 import io
+import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
+
+MOST_CHARACTERS = 16_000_000
+"""Of one line of a file that is read line by line, and of one record of a history."""
+MOST_BYTES = 1 << 30
+"""Of a file that is read whole."""
 
 #: The longer mark first: that of UTF-32 begins with that of UTF-16.
 _MARKS = (
@@ -30,6 +36,10 @@ class Undecodable(ValueError):
         super().__init__(why)
         self.line = line
         self.why = why
+
+
+class TooLarge(Undecodable):
+    """Input above a limit on its size or nesting; `why` names the limit. `line` is 0 for a whole file."""
 
 
 def encoding_of(start: bytes) -> tuple[str, int]:
@@ -79,9 +89,17 @@ def _must_be_text(start: bytes) -> None:
             raise Undecodable(1, f"it is not text, but {what}")
 
 
-def read_text(path: str | Path, encoding: str | None = None) -> str:
+def read_text(path: str | Path, encoding: str | None = None, most_bytes: int = MOST_BYTES) -> str:
     """The text of a file, each line ended by a line feed; raises OSError or Undecodable."""
-    return with_line_feeds(decode(Path(path).read_bytes(), encoding))
+    parts: list[bytes] = []
+    with open(path, "rb") as file:
+        stated, size = os.fstat(file.fileno()).st_size, 0  # a pipe states 0
+        while max(stated, size) <= most_bytes and (part := file.read(1 << 20)):
+            parts.append(part)
+            size += len(part)
+    if max(stated, size) > most_bytes:
+        raise TooLarge(0, f"the file has more than {most_bytes >> 20:,} MiB, which is the limit")
+    return with_line_feeds(decode(b"".join(parts), encoding))
 
 
 def with_line_feeds(text: str) -> str:
@@ -101,7 +119,10 @@ def lines_in(path: str | Path, encoding: str | None = None) -> Iterator[str]:
         name = encoding or encoding_of(start)[0]
         with io.TextIOWrapper(file, name, "surrogateescape") as lines:
             try:
-                for line in lines:
+                while line := lines.readline(MOST_CHARACTERS + 1):
+                    if len(line) > MOST_CHARACTERS and not line.endswith("\n"):
+                        why = f"this line has more than {MOST_CHARACTERS:,} characters, which is the limit"
+                        raise TooLarge(number, why)
                     yield line.removeprefix("\ufeff")
                     number += 1
             except UnicodeDecodeError:

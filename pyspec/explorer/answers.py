@@ -10,6 +10,8 @@ from threading import Lock
 from typing import Any, Final
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.limits import load_json
+from pyspec.base.text import TooLarge
 from pyspec.check.walker import WalkError
 from pyspec.draw.output import svg
 from pyspec.explorer import views
@@ -109,8 +111,10 @@ def _ask(session: Session, asked: Asked) -> Answer:
 
 def _open(session: Session, asked: Asked) -> None:
     try:
-        made = json.loads(asked["text"])
-    except (ValueError, RecursionError):
+        made = load_json(asked["text"])
+    except TooLarge as wrong:
+        raise WalkError(f"{asked['name']}, line {wrong.line}: {wrong.why}") from None
+    except ValueError:
         raise WalkError(f"{asked['name']} is no JSON") from None
     if not isinstance(made, dict):
         raise WalkError(f"there is no trace in {asked['name']}")

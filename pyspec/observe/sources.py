@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.limits import load_json
 from pyspec.base.source import Span
-from pyspec.base.text import Undecodable, lines_in
+from pyspec.base.text import TooLarge, Undecodable, lines_in
 
 #: What happened, by the names of the mapping. `said` puts it in words, `at` says where it was read, `time` when it was.
 Event = dict[str, Any]
@@ -61,7 +62,9 @@ def recorded(path: Path) -> list[Event]:
         if not line.strip():
             continue
         try:
-            made = json.loads(line)
+            made = load_json(line)
+        except TooLarge as wrong:
+            raise unfit(wrong.why, path, line=number) from None
         except json.JSONDecodeError as wrong:
             raise unfit(f"this line is no JSON: {wrong.msg}", path, line=number) from None
         if not isinstance(made, dict):

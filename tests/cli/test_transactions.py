@@ -54,10 +54,11 @@ def test_registers_that_begin_with_a_value(tmp_path: Path) -> None:
     one = '{"type": "ok", "process": 1, "f": "txn", "value": [["r", "x", 100], ["w", "x", 90]]}\n'
     path.write_text(one)
     code, output = run(str(path))
-    assert code == 0 and "nobody wrote x = 100: taken as what the keys held before" in output
-    assert "nobody wrote" not in run(str(path), "--initial", "100")[1]
+    assert code == 1 and "nobody wrote 100" in output and "--initial" in output
+    assert run(str(path), "--initial", "100")[0] == 0
     path.write_text(one + '{"type": "ok", "process": 1, "f": "txn", "value": [["r", "y", null]]}\n')
-    assert run(str(path))[0] == 1, "registers begin empty, so 100 came from nowhere"
+    assert run(str(path), "--initial", "100")[0] == 1
+    assert run(str(path), "--initial", '{"x": 100}')[0] == run(str(path), "--initial", "{:x 100}")[0] == 0
 
 
 @pytest.mark.parametrize(

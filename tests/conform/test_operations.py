@@ -237,3 +237,21 @@ def test_a_row_with_too_many_cells_is_named(tmp_path: Path) -> None:
     with pytest.raises(SpecError, match="more cells than the heading") as wrong:
         read_calls(tmp_path / "history")
     assert wrong.value.diagnostics[0].span.line == 4
+
+
+def verdict_of_table(tmp_path: Path, text: str, model: str) -> str:
+    (tmp_path / "history.csv").write_text(text)
+    return check_history(read_history(tmp_path / "history.csv"), MODELS[model]()).verdict
+
+
+@pytest.mark.parametrize("false", ["FALSE", "False", "false"])
+def test_truth_values_as_spreadsheets_write_them(tmp_path: Path, false: str) -> None:
+    text = f"process,f,result,start,end\n1,acquire,TRUE,0,1\n2,acquire,{false},2,3\n"
+    assert verdict_of_table(tmp_path, text, "lock") == "linearizable"
+
+
+def test_whole_numbers_with_a_point_name_the_same_process_and_key(tmp_path: Path) -> None:
+    stale = "process,f,key,value,start,end\n1,write,5,1,0,1\n2,read,5.0,,2,3\n"
+    assert verdict_of_table(tmp_path, stale, "register") == "not linearizable"
+    own = "process,f,result,start,end\n1,acquire,true,0,1\n1.0,release,true,2,3\n"
+    assert verdict_of_table(tmp_path, own, "lock") == "linearizable"

@@ -64,7 +64,7 @@ def linearizable(
         if found is None or verdict is None:
             continue
         if page is not None:
-            Path(page).write_text(timeline(found, verdict), encoding="utf-8")
+            Path(page).write_text(timeline(found, verdict), encoding="utf-8", errors="backslashreplace")
         if not as_json:
             _show(name, found, verdict)
     code = exits.worst(report["exit_code"] for report in reports)
@@ -76,6 +76,7 @@ def linearizable(
 def _model(name: str, initial: str | None) -> Table:
     """The model of a name, and with the initial value that the user gives."""
     from pyspec.conform.linear.models import ALIASES, MODELS
+    from pyspec.conform.operations.formats import read_value
 
     made = MODELS.get(ALIASES.get(name, name))
     if made is None:
@@ -83,24 +84,9 @@ def _model(name: str, initial: str | None) -> Table:
     if initial is None:
         return made()
     try:
-        return made(_value(initial))
+        return made(read_value(initial))
     except (TypeError, ValueError) as wrong:
         raise click.UsageError(f"--initial {initial[:40]} does not fit the model {made.name}: {wrong}") from None
-
-
-def _value(text: str) -> Any:
-    """A value in JSON or EDN; a plain word is a text."""
-    from pyspec.conform.log import edn
-
-    try:
-        return json.loads(text)
-    except ValueError:
-        pass
-    try:
-        found = [value for _, value in edn.read(text)]
-    except edn.EdnError:
-        return text
-    return found[0] if len(found) == 1 else text
 
 
 def _verdicts(

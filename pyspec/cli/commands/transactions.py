@@ -26,7 +26,10 @@ _EXITS = {"holds": exits.OK, "violated": exits.FAILED, "unknown": exits.BUDGET, 
     "strong-snapshot-isolation, strong-session-snapshot-isolation, strong-session-serializable; or a session "
     "guarantee: read-your-writes, monotonic-reads, monotonic-writes, writes-follow-reads.",
 )  # fmt: skip
-@click.option("--initial", metavar="VALUE", help="What registers hold before the first write, e.g. 0; else nothing.")
+@click.option(
+    "--initial", metavar="VALUE",
+    help='What registers hold before the first write: one value for all, or a map such as {"x": 7}. Default: nothing.',
+)  # fmt: skip
 @click.option(
     "--max-seconds",
     type=click.FloatRange(min=0, min_open=True),
@@ -51,12 +54,13 @@ def transactions(histories: tuple[str, ...], level: str, initial: str | None, ma
 
     if level not in NAMES:
         raise click.UsageError(f"there is no isolation level {level!r}, only {', '.join(NAMES)}")
+    stated = _value(initial)
     reports = []
     console = make_console()
     for name in histories:
         began = time.monotonic()
         try:
-            checker = Checker(read(read_calls(name, lenient=True)), _value(initial))
+            checker = Checker(read(read_calls(name, lenient=True)), stated)
         except SpecError as wrong:  # a file that cannot be read does not stop the others
             if len(histories) == 1:
                 raise
@@ -78,12 +82,13 @@ def transactions(histories: tuple[str, ...], level: str, initial: str | None, ma
 
 
 def _value(text: str | None) -> Any:
-    if text is None:
-        return None
+    from pyspec.base.text import TooLarge
+    from pyspec.conform.operations.formats import read_value
+
     try:
-        return json.loads(text)
-    except ValueError:
-        return text
+        return None if text is None else read_value(text)
+    except TooLarge as wrong:
+        raise click.UsageError(f"--initial: {wrong.why}") from None
 
 
 def _lines(name: str, checker: Checker, verdict: Verdict, weaker: list[str], seconds: float) -> list[str]:

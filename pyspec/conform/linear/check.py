@@ -25,6 +25,7 @@ from pyspec.conform.linear.table import Unclear
 
 __all__ = ["Failure", "Verdict", "check_history"]
 
+_MISFITS = (TypeError, ValueError, KeyError, AttributeError, OverflowError)
 SLICE = 1_000  # steps of a search before the next key has its turn
 
 
@@ -49,16 +50,32 @@ class Verdict:
 
 
 def check_history(history: History, model: Model, max_seconds: float = 60.0) -> Verdict:
-    """Whether a history is linearizable. Raises SpecError for an operation that the model does not know."""
+    """Whether a history is linearizable. Raises SpecError for an operation that does not fit the model."""
     started = time.monotonic()
-    run = _Run(history, model)
-    run.without_search()
-    run.search(started + max_seconds)
+    try:
+        run = _Run(history, model)
+        run.without_search()
+        run.search(started + max_seconds)
+    except _MISFITS:
+        if isinstance(model, Table):
+            _refuse_misfit(history, model)
+        raise
     verdict = "not linearizable" if run.failure is not None else "unknown" if run.searches else "linearizable"
     seconds = time.monotonic() - started
     count = len(history.operations)
     unknown = tuple(run.searches) if run.failure is None else ()
     return Verdict(verdict, run.evidence, count, len(run.parts), seconds, run.failure, run.order, unknown)
+
+
+def _refuse_misfit(history: History, model: Table) -> None:
+    """Raises SpecError at the first operation whose arguments or result have a form that the model cannot use."""
+    for operation in history.operations:
+        try:
+            for part in model.prepared([operation]):
+                hash((model.key(part), model.alike(part), model.looks(part), *model.step(model.initial(), part)))
+        except _MISFITS:
+            message = f"the model {model.name} cannot use the arguments or the result of {operation!s:.200}"
+            raise error("E0834", message, _place(history, operation), " ".join((model.__doc__ or "").split())) from None
 
 
 class _Run:

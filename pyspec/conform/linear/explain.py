@@ -9,6 +9,7 @@ from pyspec.conform.linear.check import Verdict
 from pyspec.conform.linear.history import History, Operation, shown
 
 MOST_STATES, MOST_OPEN, MOST_CORE = 12, 10, 8
+MOST_CHARACTERS = 5_000  # of a line that is shown whole
 
 
 def explanation(verdict: Verdict, history: History | None = None) -> list[str]:
@@ -34,7 +35,7 @@ def explanation(verdict: Verdict, history: History | None = None) -> list[str]:
     if 1 < len(failure.core) <= MOST_CORE:
         out.append("these have no order even without all others:")
         out += [_line(one) for one in sorted(failure.core, key=lambda one: one.start)]
-    return out
+    return [line if len(line) <= MOST_CHARACTERS else f"{line[:500]} ... {line[-100:]}" for line in out]
 
 
 def _line(one: Operation) -> str:

@@ -130,7 +130,7 @@ def _operation(number: int, call: Call) -> Operation:
     made = Operation(number, call.process or "", call.f, args, call.start, call.line, call.end, outcome=call.outcome)
     end = call.end_fields
     order = end.get("order", end.get("index") if call.fields is end or "index" not in call.fields else None)
-    made.order = float(order) if isinstance(order, int | float) and not isinstance(order, bool) else None
+    made.order = order if isinstance(order, int | float) and not isinstance(order, bool) else None
     if call.outcome == "ok":
         made.result = _result(call)
     return made

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final, Protocol
 
 from pyspec.conform.linear.history import UNKNOWN, Operation
+from pyspec.conform.operations.events import whole
 
 State = Hashable
 
@@ -34,7 +35,8 @@ def freeze(value: Any) -> Hashable:
     """A value that can be a part of a state."""
     if isinstance(value, list | tuple):
         return tuple(map(freeze, value))
-    return tuple(sorted((k, freeze(v)) for k, v in value.items())) if isinstance(value, dict) else value
+    pairs = sorted(value.items(), key=lambda pair: repr(pair[0])) if isinstance(value, dict) else None
+    return value if pairs is None else tuple((key, freeze(item)) for key, item in pairs)
 
 
 def seen(result: Any, value: Any) -> bool:
@@ -91,7 +93,7 @@ def number(state: Any) -> int | None:
     """A state as a number: what is absent counts as 0; None: it is none."""
     try:
         return int(state) if state is not None else 0
-    except (TypeError, ValueError):
+    except (TypeError, ValueError, OverflowError):
         return None
 
 
@@ -139,7 +141,7 @@ class Table:
 
     def key(self, operation: Operation) -> Hashable:
         """The key of the operation; numbers and numerals are the same key."""
-        found = freeze(operation.key)
+        found = freeze(whole(operation.key))
         return "" if found is None else str(found) if isinstance(found, int) else found
 
     def knows(self, f: str) -> bool:

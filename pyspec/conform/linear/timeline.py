@@ -75,7 +75,7 @@ def _following(operations: list[Operation]) -> dict[int, float]:
 
 
 def _natural(name: str) -> tuple[int, str]:
-    return (int(name), "") if name.isdigit() else (1 << 60, name)
+    return (int(name), "") if name.isdecimal() and len(name) < 19 else (1 << 60, name)
 
 
 def _shown(history: History, verdict: Verdict) -> list[Operation]:

@@ -9,9 +9,12 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, too_deep, too_long, too_many_digits
+from pyspec.base.text import MOST_CHARACTERS
+
 _TOKEN = re.compile(
-    r"""(?P<space>(?:[\s,]|;[^\n]*|\#![^\n]*)+)
-    |(?P<text>"(?:[^"\\]|\\.)*")
+    r"""(?P<space>[\s,]+|;[^\n]*|\#![^\n]*)
+    |(?P<text>"[^"\\]*(?:\\.[^"\\]*)*")
     |(?P<open>\#\{|[(\[{])
     |(?P<close>[)\]}])
     |(?P<discard>\#_)
@@ -23,7 +26,7 @@ _TOKEN = re.compile(
 _INTEGER = re.compile(r"[+-]?\d+N?")
 _FLOAT = re.compile(r"[+-]?\d+(\.\d*)?([eE][+-]?\d+)?M?")
 _PLAIN = {"nil": None, "true": True, "false": False}
-_COLLECTION_FOLLOWS = re.compile(r"(?:[\s,]|;[^\n]*)*(?:[\[({\])]|\#[A-Za-z{])")
+_COLLECTION_FOLLOWS = re.compile(r"[\s,]*(?:;[^\n]*\n[\s,]*)*(?:[\[({\])]|\#[A-Za-z{])")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f"}
 _CHARACTERS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "formfeed": "\f", "backspace": "\b"}
@@ -53,12 +56,14 @@ def _text(quoted: str) -> str:
     return _ESCAPE.sub(escaped, quoted[1:-1])
 
 
-def _word(word: str) -> Any:
+def _word(word: str, line: int) -> Any:
     if word[0] == ":":
         return Keyword(word[1:])
     if word in _PLAIN:
         return _PLAIN[word]
     if _INTEGER.fullmatch(word):
+        if len(word.strip("+-N")) > MOST_DIGITS:
+            raise too_many_digits(line)
         return int(word.rstrip("N"))
     if _FLOAT.fullmatch(word):
         return float(word.rstrip("M"))
@@ -72,7 +77,9 @@ def _character(word: str) -> str:
 
 def _hashable(value: Any) -> Any:
     """A value as the key of a map or the element of a set."""
-    return tuple(sorted(value.items(), key=repr)) if isinstance(value, dict) else value
+    if isinstance(value, dict):
+        return tuple(sorted(((key, _hashable(item)) for key, item in value.items()), key=repr))
+    return tuple(map(_hashable, value)) if isinstance(value, tuple) else value
 
 
 def _closed(kind: str, items: list[Any], line: int) -> Any:
@@ -88,19 +95,27 @@ def _closed(kind: str, items: list[Any], line: int) -> Any:
 class _Open:
     """A collection that is being read, or a `#_` or tag that waits for its value."""
 
-    __slots__ = ("items", "kind", "line")
+    __slots__ = ("items", "kind", "line", "start")
 
-    def __init__(self, kind: str, line: int) -> None:
-        self.kind, self.line, self.items = kind, line, list[Any]()
+    def __init__(self, kind: str, line: int, start: int) -> None:
+        self.kind, self.line, self.start, self.items = kind, line, start, list[Any]()
 
 
 def _only_tags(stack: list[_Open]) -> bool:
     return all(opened.kind == "tag" for opened in stack)
 
 
+def _check_limits(stack: list[_Open], skipped: int, at: int) -> None:
+    """Raises TooLarge if the value that is being read is too deep or too long; the first `skipped` are not its own."""
+    if len(stack) - skipped > MOST_DEPTH:
+        raise too_deep(stack[-1].line)
+    if len(stack) > skipped and at - stack[skipped].start > MOST_CHARACTERS:
+        raise too_long(stack[skipped].line)
+
+
 def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
-    """The values of a text one after the other, each with the line it begins in; raises EdnError. `inside`: of a vector
-    or list of collections that is no part of another, the elements are given, not the whole."""
+    """The values of a text one after the other, each with the line it begins in; raises EdnError or TooLarge. `inside`:
+    of a vector or list of collections that is no part of another, the elements are given, not the whole."""
     at, line, size = 0, 1, len(text)
     stack: list[_Open] = []
     outer: _Open | None = None
@@ -114,11 +129,14 @@ def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
         if kind == "space":
             continue
         if kind in ("open", "discard", "tag"):
-            opened = _Open(word if kind == "open" else kind, began)
+            opened = _Open(word if kind == "open" else kind, began, found.start())
             if inside and word in ("[", "(") and _only_tags(stack) and _COLLECTION_FOLLOWS.match(text, at):
                 stack, outer = [], opened
             stack.append(opened)
+            _check_limits(stack, int(stack[0] is outer), at)
             continue
+        if at > MOST_CHARACTERS and stack:
+            _check_limits(stack, int(stack[0] is outer), at)
         if kind == "close":
             if not stack or _CLOSES.get(stack[-1].kind) != word:
                 raise EdnError(began, f"`{word}` closes nothing")
@@ -127,7 +145,7 @@ def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
                 continue
             began, value = top.line, _closed(top.kind, top.items, began)
         else:
-            value = _text(word) if kind == "text" else _character(word) if kind == "char" else _word(word)
+            value = _text(word) if kind == "text" else _character(word) if kind == "char" else _word(word, began)
         discarded = False
         while stack and stack[-1].kind in ("discard", "tag") and not discarded:
             top = stack.pop()

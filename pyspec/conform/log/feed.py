@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -64,14 +65,15 @@ class Feed:
 
 def number(value: Any) -> float | None:
     """A time: a number, a numeral, or a time of day (`2026-01-31T12:00:00.5Z`, `12:00:00.5`)."""
-    if isinstance(value, int | float) and not isinstance(value, bool):
-        return float(value)
-    if not isinstance(value, str):
+    if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
     try:
-        return float(value)
+        found = float(value)
+    except OverflowError:
+        return None
     except ValueError:
-        return _clock_time(value)
+        return _clock_time(str(value))
+    return None if math.isnan(found) else found
 
 
 def _clock_time(text: str) -> float | None:
@@ -92,7 +94,8 @@ def _timed(get: Get, path: str) -> Callable[[Line], float]:
     def read(line: Line) -> float:
         found = number(get(line.record))
         if found is None:
-            raise error("E0833", f"this line has no time `{path}` to be ordered by", line.span)
+            hint = "a time is an ISO time, or a number below 1e308"
+            raise error("E0833", f"this line has no time `{path}` to be ordered by", line.span, hint)
         return found
 
     return read

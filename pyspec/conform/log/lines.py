@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -10,8 +9,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
+from pyspec.base.limits import load_json
 from pyspec.base.source import Span
-from pyspec.base.text import Undecodable, lines_in, stray_byte
+from pyspec.base.text import TooLarge, Undecodable, lines_in, stray_byte
 from pyspec.conform.log.logfmt import pairs
 from pyspec.conform.log.mapping import LogForm
 from pyspec.conform.log.numerals import whole
@@ -164,7 +164,7 @@ class Line:
 
 
 def _json_line(text: str) -> Record | None:
-    found = json.loads(text)
+    found = load_json(text) if text.lstrip().startswith("{") else None
     return found if type(found) is dict else None
 
 
@@ -238,7 +238,9 @@ def lines_of(path: str, form: LogForm) -> Iterator[Line]:
             text = _COLOURS.sub("", text)
         try:
             record = parse(text)
-        except (ValueError, RecursionError):
+        except TooLarge as large:  # never skipped: the line may be an event
+            raise _above_limit(path, number, large) from None
+        except ValueError:
             record = None
         if record is None:
             if skip and not (form.format == "json" and _breaks_off(text)):
@@ -259,8 +261,14 @@ def _texts(path: str, form: LogForm) -> Iterator[str]:
         yield from lines_in(path, form.encoding)
     except OSError as wrong:
         raise error("E0825", f"cannot read the log: {wrong.strerror or wrong}", Span(path)) from None
+    except TooLarge as wrong:
+        raise _above_limit(path, wrong.line, wrong) from None
     except Undecodable as wrong:
         raise _no_text(path, wrong.line, wrong.why) from None
+
+
+def _above_limit(path: str, number: int, wrong: TooLarge) -> Exception:
+    return error("E0825", f"cannot read the log: {wrong.why}", Span(path, number, 1, number, 2))
 
 
 def _no_text(path: str, number: int, why: str) -> Exception:

@@ -6,13 +6,15 @@ import ast
 import json
 import re
 
-_QUOTED = r'"(?:[^"\\]|\\.)*"'
-_KEY = r"([^\s=\[\]{}(),]+)="
+_QUOTED = r'"[^"\\]*(?:\\.[^"\\]*)*"'
+_WORD = r"[^\s=\[\]{}(),]+"
+_KEY = rf"({_WORD})="
 _GROUP = r"\[[^\[\]]*\]|\{[^{}]*\}|\([^()]*\)"
 #: A value goes on to the next space outside of brackets: `[::1]:7001`, `[1 2 3]`, `[1,5)`.
-_PAIR = re.compile(rf"{_KEY}({_QUOTED}|(?:{_GROUP}|\S)*)")
+#: A word that is no key is matched too, or the search would start again at each of its letters.
+_PAIR = re.compile(rf"{_KEY}({_QUOTED}|(?:{_GROUP}|{_WORD}|\S)*)|{_WORD}")
 #: The same where the pairs stand in brackets, as in `[node=1 term=3]`: the bracket that closes them is not the value's.
-_INNER = re.compile(rf"{_KEY}({_QUOTED}|(?:{_GROUP}|[^\s\]}})])*)")
+_INNER = re.compile(rf"{_KEY}({_QUOTED}|(?:{_GROUP}|{_WORD}|[^\s\]}})])*)|{_WORD}")
 _ENCLOSED = re.compile(rf"[\[{{(]\s*{_KEY}")
 _VALUE = re.compile(rf"=(?:{_GROUP}|{_QUOTED})")
 
@@ -20,7 +22,7 @@ _VALUE = re.compile(rf"=(?:{_GROUP}|{_QUOTED})")
 def pairs(text: str) -> dict[str, str]:
     """The pairs of a line; empty if there are none. Raises ValueError at a text whose quotes do not end."""
     enclosed = _ENCLOSED.search(_VALUE.sub("=", text)) is not None
-    found: list[tuple[str, str]] = (_INNER if enclosed else _PAIR).findall(text)
+    found = [(key, value) for key, value in (_INNER if enclosed else _PAIR).findall(text) if key]
     if len(found) > 1 and all(value.endswith(",") for _, value in found[:-1]):  # `a=1, b=2`
         found = [(key, value.removesuffix(",")) for key, value in found]
     return {key: _unquoted(value) if value.startswith('"') else value for key, value in found}
@@ -32,6 +34,8 @@ def _unquoted(value: str) -> str:
         return str(json.loads(value, strict=False))
     except ValueError:
         pass
+    if not re.fullmatch(_QUOTED, value):
+        raise ValueError(value)
     try:
         return str(ast.literal_eval(value))
     except SyntaxError:

@@ -6,6 +6,7 @@ TOML in, plain data out; every key is checked here, what it means for a specific
 from __future__ import annotations
 
 import difflib
+import math
 import re
 import tomllib
 from collections.abc import Iterable, Mapping
@@ -15,9 +16,14 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
-from pyspec.base.text import Undecodable, is_encoding, lines_of, read_text
+from pyspec.base.text import TooLarge, Undecodable, is_encoding, lines_of, read_text
+from pyspec.conform.log.toml_limits import MOST_MAPPING_BYTES, check_toml
 
 Table = Mapping[str, Any]
+
+MOST_PATH = 500
+"""Characters of a path. Its operators are applied recursively."""
+_MOST_ERRORS = 100
 
 ORDERS = ("file", "time", "clock", "interval", "files")
 #: section -> the keys it may have (None: any)
@@ -124,13 +130,22 @@ def place_in(file: str, text: str, words: Iterable[str]) -> Span:
     return Span(file, 1, 1, 1, 1)
 
 
+def check_path(path: Any, file: str, text: str) -> None:
+    """Raises SpecError if a path in the text of a mapping is too long."""
+    if isinstance(path, str) and len(path) > MOST_PATH and not path.startswith("="):
+        message = f"this path has more than {MOST_PATH} characters, which is the limit"
+        raise error("E0822", message, place_in(file, text, [path[:40]]))
+
+
 def read_mapping(path: str | Path) -> MappingText:
     """The mapping in a file. Raises SpecError with every mistake in its form."""
     shown = str(path)
     try:
-        return parse_mapping(read_text(path), shown)
+        return parse_mapping(read_text(path, most_bytes=MOST_MAPPING_BYTES), shown)
     except OSError as wrong:
         raise error("E0821", f"cannot read the mapping: {wrong.strerror or wrong}", Span(shown)) from None
+    except TooLarge as wrong:
+        raise error("E0821", f"cannot read the mapping: {wrong.why}", Span(shown)) from None
     except Undecodable as wrong:
         span = Span(shown, wrong.line, 1, wrong.line, 2)
         raise error("E0821", f"cannot read the mapping: {wrong.why}", span, "save it as UTF-8") from None
@@ -139,7 +154,11 @@ def read_mapping(path: str | Path) -> MappingText:
 def parse_mapping(text: str, file: str = "<mapping>") -> MappingText:
     """The mapping in a text. Raises SpecError with every mistake in its form."""
     try:
+        check_toml(text)
         tables = tomllib.loads(text)
+    except TooLarge as wrong:
+        span = Span(file, wrong.line, 1, wrong.line, 2)
+        raise error("E0821", f"cannot read the mapping: {wrong.why}", span) from None
     except tomllib.TOMLDecodeError as wrong:
         at = re.search(r"\(at line (\d+), column (\d+)\)", str(wrong))
         line, column = (int(at[1]), int(at[2])) if at else (1, 1)
@@ -184,7 +203,9 @@ class _Reader:
         return made
 
     def wrong(self, message: str, *words: str, hint: str | None = None) -> None:
-        """Notes a mistake."""
+        """Notes an error. Finding its line takes a pass over the text, so reading stops after many errors."""
+        if len(self.found) == _MOST_ERRORS:
+            raise SpecError(self.found)
         self.found.append(Diagnostic("E0822", message, place_in(self.file, self.text, words), hint))
 
     def _keys(self, table: Table, known: Iterable[str], what: str) -> None:
@@ -233,9 +254,10 @@ class _Reader:
         return tuple((place, str(value)) for place, value in pairs)
 
     def _tests(self, table: Table, key: str) -> tuple[tuple[str, tuple[Any, ...]], ...]:
-        return tuple(
-            (path, tuple(value) if isinstance(value, list) else (value,)) for path, value in self._pairs(table, key)
-        )
+        pairs = self._pairs(table, key)
+        for path, _ in pairs:
+            check_path(path, self.file, self.text)
+        return tuple((path, tuple(value) if isinstance(value, list) else (value,)) for path, value in pairs)
 
     def _log(self, table: Table, rules: tuple[Rule, ...]) -> LogForm:
         order = self._text(table, "order", "file")
@@ -245,7 +267,7 @@ class _Reader:
         for pattern in patterns:
             try:
                 re.compile(pattern)
-            except re.error as wrong:
+            except (re.error, RecursionError, OverflowError, ValueError) as wrong:
                 self.wrong(f"the pattern is no regular expression: {wrong}", "pattern")
         form = self._text(table, "format", "text" if patterns else "json")
         if form not in ("json", "text", "logfmt"):
@@ -253,11 +275,17 @@ class _Reader:
         if form == "text" and not patterns:
             self.wrong("format text wants a `pattern` with named groups", "format")
         slack = table.get("slack", 0.0)
-        if isinstance(slack, bool) or not isinstance(slack, int | float) or slack < 0:
+        if (
+            isinstance(slack, bool)
+            or not isinstance(slack, int | float)
+            or not (0 <= slack < 1e308 or slack == math.inf)
+        ):
             self.wrong("`slack` is a number: how far clocks may be apart", "slack")
             slack = 0.0
         names = ("event", "node", "role", "time", "clock", "start", "end", "unmatched", "encoding")
         texts = {name: found for name in names if (found := self._text(table, name, None)) is not None}
+        for path in texts.values():
+            check_path(path, self.file, self.text)
         if texts.get("unmatched", "error") not in ("error", "skip"):
             self.wrong('unmatched is "error" or "skip"', "unmatched")
         ignore = frozenset(self._strings(table, "ignore"))

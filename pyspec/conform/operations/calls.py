@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
-from pyspec.base.text import Undecodable, read_text
+from pyspec.base.text import TooLarge, Undecodable, read_text
 from pyspec.conform.operations.events import Event, events_of
 from pyspec.conform.operations.formats import bad, records
 from pyspec.conform.operations.order import put_in_order
@@ -72,6 +72,8 @@ def read_calls(path: str | Path, lenient: bool = False) -> Recording:
         text = read_text(path)
     except OSError as wrong:
         raise error("E0825", f"cannot read the history: {wrong.strerror or wrong}", Span(name)) from None
+    except TooLarge as wrong:
+        raise error("E0825", f"cannot read the history: {wrong.why}", Span(name)) from None
     except Undecodable as wrong:
         span = Span(name, wrong.line, 1, wrong.line, 2)
         raise error("E0825", f"cannot read the history: {wrong.why}", span, "save it as UTF-8") from None

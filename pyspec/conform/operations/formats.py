@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.limits import check_json, load_json, too_long
 from pyspec.base.source import Span
-from pyspec.base.text import with_line_feeds
+from pyspec.base.text import MOST_CHARACTERS, TooLarge, with_line_feeds
 from pyspec.conform.log import edn
 from pyspec.conform.operations.numerals import Written
 from pyspec.conform.operations.tables import heading, rows
@@ -22,6 +23,7 @@ _LOGGED = re.compile(
     r"(?:^|.*?[\s\-:\]])(?P<process>\d+|:?nemesis)\s+:(?P<type>invoke|ok|fail|info)\s+:(?P<f>\S+)(?P<rest>.*)"
 )
 _EDN_OPERATION = re.compile(r"[\[(\s]*(?:\{|:?\w+\s+:(?:invoke|ok|fail|info)\b.*\])")
+_PREFIX = 100_000  # characters of a line that tell its format
 _KINDS = ("invoke", "ok", "fail", "info")
 
 
@@ -32,19 +34,38 @@ def bad(name: str, line: int, message: str, hint: str | None = None) -> SpecErro
 
 def records(text: str, name: str) -> Iterator[Record]:
     """The records of a history file, each with the line it begins in. Raises SpecError at what cannot be one."""
-    text = with_line_feeds(text)
+    try:
+        yield from _records(with_line_feeds(text), name)
+    except TooLarge as wrong:
+        raise bad(name, wrong.line, wrong.why) from None
+
+
+def read_value(text: str) -> Any:
+    """One value in JSON or EDN; any other text is itself. Raises TooLarge."""
+    try:
+        return load_json(text)
+    except json.JSONDecodeError:
+        pass
+    try:
+        found = [value for _, value in edn.read(text)]
+    except edn.EdnError:
+        return text
+    return found[0] if len(found) == 1 else text
+
+
+def _records(text: str, name: str) -> Iterator[Record]:
     start = text.lstrip("\ufeff \t\n")
     first = start.partition("\n")[0]
     if _is_json(start, first):
         return _json(text, name)
-    if _LOGGED.match(first) and not _EDN_OPERATION.match(first):
+    if not _EDN_OPERATION.match(first) and _LOGGED.match(first[:_PREFIX]):
         return _logged(text, name)
     table = heading(text)
     if table is not None:
         return _table(text, name, *table)
     if start.startswith(("{", "[", "(", ";", "#")):
         return _edn(text, name)
-    if any(_LOGGED.match(line) for line in start.split("\n", 1000)[:1000]):
+    if any(_LOGGED.match(line[:_PREFIX]) for line in start.split("\n", 1000)[:1000]):
         return _logged(text, name)
     line = text[: len(text) - len(start)].count("\n") + 1
     if not start:
@@ -60,13 +81,13 @@ def _is_json(start: str, first: str) -> bool:
     if not start.startswith(("{", "[")):
         return False
     inner = re.match(r"\[?\s*\{\s*(.?)", start)
-    return (inner is not None and inner[1] in ('"', "'", "}", "")) or _whole_json(first)
+    return (inner is not None and inner[1] in ('"', "'", "}", "")) or _whole_json(first[:_PREFIX])
 
 
 def _whole_json(line: str) -> bool:
     try:
         return isinstance(json.loads(line), list)
-    except ValueError:
+    except (ValueError, RecursionError):
         return False
 
 
@@ -93,8 +114,14 @@ def _json(text: str, name: str) -> Iterator[Record]:
     while (letter := past_space()) and not (listed and letter == "]"):
         try:
             value, end = decoder.raw_decode(text, at)
-        except ValueError as wrong:
+        except json.JSONDecodeError as wrong:
             raise _no_json(text, name, line, wrong) from None
+        except (RecursionError, ValueError):
+            check_json(text[at : at + MOST_CHARACTERS], line)
+            raise too_long(line) from None
+        if end - at > MOST_CHARACTERS:
+            raise too_long(line)
+        check_json(text[at:end], line)
         if not isinstance(value, dict):
             raise bad(name, line, "this line is no JSON object")
         yield line, value
@@ -105,10 +132,10 @@ def _json(text: str, name: str) -> Iterator[Record]:
         raise bad(name, line, "the list is not closed" if not letter else "more follows behind the end of the list")
 
 
-def _no_json(text: str, name: str, line: int, wrong: ValueError) -> SpecError:
+def _no_json(text: str, name: str, line: int, wrong: json.JSONDecodeError) -> SpecError:
     lines = text.rstrip("\n").split("\n")
     shown = lines[line - 1]
-    why = wrong.msg.lower() if isinstance(wrong, json.JSONDecodeError) else str(wrong)
+    why = wrong.msg.lower()
     if line == len(lines) and line > 1 and not shown.rstrip().endswith(("}", "]")):
         hint = "the last line breaks off: if its writer was stopped, remove the line"
     elif re.search(r",\s*[\]}]\s*$", shown):
@@ -145,6 +172,8 @@ def _positions(process: Any, kind: Any, f: Any, value: Any = None, *more: Any) -
 def _logged(text: str, name: str) -> Iterator[Record]:
     """Jepsen's log lines; what else a log says is no part of the history."""
     for number, line in enumerate(text.split("\n"), 1):
+        if len(line) > MOST_CHARACTERS:
+            raise too_long(number)
         found = _LOGGED.match(line)
         if found is not None:
             yield (
@@ -159,6 +188,8 @@ def _rest(text: str, found: re.Match[str], name: str, line: int) -> list[Any]:
     """The value of a logged operation, and its error if it has one."""
     try:
         return [value for _, value in edn.read(text)]
+    except TooLarge as wrong:
+        raise TooLarge(line, wrong.why) from None
     except edn.EdnError as wrong:
         if "nemesis" in found["process"] or found["type"] == "info":
             return [text.strip()]

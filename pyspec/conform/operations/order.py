@@ -56,14 +56,19 @@ def _times(events: Sequence[Event], name: str) -> list[Exact]:
             continue
         try:
             time, kind = exact(event.time)
-        except NoTime:
-            raise bad(name, event.line, f"{event.time!r} is no time", "a number, or a date and time of day") from None
+        except NoTime as wrong:
+            raise _no_time(event, name, wrong) from None
         found.append(time)
         kinds.setdefault(kind, event)
     if len(kinds) > 1:
         (one, first), (other, second) = list(kinds.items())[:2]
         raise bad(name, second.line, f"the time of this line is {other}, and that of line {first.line} {one}")
     return over_midnight(found) if CLOCK in kinds else found
+
+
+def _no_time(event: Event, name: str, wrong: NoTime) -> Exception:
+    message = str(wrong) or f"{event.time!r:.80} is no time"
+    return bad(name, event.line, message, "a number, or a date and time of day")
 
 
 def _indexed(clients: list[Event]) -> bool:
@@ -100,8 +105,8 @@ def _date_faults(events: list[Event], name: str) -> None:
         if event.type == "fault":
             try:
                 event.moment = float(exact(event.time)[0]) if event.time is not None else last
-            except NoTime:
-                raise bad(name, event.line, f"{event.time!r} is no time") from None
+            except NoTime as wrong:
+                raise _no_time(event, name, wrong) from None
         last = event.moment
 
 

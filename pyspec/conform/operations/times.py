@@ -12,19 +12,23 @@ from pyspec.conform.operations.numerals import Written
 
 Exact = int | Fraction
 DAY = 24 * 3600
+MOST_TIME_DIGITS = 100
+"""Of a time, and its largest exponent: times are exact fractions, and become floats."""
 NUMBER, CLOCK = "a number", "a time of day"
 
-_NUMERAL = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?")
+_NUMERAL = re.compile(r"[+-]?\d+(\.\d+)?(?:[eE](?P<exponent>[+-]?\d+))?")
 _CLOCK = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?")
 _DATED = re.compile(
     r"(\d{4})[-/](\d\d)[-/](\d\d)[T\s]+(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s*(Z|UTC|GMT|[+-]\d\d:?\d\d)?",
     re.IGNORECASE,
 )
+_TOO_LARGE = 10**MOST_TIME_DIGITS
+_LIMIT = f"this time has more than {MOST_TIME_DIGITS} digits, which is the limit"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class NoTime(ValueError):
-    """What stands where a time is expected, and is none."""
+    """What stands where a time is expected, and is none. It has a message if it is above the limit."""
 
 
 def _second(whole: str | None, part: str | None) -> Exact:
@@ -36,13 +40,19 @@ def exact(value: Any) -> tuple[Exact, str]:
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         raise NoTime
     if isinstance(value, int):
+        if abs(value) >= _TOO_LARGE:
+            raise NoTime(_LIMIT)
         return value, NUMBER
     if isinstance(value, float) and not isinstance(value, Written):
         if value != value or value in (float("inf"), float("-inf")):
             raise NoTime
         return _simple(Fraction(value)), NUMBER
     text = value.digits if isinstance(value, Written) else value.strip()
-    if _NUMERAL.fullmatch(text):
+    if len(text) > MOST_TIME_DIGITS and sum(map(str.isdigit, text)) > MOST_TIME_DIGITS:
+        raise NoTime(_LIMIT)
+    if found := _NUMERAL.fullmatch(text):
+        if abs(int(found["exponent"] or 0)) > MOST_TIME_DIGITS:
+            raise NoTime(_LIMIT)
         return _simple(Fraction(text)), NUMBER
     if found := _CLOCK.fullmatch(text):
         return _simple(int(found[1]) * 3600 + int(found[2]) * 60 + _second(found[3], found[4])), CLOCK

@@ -194,6 +194,10 @@ class _Sizer:
             self.renames.setdefault(sort, {})[word] = name
             names.append(name)
         if isinstance(size, int):
+            if size > MOST_NAMES:
+                raise error(
+                    "E0822", f"{sort} has more than {MOST_NAMES:,} elements, which is the limit", self.text.place(sort)
+                )
             if size < len(names):
                 message = f"[model] says {sort} = {size}, but there are {len(names)}: {', '.join(names[:20])}"
                 raise error("E0832", message, self.text.place(sort))
@@ -261,7 +265,8 @@ def _override(value: Any) -> Any:
 
 def _natural(word: str) -> tuple[object, ...]:
     """`n2` before `n10`."""
-    return tuple((0, int(part), "") if part.isdigit() else (1, 0, part) for part in re.split(r"(\d+)", word) if part)
+    parts = filter(None, re.split(r"(\d{1,100})", word))
+    return tuple((0, int(part), "") if part.isdecimal() else (1, 0, part) for part in parts)
 
 
 def is_horizon(const: str, spec: core.Spec) -> bool:

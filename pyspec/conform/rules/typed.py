@@ -9,7 +9,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
-from pyspec.conform.log.mapping import MappingText, Rule
+from pyspec.conform.log.mapping import MappingText, Rule, check_path
 from pyspec.conform.rules.places import aliases, declared, read_names, sends, targets_of, updated, variable_of
 from pyspec.conform.rules.received import Received, received
 from pyspec.conform.rules.wording import worded
@@ -233,6 +233,7 @@ class _RuleTyper:
 
     def slot(self, path: Any, of: ty.Type, declared: ty.Type | None = None) -> int:
         """The slot for a path read as a type."""
+        check_path(path, self.text.file, self.text.text)
         made = Slot(path, of, declared, not isinstance(path, str) or path.startswith("="))
         if made not in self.slots:
             self.slots.append(made)

@@ -6,6 +6,7 @@ import dataclasses
 import re
 from collections.abc import Mapping
 
+from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -39,7 +40,10 @@ def worded(
     starts = first is not None and first[1] in SOFT  # such a word begins a statement only at the start of a line
     if starts or "\n" in text:  # within brackets an expression may go over several lines
         text, at = f"({text})", dataclasses.replace(at, column=max(1, at.column - 1))
-    expr = phrase(text, at, known, {**scope, **dict.fromkeys(invariants, ty.Bool())}, role, want)
+    try:
+        expr = phrase(text, at, known, {**scope, **dict.fromkeys(invariants, ty.Bool())}, role, want)
+    except RecursionError:
+        raise error("E0105", "this expression is nested too deeply", at) from None
     for name in sorted(locals_in(expr) & invariants.keys()):
         expr = core.LetExpr(expr.type, name, invariants[name], expr, span=expr.span)
     return expr

@@ -1,4 +1,4 @@
-"""Histories of transactions held against isolation levels: `Checker(transactions(events)).check("serializable")`."""
+"""Histories of transactions checked against isolation levels: `Checker(transactions(events)).check("serializable")`."""
 
 from pyspec.conform.transactions.check import Checker, Verdict
 from pyspec.conform.transactions.dependencies import Anomaly, Dependency

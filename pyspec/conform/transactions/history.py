@@ -14,6 +14,7 @@ from typing import Any, Final
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.conform.operations import FOREVER, Call, Recording
+from pyspec.conform.operations.events import whole
 
 NAMES: Final = {
     "append": "append", ":append": "append",
@@ -26,6 +27,7 @@ NAMES: Final = {
 _MOST_SHOWN: Final = 12
 """Elements of a list that are shown whole."""
 _MOST_STEPS_SHOWN: Final = 100
+_MOST_CHARACTERS_SHOWN: Final = 200
 _SIMPLE: Final = frozenset({int, str, float, type(None)})
 
 
@@ -92,7 +94,8 @@ def show(value: Any) -> str:
     if isinstance(value, (tuple, list)):
         cut = [*value[:3], "...", *value[-5:]] if len(value) > _MOST_SHOWN else value
         return "[" + " ".join(map(show, cut)) + "]"
-    return str(value)
+    text = str(value)
+    return text if len(text) <= _MOST_CHARACTERS_SHOWN else f"{text[:_MOST_CHARACTERS_SHOWN]}..."
 
 
 def plain(value: Any) -> Any:
@@ -123,7 +126,7 @@ def steps(value: Any, file: str, line: int, keys: dict[str, Any] | None = None) 
             raise bad(
                 file, line, f"{show(step)} is no step of a transaction", "steps are append, w (write) and r (read)"
             )
-        key = plain(step[1])
+        key = plain(whole(step[1]))
         if keys is not None and isinstance(key, int | str):
             key = keys.setdefault(str(key), key)
         found.append(Step(name, key, plain(step[2]) if len(step) == 3 else None))
@@ -146,6 +149,9 @@ def transactions(recording: Recording) -> Transactions:
         alone = call.end_line == call.line and call.end == call.start  # a return whose call the history lacks
         start, end = -1 if alone else call.start, None if call.end == FOREVER else call.end
         found.all.append(Transaction(len(found.all), call.process, line, call.outcome, made, start, end))
+    unnamed = [one for one in found.all if one.process is None]
+    if len(unnamed) > 1:
+        found.notes.append(f"line {unnamed[0].line} names no process: all such lines count as one session")
     if not any(one.committed for one in found.all):
         found.notes.append("no transaction committed, so there is no read to check")
     return found
