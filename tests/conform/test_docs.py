@@ -8,7 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS
+from pyspec.base.text import MOST_BYTES, MOST_CHARACTERS
 from pyspec.conform import make_mapping
+from pyspec.conform.log.mapping import MOST_PATH
+from pyspec.conform.log.toml_limits import MOST_MAPPING_BYTES
+from pyspec.conform.operations.times import MOST_TIME_DIGITS
 from tests.conform.walks import ROOT
 
 PAGE = (ROOT / "docs" / "trace-validation.md").read_text(encoding="utf-8")
@@ -55,6 +60,13 @@ def test_the_page_on_transactions_runs_and_has_every_level() -> None:
     (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     exec(code, {})
     assert [name for name in NAMES if f"`{name}`" not in text] == []
+
+
+def test_the_limits_are_stated() -> None:
+    histories = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
+    shared = [f"{MOST_DEPTH} levels", f"{MOST_DIGITS:,} digits", f"{MOST_CHARACTERS:,} characters"]
+    assert all(limit in histories for limit in [*shared, f"{MOST_BYTES >> 30} GiB", f"{MOST_TIME_DIGITS} digits"])
+    assert all(limit in PAGE for limit in [*shared, f"{MOST_MAPPING_BYTES >> 20} MiB", f"{MOST_PATH} characters"])
 
 
 def test_every_model_is_described() -> None:
