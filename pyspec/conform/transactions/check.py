@@ -156,7 +156,7 @@ def _all_weaker(level: str) -> set[str]:
 
 
 def _kinds(history: Transactions, initial: Initial) -> tuple[set[Any], set[Any]]:
-    """The keys that are lists, and those that are registers: a key is a list if something is appended to it."""
+    """The keys that are lists, and those that are registers: a list is appended to, or only read as an empty list."""
     appended: dict[Any, Transaction] = {}
     written: dict[Any, Transaction] = {}
     read: dict[Any, bool] = {}
@@ -170,8 +170,9 @@ def _kinds(history: Transactions, initial: Initial) -> tuple[set[Any], set[Any]]
         if key in written:
             message = f"key {show(key)} is a register here and a list in line {transaction.line}"
             raise bad(history.file, written[key].line, message)
-        if isinstance(initial.of(key), tuple) and initial.of(key):
+        if initial.has_elements(key):
             message = f"key {show(key)} is a list, and lists begin empty"
             raise bad(history.file, transaction.line, message, "append the initial elements in a first transaction")
-    lists = set(appended) | {key for key, empty in read.items() if empty and key not in written and not initial.of(key)}
+    unwritten = {key for key, empty in read.items() if empty and key not in written and not initial.has_elements(key)}
+    lists = set(appended) | unwritten
     return lists, (set(written) | set(read)) - lists

@@ -20,3 +20,8 @@ class Initial:
     def of(self, key: Any) -> Any:
         """The initial value of a register."""
         return self._by_key.get(str(key), self._others) if self._by_key else self._others
+
+    def has_elements(self, key: Any) -> bool:
+        """Whether the initial value of a key is a list that is not empty."""
+        value = self.of(key)
+        return isinstance(value, tuple) and len(value) > 0

@@ -149,6 +149,12 @@ def test_a_value_that_nobody_wrote_must_be_the_stated_initial_value(level: str) 
         assert {one.name for one in Checker(found, initial).check(level).anomalies} == {"garbage-read"}
 
 
+def test_lists_begin_empty_whatever_registers_hold() -> None:
+    assert Checker(committed([["r", "x", 7], ["r", "y", []]]), 7).check("serializable").verdict == "holds"
+    with pytest.raises(SpecError, match="lists begin empty"):
+        Checker(committed([["append", "y", 2]]), {"y": [1]})
+
+
 def test_true_is_not_the_number_that_was_written() -> None:
     assert Checker(committed([["w", "x", 1]], [["r", "x", True]])).check("read-committed").verdict == "violated"
     assert Checker(committed([["w", "x", True]], [["r", "x", True]])).check("serializable").verdict == "holds"
