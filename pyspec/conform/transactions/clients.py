@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from pyspec.conform.operations import FOREVER
 from pyspec.conform.transactions.dependencies import Dependency
 from pyspec.conform.transactions.history import Transaction
 
@@ -25,7 +26,7 @@ def real_time(transactions: list[Transaction]) -> Iterator[Dependency]:
     So there are at most as many for one transaction as were under way at once.
     """
     events = sorted(
-        [(one.start, 0, one) for one in transactions if one.start >= 0]
+        [(one.start, 0, one) for one in transactions if one.start > -FOREVER]
         + [(one.end, 1, one) for one in transactions if one.end is not None],
         key=lambda event: event[:2],
     )

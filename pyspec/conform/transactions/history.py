@@ -57,7 +57,7 @@ class Step:
 
 @dataclass(slots=True, eq=False)
 class Transaction:
-    """One transaction: `a.end < b.start` if a had ended when b began. -1 and None where the history does not tell."""
+    """One transaction: `a.end < b.start` if a had ended when b began. Unknown times are -inf and None."""
 
     id: int
     process: Any
@@ -146,8 +146,8 @@ def transactions(recording: Recording) -> Transactions:
         if _lacks_results(call) and any(step.f == "r" for step in made):
             message = "this transaction committed, but its line does not say what it read"
             raise bad(recording.file, line, message, "repeat the steps in `value`, with their results")
-        alone = call.end_line == call.line and call.end == call.start  # a return whose call the history lacks
-        start, end = -1 if alone else call.start, None if call.end == FOREVER else call.end
+        alone = call.end_fields is call.fields and "start" not in call.fields  # a return whose call the history lacks
+        start, end = -FOREVER if alone else call.start, None if call.end == FOREVER else call.end
         found.all.append(Transaction(len(found.all), call.process, line, call.outcome, made, start, end))
     unnamed = [one for one in found.all if one.process is None]
     if len(unnamed) > 1:

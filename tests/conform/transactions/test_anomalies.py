@@ -173,3 +173,13 @@ def test_a_commit_without_its_results_is_not_taken_for_empty_reads() -> None:
 def test_a_history_without_transactions_has_no_verdict() -> None:
     with pytest.raises(SpecError, match="no transaction"):
         transactions(make_calls([(1, {"process": "nemesis", "type": "info", "f": "start"})]))
+
+
+@pytest.mark.parametrize("times", [(1, 2, 5, 5), (-9, -8, -5, -4)])
+def test_real_time_counts_for_instant_transactions_and_negative_times(times: tuple[int, ...]) -> None:
+    lines = [
+        {"process": 1, "f": "txn", "value": [["w", "x", 1]], "start": times[0], "end": times[1]},
+        {"process": 2, "f": "txn", "value": [["r", "x", None]], "start": times[2], "end": times[3]},
+    ]
+    verdict = Checker(transactions(make_calls(enumerate(lines, 1)))).check("strict-serializable")
+    assert [one.name for one in verdict.anomalies] == ["G-single-realtime"]
