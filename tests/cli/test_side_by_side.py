@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from pyspec.cli.commands import check
 from pyspec.cli.output import exits
 from pyspec.cli.running import side_by_side
 
@@ -24,7 +25,8 @@ model ci:
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(side_by_side, "processors", lambda: 2)
+    for module in (check, side_by_side):
+        monkeypatch.setattr(module, "processors", lambda: 2)
     (tmp_path / "specs").mkdir()
     for name, top in (("one", 3), ("three", 9), ("two", 5)):
         text = GOOD.format(name=name, top=top, states=top + 1)
@@ -67,7 +69,8 @@ def dies_elsewhere(path: str) -> list[dict[str, object]]:
 
 
 def test_a_process_that_dies_takes_nothing_along(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(side_by_side, "processors", lambda: 2)
+    for module in (check, side_by_side):
+        monkeypatch.setattr(module, "processors", lambda: 2)
     found = dict(side_by_side.each(["a", "b", "c"], dies_elsewhere))
     assert found == {path: [{"file": path}] for path in "abc"}
 

@@ -102,9 +102,10 @@ def test_an_ordinary_copy_of_stored_counts_is_read_and_a_later_form_is_not(tmp_p
     wanted = snapshot.parse(text)
     path.write_bytes(b"\xef\xbb\xbf" + text.replace("\n", "\r\n").encode())
     assert snapshot.parse(snapshot.read(str(path))) == wanted
-    path.write_text(f"{text}# form 2\n", encoding="utf-8")
-    with pytest.raises(SpecError, match="a later version of pyspec wrote this snapshot"):
-        snapshot.read(str(path))
+    for form in ("2", "9" * 5000):
+        path.write_text(f"{text}# form {form}\n", encoding="utf-8")
+        with pytest.raises(SpecError, match="a later version of pyspec wrote this snapshot"):
+            snapshot.read(str(path))
 
 
 def test_a_place_of_a_later_version_is_refused() -> None:

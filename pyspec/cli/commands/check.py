@@ -16,6 +16,7 @@ from rich.console import Console
 from rich.text import Text
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.cli.output import diagnostics, exits, outcomes, story, table
 from pyspec.cli.output.console import count, duration, make_console, plain, plural
@@ -168,7 +169,7 @@ def searched(
     """The reports for each file, one for each model that is searched, and the one for its flaws if they were asked for.
     Several files are searched side by side, unless it is said how many threads a search is to have; they come as they
     end."""
-    if len(paths) > 1 and base.threads is None and side_by_side.processors() > 1:
+    if len(paths) > 1 and base.threads is None and processors() > 1:
         work = partial(
             check_flaws_first if with_flaws else check_models, base=replace(base, threads=1), budgets=budgets
         )

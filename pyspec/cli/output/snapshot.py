@@ -95,7 +95,7 @@ def read(path: str) -> str:
         span = Span(path, wrong.line, 1, wrong.line, 1)
         raise error("E0002", f"cannot read the snapshot: {wrong.why}", span) from None
     said = re.search(r"^# form (\d+)$", text, re.MULTILINE)
-    if said and int(said[1]) > FORM:
+    if said and float(said[1]) > FORM:
         raise error("E0002", "a later version of pyspec wrote this snapshot, in another form", Span(path))
     return text
 

@@ -257,6 +257,7 @@ class Obligations:
     def initial_values(self) -> Iterator[Obligation]:
         """Initial values are defined and fit their types, and `init where` is defined. Steps assume the types."""
         several = [var for var in self.spec.vars if not self._told_by_quorums(var)]
+        goals: list[tuple[str, Span, Callable[[], Truth]]]
         goals = [(f"the initial value of {var.name}", var.span, partial(self._fits_at_first, var)) for var in several]
         if not all(is_total(self.encoder, cond) for cond in self.spec.init_where):
             goals.append(("init where", self.spec.init_where[0].span, self._filter_is_defined))
