@@ -1,14 +1,18 @@
-"""Whether some run of a block of statements reaches its end, as an expression over the state before it.
+"""Whether some run of a block of statements reaches its end, as an expression over the state before the block.
 
-What is assigned matters only where a later guard reads it. Stored values are not checked here: a run that leaves the
-range of a variable is an evaluation error of the search, not a step that does not exist.
+Each statement appears once in the expression, so its size is linear in that of the block. After an `if`, an `either`
+or a loop, the variables that it assigns are merged: into one value if it is deterministic, else into a set of outcomes.
+
+Stored values are not checked here: a run that leaves the range of a variable is an evaluation error of the search, not
+a step that does not exist.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import reduce
 
-from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
@@ -17,52 +21,129 @@ from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
 
 Values = Mapping[str, c.Expr]
-Types = Mapping[str, t.Type]  # of the state variables
 TRUE, FALSE = c.Lit(BOOL, True), c.Lit(BOOL, False)
 
 
+@dataclass(frozen=True)
+class Goal:
+    """What is computed of a block: a truth value, one outcome, or the set of all outcomes.
+
+    `end` gives the result of a run that reaches the end, from the values of the variables in `wanted`; `blocked` is the
+    result of a run that a guard stops.
+    """
+
+    end: Callable[[Values], c.Expr]
+    blocked: c.Expr
+    wanted: frozenset[str] = frozenset()
+
+    def guard(self, cond: c.Expr, then: c.Expr, span: Span) -> c.Expr:
+        """The result of a run that goes on only if a condition holds."""
+        if cond is TRUE:
+            return then
+        if self.blocked is not FALSE:
+            return c.IfExpr(then.type, cond, then, self.blocked, span=span)
+        return cond if then is TRUE else c.Op(BOOL, "and", (cond, then), span=span)
+
+    def some(self, var: str, domain: c.Expr, body: c.Expr, span: Span) -> c.Expr:
+        """The result of one run for each element of a set."""
+        if self.blocked is FALSE:
+            return c.Quant(BOOL, "exists", var, domain, body, span=span)
+        each = c.SetComp(t.Set(body.type), (c.Gen(var, domain),), None, body, span=span)
+        return c.Op(body.type, "set.flatten", (each,), span=span)
+
+    def either(self, results: list[c.Expr], span: Span) -> c.Expr:
+        """The result of several runs."""
+        if self.blocked is FALSE:
+            return TRUE if TRUE in results else c.Op(BOOL, "or", tuple(results), span=span)
+        return reduce(lambda a, b: c.Op(a.type, "set.union", (a, b), span=span), results)
+
+
+REACHES_END = Goal(lambda _: TRUE, FALSE)
+
+
 class Completion:
-    """Blocks read as conditions. `end` is what is asked at the end of a run, in the values that the variables have
-    there; `stopped` what a guard that is false leads to."""
+    """Translates blocks to conditions. `types` are those of the state variables."""
 
-    def __init__(
-        self, unfolder: Unfolder, types: Types, end: Callable[[Values], c.Expr] | None = None, stopped: c.Expr = FALSE
-    ) -> None:
-        self.unfolder, self.types, self.stopped = unfolder, types, stopped
-        self.end = end or (lambda _: TRUE)
+    def __init__(self, unfolder: Unfolder, types: Mapping[str, t.Type]) -> None:
+        self.unfolder, self.types = unfolder, types
 
-    def block(self, stmts: c.Block, values: Values) -> c.Expr:
-        """The condition under which these statements lead on to the end."""
+    def completes(self, stmts: c.Block) -> c.Expr:
+        """The condition under which some run of the statements reaches their end."""
+        return self._block(self._relevant(stmts, set()), {}, REACHES_END)
+
+    def changes(self, stmts: c.Block, span: Span) -> c.Expr:
+        """The condition under which some run reaches the end in another state than it began in."""
+        written = _written(stmts)
+
+        def differs(values: Values) -> c.Expr:
+            changed = [v for v in written if v in values]
+            tests = [c.Op(BOOL, "ne", (values[v], self._value(v, {}, span)), span=span) for v in changed]
+            return FALSE if not tests else tests[0] if len(tests) == 1 else c.Op(BOOL, "or", tuple(tests), span=span)
+
+        return self._block(self._relevant(stmts, set(written)), {}, Goal(differs, FALSE, frozenset(written)))
+
+    # ------------------------------------------------------------------------------------------------- slicing
+
+    def _relevant(self, stmts: c.Block, needed: set[str]) -> c.Block:
+        """The statements that a guard, a choice or a `needed` name depends on. Adds what they read to `needed`."""
+        kept = [found for stmt in reversed(stmts) if (found := self._slice(stmt, needed)) is not None]
+        return tuple(reversed(kept))
+
+    def _slice(self, stmt: c.Stmt, needed: set[str]) -> c.Stmt | None:
+        if isinstance(stmt, c.If):
+            stmt = replace(stmt, then=self._relevant(stmt.then, needed), other=self._relevant(stmt.other, needed))
+            keep = bool(stmt.then or stmt.other)
+        elif isinstance(stmt, c.Either):
+            stmt = replace(stmt, branches=tuple(self._relevant(branch, needed) for branch in stmt.branches))
+            keep = any(stmt.branches)
+        elif isinstance(stmt, c.For):
+            body, before = stmt.body, -1
+            while len(needed) > before:  # a later iteration reads what an earlier one assigns
+                before, body = len(needed), self._relevant(stmt.body, needed)
+            stmt, keep = replace(stmt, body=body), bool(body)
+        elif isinstance(stmt, c.Assign | c.Let):
+            keep = (stmt.var if isinstance(stmt, c.Assign) else stmt.name) in needed
+        else:
+            keep = not isinstance(stmt, c.Assert)
+        if not keep:
+            return None
+        needed |= reads(stmt, self.unfolder.reading) | {n.name for n in walk(stmt) if isinstance(n, c.Local)}
+        return stmt
+
+    # ---------------------------------------------------------------------------------------------- statements
+
+    def _block(self, stmts: c.Block, values: Values, goal: Goal) -> c.Expr:
         if not stmts:
-            return self.end(values)
-        return STATEMENTS[type(stmts[0])](self, stmts[0], stmts[1:], values)
+            return goal.end(values)
+        return STATEMENTS[type(stmts[0])](self, stmts[0], stmts[1:], values, goal)
 
     def _now(self, e: c.Expr, values: Values) -> c.Expr:
         return self.unfolder.expr(e, values)
 
-    def _guard(self, cond: c.Expr, then: c.Expr, span: Span) -> c.Expr:
-        if self.stopped is not FALSE:
-            return c.IfExpr(then.type, cond, then, self.stopped, span=span)
-        return cond if then is TRUE else FALSE if then is FALSE else c.Op(BOOL, "and", (cond, then), span=span)
+    def _value(self, var: str, values: Values, span: Span) -> c.Expr:
+        return values.get(var) or c.StateVar(value_type(self.types[var]), var, span=span)
 
-    def when(self, stmt: c.When, rest: c.Block, values: Values) -> c.Expr:
-        """A guard."""
-        return self._guard(self._now(stmt.cond, values), self.block(rest, values), stmt.span)
+    def _when(self, stmt: c.When, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        return goal.guard(self._now(stmt.cond, values), self._block(rest, values, goal), stmt.span)
 
-    def let(self, stmt: c.Let, rest: c.Block, values: Values) -> c.Expr:
-        """A name for a value; left out where nobody asks for it."""
-        return _named(stmt.name, self._now(stmt.value, values), self.block(rest, values), stmt.span)
+    def _let(self, stmt: c.Let, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        return _named(stmt.name, self._now(stmt.value, values), self._block(rest, values, goal), stmt.span)
 
-    def assign(self, stmt: c.Assign, rest: c.Block, values: Values) -> c.Expr:
-        """A variable has another value from here on."""
+    def _assert(self, stmt: c.Assert, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        return self._block(rest, values, goal)
+
+    def _any(self, stmt: c.Any, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        body = self._block(rest, values, goal)
+        if stmt.cond is not None:
+            body = goal.guard(self._now(stmt.cond, values), body, stmt.span)
+        return goal.some(stmt.var, self._now(stmt.domain, values), body, stmt.span)
+
+    def _assign(self, stmt: c.Assign, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         old = self._value(stmt.var, values, stmt.span)
         new = self._stored(old, stmt.path, self._now(stmt.value, values), values, stmt.span)
         name = self.unfolder.fresh(stmt.var)
-        after = self.block(rest, {**values, stmt.var: c.Local(new.type, name, span=stmt.span)})
+        after = self._block(rest, {**values, stmt.var: c.Local(new.type, name, span=stmt.span)}, goal)
         return _named(name, new, after, stmt.span)
-
-    def _value(self, var: str, values: Values, span: Span) -> c.Expr:
-        return values.get(var) or c.StateVar(value_type(self.types[var]), var, span=span)
 
     def _stored(
         self, whole: c.Expr, path: tuple[c.IndexStep | c.FieldStep, ...], value: c.Expr, values: Values, span: Span
@@ -82,99 +163,112 @@ class Completion:
         inner = self._stored(cell, rest, value, values, span)
         return c.Op(kind, f"{what}.update", (whole, key, inner), span=span)
 
-    def if_(self, stmt: c.If, rest: c.Block, values: Values) -> c.Expr:
-        """One way or the other; a condition only where it makes a difference."""
-        then, other = (self.block((*b, *rest), values) for b in (stmt.then, stmt.other))
+    # ------------------------------------------------------------------------------------- branches and loops
+
+    def _branches(self, stmt: c.If | c.Either, values: Values, goal: Goal) -> c.Expr:
+        if isinstance(stmt, c.Either):
+            return goal.either([self._block(branch, values, goal) for branch in stmt.branches], stmt.span)
+        then, other = (self._block(branch, values, goal) for branch in (stmt.then, stmt.other))
         return then if then == other else c.IfExpr(then.type, self._now(stmt.cond, values), then, other, span=stmt.span)
 
-    def any_(self, stmt: c.Any, rest: c.Block, values: Values) -> c.Expr:
-        """Some element leads on."""
-        self._refuse_choice(stmt)
-        body = self.block(rest, values)
-        if stmt.cond is not None:
-            body = self._guard(self._now(stmt.cond, values), body, stmt.span)
-        return c.Quant(BOOL, "exists", stmt.var, self._now(stmt.domain, values), body, span=stmt.span)
+    def _branching(self, stmt: c.If | c.Either, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        if not rest:
+            return self._branches(stmt, values, goal)
+        later = goal.wanted | reads(rest, self.unfolder.reading) | set(_written(rest))
+        merged = self._merge(stmt, [v for v in _written((stmt,)) if v in later], values)
+        if not merged.old:
+            return goal.guard(self._branches(stmt, values, REACHES_END), self._block(rest, values, goal), stmt.span)
+        return self._after(merged, self._branches(stmt, values, merged.goal()), rest, values, goal)
 
-    def either(self, stmt: c.Either, rest: c.Block, values: Values) -> c.Expr:
-        """Some branch leads on."""
-        self._refuse_choice(stmt)
-        ways = [self.block((*branch, *rest), values) for branch in stmt.branches]
-        return TRUE if TRUE in ways else c.Op(BOOL, "or", tuple(ways), span=stmt.span)
+    def _for(self, stmt: c.For, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        domain, span = self._now(stmt.domain, values), stmt.span
+        merged = self._merge(stmt, _written(stmt.body), values)
+        if not merged.old:
+            each = self._block(stmt.body, values, REACHES_END)
+            every = c.Quant(BOOL, "all", stmt.var, domain, each, span=span)
+            return goal.guard(every, self._block(rest, values, goal), span)
+        inner = merged.goal()
+        start = inner.end(values)
+        acc = c.Local(start.type, self.unfolder.fresh("loop"), span=span)
+        iteration = self._after(merged, acc, stmt.body, values, inner)
+        whole = c.Fold(start.type, acc.name, start, stmt.var, domain, iteration, span=span)
+        return self._after(merged, whole, rest, values, goal)
 
-    def _refuse_choice(self, stmt: c.Stmt) -> None:
-        if self.stopped is not FALSE:
-            message = "whether this action is enabled depends on choices inside a loop, which later turns read"
-            raise error("E0425", message, stmt.span, "choose before the loop, or ask for the condition itself")
+    def _merge(self, stmt: c.Stmt, names: Iterable[str], values: Values) -> _Merge:
+        inside = {type(node) for node in walk(stmt)}
+        several = bool(inside & {c.Any, c.Either})
+        old = {v: self._value(v, values, stmt.span) for v in names}
+        return _Merge(old, several, c.When in inside and not several, stmt.span)
 
-    def for_(self, stmt: c.For, rest: c.Block, values: Values) -> c.Expr:
-        """Every turn leads on; where one reads what an earlier one assigned, they are gone through in order."""
-        domain = self._now(stmt.domain, values)
-        written = tuple(sorted({n.var for s in stmt.body for n in walk(s) if isinstance(n, c.Assign)}))
-        if written and _matters(written, (*stmt.body, *rest), self.unfolder):
-            return self._in_turn(stmt, written, domain, rest, values)
-        turn = Completion(self.unfolder, self.types).block(stmt.body, values)
-        after = self.block(rest, values)
-        every = turn if turn is TRUE else c.Quant(BOOL, "all", stmt.var, domain, turn, span=stmt.span)
-        return after if every is TRUE else self._guard(every, after, stmt.span)
+    def _after(self, merged: _Merge, result: c.Expr, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
+        """The rest of a block, run from each outcome in the `result` of a merged statement."""
+        span = merged.span
+        outcome = c.Local(merged.kind(), self.unfolder.fresh("outcome"), span=span)
+        body = self._block(rest, {**values, **merged.unpacked(outcome)}, goal)
+        if merged.several:
+            return goal.some(outcome.name, result, body, span)
+        if merged.flagged:
+            body = goal.guard(c.Proj(BOOL, outcome, 0, span=span), body, span)
+        return _named(outcome.name, result, body, span)
 
-    def _in_turn(self, stmt: c.For, written: tuple[str, ...], domain: c.Expr, rest: c.Block, values: Values) -> c.Expr:
-        """A fold whose result is whether all turns led on, and the values they leave behind."""
-        span = stmt.span
-        old = tuple(self._value(v, values, span) for v in written)
-        kind = t.Tuple((BOOL, *(x.type for x in old)))
-        acc = c.Local(kind, self.unfolder.fresh("turns"), span=span)
-        parts = tuple(c.Proj(x.type, acc, i + 1, span=span) for i, x in enumerate(old))
-        so_far = {**values, **dict(zip(written, parts, strict=True))}
 
-        def end(at: Values) -> c.Expr:
-            return c.TupleExpr(kind, (TRUE, *(at[v] for v in written)), span=span)
+@dataclass(frozen=True)
+class _Merge:
+    """How the outcome of a statement is represented: the values of the variables in `old`, in a tuple unless it is one.
 
-        stopped = c.TupleExpr(kind, (FALSE, *parts), span=span)
-        turn = Completion(self.unfolder, self.types, end, stopped).block(stmt.body, so_far)
-        turn = c.IfExpr(kind, c.Proj(BOOL, acc, 0, span=span), turn, acc, span=span)
-        whole = c.Fold(kind, acc.name, c.TupleExpr(kind, (TRUE, *old), span=span), stmt.var, domain, turn, span=span)
-        found = c.Local(kind, self.unfolder.fresh("turned"), span=span)
-        left = {v: c.Proj(x.type, found, i + 1, span=span) for i, (v, x) in enumerate(zip(written, old, strict=True))}
-        after = self._guard(c.Proj(BOOL, found, 0, span=span), self.block(rest, {**values, **left}), span)
-        return _named(found.name, whole, after, span)
+    A statement with choices has a set of `several` outcomes. One with guards alone is `flagged`: its outcome begins
+    with whether the guards held.
+    """
 
-    def assert_(self, stmt: c.Assert, rest: c.Block, values: Values) -> c.Expr:
-        """An assertion that fails is an error of the search."""
-        return self.block(rest, values)
+    old: Values
+    several: bool
+    flagged: bool
+    span: Span
+
+    def kind(self) -> t.Type:
+        """The type of an outcome."""
+        kinds = (*((BOOL,) if self.flagged else ()), *(value.type for value in self.old.values()))
+        return kinds[0] if len(kinds) == 1 else t.Tuple(kinds)
+
+    def _packed(self, passed: c.Expr, values: Values) -> c.Expr:
+        items = (*((passed,) if self.flagged else ()), *(values.get(v, old) for v, old in self.old.items()))
+        return items[0] if len(items) == 1 else c.TupleExpr(self.kind(), items, span=self.span)
+
+    def unpacked(self, outcome: c.Expr) -> Values:
+        """The value of each variable in an outcome."""
+        if len(self.old) == 1 and not self.flagged:
+            return dict.fromkeys(self.old, outcome)
+        places = enumerate(self.old.items(), int(self.flagged))
+        return {v: c.Proj(old.type, outcome, i, span=self.span) for i, (v, old) in places}
+
+    def goal(self) -> Goal:
+        """The goal that computes the outcome, or the set of them."""
+        wanted = frozenset(self.old)
+        if not self.several:
+            return Goal(lambda values: self._packed(TRUE, values), self._packed(FALSE, {}), wanted)
+        empty = c.SetLit(t.Set(self.kind()), (), span=self.span)
+        return Goal(lambda values: replace(empty, items=(self._packed(TRUE, values),)), empty, wanted)
+
+
+def _written(stmts: c.Block) -> list[str]:
+    return sorted({node.var for node in walk(stmts) if isinstance(node, c.Assign)})
 
 
 def _named(name: str, value: c.Expr, body: c.Expr, span: Span) -> c.Expr:
+    if isinstance(body, c.Local) and body.name == name:
+        return value
     if not any(isinstance(node, c.Local) and node.name == name for node in walk(body)):
         return body
     return c.LetExpr(body.type, name, value, body, span=span)
 
 
-def _matters(written: Iterable[str], stmts: c.Block, unfolder: Unfolder) -> bool:
-    """Whether a guard or a choice depends on variables that a loop writes, directly or through what is made of them."""
-    every = [n for s in stmts for n in walk(s)]
-    tainted, before = set(written), 0
-    while len(tainted) > before:
-        before = len(tainted)
-        tainted |= {n.var for n in every if isinstance(n, c.Assign) and reads(n, unfolder.reading) & tainted}
-    return any(reads(e, unfolder.reading) & tainted for n in every for e in _asked(n))
-
-
-def _asked(node: object) -> tuple[c.Expr, ...]:
-    """What decides how a run goes on at a statement, and what a name stands for that may decide it later."""
-    if isinstance(node, c.When | c.If):
-        return (node.cond,)
-    if isinstance(node, c.Any):
-        return (node.domain,) if node.cond is None else (node.domain, node.cond)
-    return (node.domain,) if isinstance(node, c.For) else (node.value,) if isinstance(node, c.Let) else ()
-
-
 STATEMENTS: dict[type, Callable[..., c.Expr]] = {
-    c.When: Completion.when,
-    c.Let: Completion.let,
-    c.Assign: Completion.assign,
-    c.If: Completion.if_,
-    c.Any: Completion.any_,
-    c.Either: Completion.either,
-    c.For: Completion.for_,
-    c.Assert: Completion.assert_,
+    c.When: Completion._when,
+    c.Let: Completion._let,
+    c.Assign: Completion._assign,
+    c.If: Completion._branching,
+    c.Any: Completion._any,
+    c.Either: Completion._branching,
+    c.For: Completion._for,
+    c.Assert: Completion._assert,
 }

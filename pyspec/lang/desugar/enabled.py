@@ -136,7 +136,7 @@ def _function(name: str, sig: FunctionSig, action: c.Action, completion: Complet
     node = role.decl.self_name if role is not None else ""
     if node in given and all(p.name != node for p in action.params):
         body, given = _received_by(body, node), {f"{n}..0" if n == node else n: k for n, k in given.items()}
-    found = completion.block(body, {})
+    found = completion.completes(body)
     for p in reversed(action.params):
         if p.name not in given:
             found = c.Quant(BOOL, "exists", p.name, p.domain, found, span=action.span)
