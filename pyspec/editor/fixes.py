@@ -62,9 +62,10 @@ def _candidates(text: str, path: Path, wrong: Diagnostic) -> Iterator[Fix]:
         yield Fix(f"Change to `{meant[1]}`", _name_in(line, wrong), meant[1])
     elif meant := re.fullmatch(r"write `(protocol) name` first", hint):
         yield Fix("Begin with `protocol`", Span(span.file, 1, 1, 1, 1), f"protocol {_name(path)}\n")
-    elif meant := re.fullmatch(r"write `?(.+?)`?", hint):
+    elif meant := re.fullmatch(r"write `([^`]+)`", hint):  # a whole line; other hints only show the form
         yield Fix(f"Write `{meant[1]}`", whole, meant[1])
-        yield Fix(f"Write `{meant[1]}`", span, meant[1])
+    elif hint == "write //":
+        yield Fix("Write `//`", span, "//")
     elif hint == "leave this line out":
         yield Fix("Leave this line out", Span(span.file, span.line, 1, min(span.line + 1, len(lines)), 1), "")
     elif meant := re.match(r"declare `(deadlock free)`", hint):

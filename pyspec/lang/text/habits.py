@@ -1,7 +1,7 @@
 """What is written out of habit from other languages (TLA+, Ivy, P, Promela, C, Python), and what to write here.
 
-The habits are in habits.txt. `mending` proposes a line only after it has been read without the mistake, so a pattern
-may be broad.
+The habits are in habits.txt. `mending` proposes a line only after it has been parsed without the error. That does not
+show that it means the same: a pattern must match only what its replacement is equivalent to.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 
 Match = re.Match[str]
@@ -60,8 +60,11 @@ def _ordinary(found: Match) -> str:
 
 
 def _comment(found: Match) -> str:
-    """A comment between two signs, of one line or several."""
-    return re.sub(r"(?m)^[ \t]*\*?", "# ", re.sub(r"^\W{2,4}|\W{2,3}$", "", found[0])).rstrip()
+    """A comment between two signs, of one line or several. Code that follows it on its line comes before it."""
+    comment = re.sub(r"(?m)^[ \t]*\*?", "# ", re.sub(r"^\W{2,4}|\W{2,3}$", "", found["comment"])).rstrip()
+    if not found["code"]:
+        return comment
+    return found[0] if "\n" in comment else f"{found['code']} {comment}"
 
 
 def _blocks(found: Match) -> str:
@@ -78,7 +81,6 @@ def _kind_of(value: str) -> str:
 
 def _typed(found: Match) -> str:
     kind = _kind_of(found["value"])
-    kind = "0..9" if kind == "int" and found["head"].strip() != "const" else kind
     return f"{found['head']}{found['name']}: {kind} = {found['value']}"
 
 
@@ -87,14 +89,45 @@ def _constant(found: Match) -> str:
 
 
 def _variable(found: Match) -> str:
-    kind = _kind_of(found["value"])
-    return f"var {found['name']}: {'0..9' if kind == 'int' else kind} = {found['value']}"
+    return f"var {found['name']}: {_kind_of(found['value'])} = {found['value']}"
 
 
 def _conjunction(found: Match) -> str:
-    """`/\\` of a list of conditions: nothing before the first one."""
-    before = found[1] or ""
-    return before if before.strip() else f"{before}and "
+    """`/\\` of a list of conditions: nothing before the first one, and parentheses where an item needs them."""
+    before = found[1] or found[3] or ""
+    return (before if before.strip() else f"{before}and ") + (f"({found[2]})" if found[2] else "")
+
+
+#: What binds less tightly than `and` and `or`, in any spelling; and these two.
+_WEAKEST = r"(?<!<)=>|(?<!<)->|[⇒→?∀∃]|\\[AE]\b|\b(?:implies|if|IF|all|forall|exists|let)\b"
+_CONNECTIVE = r"&&|\|\||/\\|\\/|[∧∨]|\b(?:and|or|AND|OR)\b"
+
+
+def _outside_brackets(text: str) -> str:
+    """The text without its bracketed parts; brackets that are not paired stay."""
+    while (shorter := re.sub(r"[(\[{][^()\[\]{}]*[)\]}]", "", text)) != text:
+        text = shorter
+    return text
+
+
+def _operand(text: str) -> str:
+    return f"({text})" if re.search(_WEAKEST, _outside_brackets(text)) else text
+
+
+def _compared(sign: str, ambiguous: str, found: Match) -> str:
+    """`a <=> b` or `a xor b` as a comparison; unchanged where it is not clear how far the operands reach."""
+    if any(re.search(rf"[()\[\]{{}}]|{ambiguous}", _outside_brackets(side)) for side in found.groups()):
+        return found[0]
+    return f"({found[1]}) {sign} ({found[2]})"
+
+
+def _infix(sign: str, left: int, found: Match) -> str:
+    """A method call as an operator, in parentheses where others stand beside it. `left`: which group comes first."""
+    sides = (found[left], found[3 - left])
+    text = f" {sign} ".join(x if re.fullmatch(r"[\w.]*", _outside_brackets(x)) else f"({x})" for x in sides)
+    before, after = found.string[: found.start()].rstrip(), found.string[found.end() :].lstrip()
+    beside = re.search(r"(?:[-+*|&<>]|[=!<>]=)$", before) or re.match(r"[-+*|&<>=!.]", after)
+    return f"({text})" if beside else text
 
 
 def _members(found: Match) -> str:
@@ -130,6 +163,14 @@ FUNCTIONS: Mapping[str, Callable[[Match], str]] = {
     "typed": _typed,
     "variable": _variable,
     "conjunction": _conjunction,
+    "equal": partial(_compared, "==", _WEAKEST),
+    "unequal": partial(_compared, "!=", rf"{_WEAKEST}|{_CONNECTIVE}|^\d"),
+    "conditional": lambda found: f"{_operand(found[2])} if {_operand(found[1])} else {found[3]}",
+    "implication": lambda found: f"{_operand(found[1])} implies {found[2]}",
+    "contains": partial(_infix, "in", 2),
+    "union": partial(_infix, "|", 1),
+    "intersection": partial(_infix, "&", 1),
+    "difference": partial(_infix, "-", 1),
     "constant": _constant,
     "members": _members,
     "up_to": _up_to,
@@ -149,10 +190,10 @@ FUNCTIONS: Mapping[str, Callable[[Match], str]] = {
 #: Names of types elsewhere.
 TYPES = {
     **dict.fromkeys(("option", "optional", "maybe", "nullable"), "a value or none is written `T?`"),
-    **dict.fromkeys(("list", "array", "vector", "sequence", "queue"), "write `seq[T]`"),
-    **dict.fromkeys(("dict", "hashmap"), "write `map[K, V]`"),
-    "multiset": "write `bag[T]`",
-    **dict.fromkeys(("tuple", "pair"), "write `(A, B)`"),
+    **dict.fromkeys(("list", "array", "vector", "sequence", "queue"), "write seq[T]"),
+    **dict.fromkeys(("dict", "hashmap"), "write map[K, V]"),
+    "multiset": "write bag[T]",
+    **dict.fromkeys(("tuple", "pair"), "write (A, B)"),
     **dict.fromkeys(("str", "string"), "texts are elements of a sort or members of an enum"),
     **dict.fromkeys(("nat", "natural", "uint"), "write a range, as `0..9`, or `int` with a range in the model"),
 }

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
@@ -24,6 +25,8 @@ _READ = re.compile(r'(?:[^"#]|"[^"\n]*"|"(?=[^"]*$)|#(?= \w+:?$)(?<=\w #))*')  #
 _TEXT = re.compile(r'"[^"\n]*"')
 _FIRST_WORD = re.compile(r"\s*(?:(?:strongly |weakly )?fair )?(\w+)")
 _ONE_LINE = re.compile(r"\s*(?:(?:action|on|if|elif|procedure|case|for|or|either|else)\b.*?:\s+)")
+_INVARIANT = re.compile(r"(?:invariant|lemma)\s+\w+(?:\s+from[\w\s,]+)?\s*:\s*")
+_ACTION = re.compile(r"\s*(?:(?:strongly )?fair )?(?:action|on|procedure)\b")
 _BODIES = {
     **dict.fromkeys(("action", "on", "procedure", "init"), "statement"),
     **dict.fromkeys(("role", "byzantine", "class", "machine", "process"), "item"),
@@ -89,6 +92,9 @@ def _body(text: str, number: int) -> str:
     """What stands in the block around a line."""
     if text.startswith(ALONE):
         return "function"
+    above_it = re.sub(r'(?s)""".*?"""|"[^"\n]*"|#[^\n]*', "", "\n".join(text.split("\n")[: number - 1])).rstrip()
+    if _INVARIANT.fullmatch(above_it.rpartition("\n")[2]) and depth_of(line_of(text, number)):
+        return "invariant"
     for above in heads(text, number):
         word = _FIRST_WORD.match(line_of(text, above))
         if word and word[1] in _BODIES:
@@ -114,7 +120,10 @@ def _starts(habit: Habit, line: str, body: str) -> tuple[int, ...]:
     if habit.where == "text" or (habit.where in _ANYWHERE and habit.where != "model"):
         return (0,)
     own = depth_of(line)
-    if habit.where == "statement":
+    if habit.where == "invariant":  # at the beginning of its whole condition
+        head = _INVARIANT.match(line)
+        return (head.end(),) if head else (own,) if body == "invariant" else ()
+    if habit.where in ("statement", "last use"):
         behind = _ONE_LINE.match(line)
         return ((own,) if body == "statement" else ()) + ((behind.end(),) if behind else ())
     return (
@@ -167,10 +176,20 @@ def _habits(lines: list[str], number: int, body: str, table: list[Habit], near: 
         for start, match in _found(habit, body, kind):
             if near is not None and not _touches(near, start + match.start(), start + match.end()):
                 continue
+            if habit.where == "last use" and _read_below(lines, number, match["target"]):
+                continue
             new = body[: start + match.start()] + habit.write(match) + body[start + match.end() :]
             if new != body:
                 whole = "\n".join([*lines[: number - 1], (new + line[len(body) :]).rstrip(), *lines[number:]])
                 yield _of_habit(whole, habit, match, number, _changed(body, new))
+
+
+def _read_below(lines: list[str], number: int, target: str) -> bool:
+    """Whether the rest of an action may read the old value of a variable: by its name, or in a call."""
+    head = next((n for n in (number, *heads("\n".join(lines), number)) if _ACTION.match(lines[n - 1])), number)
+    rest = takewhile(lambda line: not line.strip() or depth_of(line) > depth_of(lines[head - 1]), lines[number:])
+    reading = re.compile(rf"\b{target.rpartition('.')[2]}\b(?!')|\b[a-z_]\w*\(")
+    return any(reading.search(line) for line in rest if "UNCHANGED" not in line)
 
 
 def _touches(near: Span, start: int, end: int) -> bool:
@@ -260,8 +279,9 @@ def _told(wrong: Diagnostic, one: _Try, line: str | None) -> Diagnostic:
 def _only_said(text: str, wrong: Diagnostic, read: bool) -> Mended | None:
     """A habit that no line can be proposed for, if it shows at the mistake."""
     number = wrong.span.line
+    unknown = read and wrong.code == "E0203" and not (wrong.hint and "//" in line_of(text, number))
     for habit in habits():
-        if habit.write is not None or (habit.where == "meaning" and not (read and wrong.code == "E0203")):
+        if habit.write is not None or (habit.where == "meaning" and not unknown):
             continue
         if habit.where == "message":
             if (match := habit.pattern.search(wrong.message)) and not wrong.hint:

@@ -26,11 +26,28 @@ _SHOWN = {
 
 def nearest(name: str, known: Iterable[str]) -> str | None:
     """The known word that this one is a slip of, if there is one: the longer the word, the more may be wrong in it."""
-    others = [one for one in known if one != name]
+    others = [one for one in known if one != name and not _opposite(name.lower(), one.lower())]
     for found in difflib.get_close_matches(name, others, n=3, cutoff=0.6):
         if _apart(name.lower(), found.lower()) <= max(1, len(name) // 3) or found.startswith(name) or name in found:
             return found
     return next((one for one in others if one.lower() == name.lower()), None)
+
+
+def _opposite(a: str, b: str) -> bool:
+    """Whether one word is the negation of the other, as `unfair` is of `fair`."""
+    short, long = sorted((a, b), key=len)
+    negations = (
+        "un",
+        "non",
+        "non_",
+        "not",
+        "not_",
+        "no_",
+        "in",
+        "dis",
+        *(("n", "xn") if short in ("and", "or") else ()),
+    )
+    return long.endswith(short) and long.removesuffix(short) in negations
 
 
 def _apart(a: str, b: str) -> int:

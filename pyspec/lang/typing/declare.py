@@ -151,7 +151,7 @@ def network_of(words: tuple[s.Name, ...]) -> tuple[str, bool, bool]:
             "E0415",
             "in a set network every message can already be lost, late or received again",
             flags[0].span,
-            "write network set",
+            "leave out the words after `set`",
         )
     if kind.name == "fifo" and "duplicating" in given:
         raise error("E0415", "a fifo channel does not duplicate", flags[0].span)
