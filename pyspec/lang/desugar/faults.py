@@ -116,7 +116,8 @@ def crashes(role: Role, out: Lowered) -> None:
     span = role.decl.span
     node = c.Local(role.sort, role.decl.self_name, span=span)
     lost = _lost(role, node, out, span)
-    if not lost and not role.separate_restart:
+    cut = _cut(role, node, out, span)
+    if not lost and not cut and not role.separate_restart:
         return
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
     params = (c.Param(role.decl.self_name, role.sort, everyone),)
@@ -133,7 +134,7 @@ def crashes(role: Role, out: Lowered) -> None:
         down = c.When(op("not", BOOL, span, alive), span=span)
         back = c.Assign(f"{role.name}.up", (c.IndexStep(node),), c.Lit(BOOL, True, span=span), span=span)
         out.actions.append(_fault("restart", params, (down, back), role, out, span))
-    body = (*required("crashes", role.name, out, span), *guards, *lost, *_cut(role, node, out, span), *up)
+    body = (*required("crashes", role.name, out, span), *guards, *lost, *cut, *up)
     out.actions.append(_fault("crash", params, body, role, out, span))
 
 
@@ -163,7 +164,15 @@ def _pool_fault(kind: str, message: Message, out: Lowered) -> None:
     out.actions.append(action)
 
 
-def _channel_faults(var: c.Var, lossy: bool, out: Lowered, span: Span) -> None:
+def _head_is_lossy(queue: c.Expr, messages: list[Message], span: Span) -> c.Block:
+    """Guards for a channel that lossy message types share with others."""
+    assert isinstance(queue.type, t.Seq)
+    head = op("seq.first", queue.type.item, span, queue)
+    kept = (c.IsCase(BOOL, head, m.record.name, span=span) for m in messages if not m.lossy)
+    return tuple(c.When(op("not", BOOL, span, case), span=span) for case in kept)
+
+
+def _channel_faults(var: c.Var, messages: list[Message], out: Lowered, span: Span) -> None:
     """`lose` the message at the head of a channel; `disconnect` two nodes, which empties both directions."""
     assert isinstance(var.type, t.Map) and isinstance(var.type.key, t.Tuple)
     a, b = var.type.key.items
@@ -175,9 +184,10 @@ def _channel_faults(var: c.Var, lossy: bool, out: Lowered, span: Span) -> None:
     queue = op("map.at", queue_type, span, holder, key)
     some = c.When(op("gt", BOOL, span, op("seq.len", INT, span, queue), _int(0, span)), span=span)
     short = var.name.removeprefix("network.")
-    if lossy:
+    if any(m.lossy for m in messages):
         rest = op("seq.slice", queue_type, span, queue, _int(1, span), op("seq.len", INT, span, queue))
-        body = (*optional("losses", out, span), some, c.Assign(var.name, (c.IndexStep(key),), rest, span=span))
+        guards = (*optional("losses", out, span), some, *_head_is_lossy(queue, messages, span))
+        body = (*guards, c.Assign(var.name, (c.IndexStep(key),), rest, span=span))
         out.actions.append(c.Action(f"lose_{short}", params, body, "fault", span=span))
     empty = c.SeqLit(queue_type, (), span=span)
     cut: list[c.Stmt] = [c.Assign(var.name, (c.IndexStep(key),), empty, span=span)]
@@ -201,17 +211,14 @@ def _channel_faults(var: c.Var, lossy: bool, out: Lowered, span: Span) -> None:
 
 def network_faults(out: Lowered) -> None:
     """Loss and duplication for every network that declares them, disconnection for fifo channels."""
-    lossy: dict[str, bool] = {}
     for message in out.names.messages.values():
         if message.network == "bag":
             if message.lossy:
                 _pool_fault("lose", message, out)
             if message.duplicating:
                 _pool_fault("duplicate", message, out)
-        if message.network == "fifo":
-            lossy[message.var] = lossy.get(message.var, False) or message.lossy
     for var in [v for v in out.vars if v.kind == "channel"]:
-        _channel_faults(var, lossy.get(var.name, False), out, var.span)
+        _channel_faults(var, [m for m in out.names.messages.values() if m.var == var.name], out, var.span)
 
 
 def pools(out: Lowered) -> None:
