@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pyspec.lang import core
 from pyspec.lang.desugar.fairness import Member, fairness_of
+from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.interpreter.machine import Args
+from pyspec.model.interpreter.machine import Args, Machine
 
 #: The number of a declaration, and the values that it is said of.
 Label = tuple[int, tuple[Value, ...]]
@@ -30,6 +31,12 @@ class Fair:
         scope = Scope(locals=dict(zip((p.name for p in action.params), args, strict=True)))
         found = [((number, tuple(evaluate(v, scope) for v in member.values)), number) for number, member in members]
         return tuple((label, self.declared[number].strong) for label, number in found)
+
+    def applies(self, label: Label, machine: Machine, state: State) -> bool:
+        """Whether steps with this label count as enabled in a state: not if only a Byzantine node enables them."""
+        number, values = label
+        condition = self.declared[number].condition
+        return condition is None or bool(machine.call(condition, state, values))
 
     def text(self, label: Label) -> str:
         """Fairness as a reader knows it."""

@@ -29,7 +29,10 @@ class Undefined(Exception):
 
 
 class Explored:
-    """States and steps of an instance, numbered in breadth-first order; states beyond a limit are left out."""
+    """States and steps of an instance, numbered in breadth-first order; states beyond a limit are left out.
+
+    Raises Undefined if a guard cannot be evaluated without the forged messages.
+    """
 
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
@@ -58,10 +61,13 @@ class Explored:
     def _expand(self, source: int) -> None:
         state = self.states[source]
         blocked: list[int] = []
+        met: set[Label] = set()
         for runner, args, after in self.machine.successors(state):
             if after == state:
                 continue
-            labels = [self._label(label, strong) for label, strong in self._fair.labels(runner.action, args)]
+            fair = self._fair.labels(runner.action, args)
+            met.update(label for label, _ in fair)
+            labels = [self._label(label, strong) for label, strong in fair]
             if after not in self._number and not self.machine.within_limits(after):
                 blocked += labels
                 continue
@@ -69,6 +75,12 @@ class Explored:
             self.graph.edges[source] += [(label, target) for label in labels or [UNFAIR]]
             self.steps.setdefault((source, target), (runner.name, args))
         self.graph.blocked[source] = tuple(blocked)
+        try:
+            excused = {self._labels[label] for label in met if not self._fair.applies(label, self.machine, state)}
+        except EvaluationError as problem:
+            raise Undefined(problem, self._to(source)) from None
+        if excused:
+            self.graph.excused[source] = excused
 
     def _label(self, label: Label, strong: bool) -> int:
         number = self._labels.setdefault(label, len(self._labels))

@@ -66,8 +66,9 @@ def _unfair(machine: Machine, around: Sequence[State]) -> str | None:
         enabled: set[Label] = set()
         for runner, args, reached in machine.successors(state):
             labels = () if reached == state else fair.labels(runner.action, args)
-            enabled.update(label for label, _ in labels)
-            sometimes.update(labels)
+            required = [(label, strong) for label, strong in labels if fair.applies(label, machine, state)]
+            enabled.update(label for label, _ in required)
+            sometimes.update(required)
             if reached == after:
                 taken.update(label for label, _ in labels)
         always = enabled if always is None else always & enabled

@@ -33,7 +33,8 @@ class Graph:
     """The explored states, numbered from 0; `edges[s]` lists (label, target) of each step that changes the state.
 
     A label is the number of something that is fair, or UNFAIR; a step that is fair in two ways has two edges.
-    `blocked[s]` are labels of steps that leave the explored part.
+    `blocked[s]` are labels of steps that leave the explored part. `excused[s]` are labels that do not count as enabled
+    in s, though a step with one of them counts as taken.
     """
 
     initial: list[int] = field(default_factory=list)
@@ -41,13 +42,14 @@ class Graph:
     blocked: list[tuple[int, ...]] = field(default_factory=list)
     weak: set[int] = field(default_factory=set)
     strong: set[int] = field(default_factory=set)
+    excused: dict[int, set[int]] = field(default_factory=dict)
 
     def enabled(self, state: int) -> set[int]:
         """The fair steps that can be taken in a state."""
         found = {label for label, _ in self.edges[state]}
         found.update(self.blocked[state])
         found.discard(UNFAIR)
-        return found
+        return found.difference(self.excused.get(state, ()))
 
 
 @dataclass(frozen=True)

@@ -347,8 +347,8 @@ class _Report:
         """Decided on the whole graph, once the search is complete."""
         if not self.complete or self.search.instance.view is not None:
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
-        self.explored = self.explored or Explored(self.machine)
         try:
+            self.explored = self.explored or Explored(self.machine)
             trace = self.explored.violation(prop)
         except Undefined as found:
             self.undefined = found

@@ -113,6 +113,13 @@ liveness lows: always eventually last == 1
         ("fair work(p), pick(p)", "E0426"),
         ("fair work(p, q)", "E0323"),
         ("fair take(s)", "E0426"),
+        ("enum Class: urgent, bulk\naction serve(c: Class): pass\nfair serve(urgent)", "E0426"),
+        ("const K: int = 1\nfair pick(K)", "E0426"),
+        ("var j: 0..1 = 0\nfair pick(j)", "E0426"),
+        ("fair work(alice)\nmodel named: Process = {alice, bob}", "E0426"),
+        ("action link(a, b: Process): pass\nfair link(a, a)", "E0426"),
+        ("role R of Process:\n    action help(a: Process): pass\n    fair help(self)", "E0426"),
+        ("role R of Process:\n    f: bool = true\n    action flip(b: bool): f = b\n    fair flip(f)", "E0426"),
     ],
 )
 def test_what_cannot_be_fair_together(line: str, code: str) -> None:

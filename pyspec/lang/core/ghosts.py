@@ -87,6 +87,8 @@ def check_ghosts(spec: c.Spec) -> None:
     table = function_reads(spec)
     found: list[Diagnostic] = []
     for action in spec.actions:
+        if action.kind == "fault" and action.name.endswith("stay_silent"):  # it asks `terminal`, which may read ghosts
+            continue
         tainted: set[str] = set()
         for node in walk(action.body):
             if isinstance(node, c.Let) and _tainted(node.value, ghosts, tainted, table):

@@ -11,7 +11,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.desugar.enabled import add_functions, note_actions
-from pyspec.lang.desugar.fairness import together, with_fairness
+from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
@@ -27,6 +27,7 @@ from pyspec.lang.desugar.lower import (
 )
 from pyspec.lang.desugar.refine import refinement
 from pyspec.lang.desugar.settings import flaw_of, model_of
+from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.typing.declare import declare
@@ -52,6 +53,10 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     if out.found:
         raise SpecError(out.found[:50])
     settle(out)
+    fairness = declared_fairness(linked.decls, out)
+    if out.found:
+        raise SpecError(out.found[:50])
+    fairness = lower_byzantine(out, fairness)
     for a in linked.abstracts:
         out.attempt(lambda a=a: refined(a, linked, out))  # type: ignore[misc]
     if out.found:
@@ -59,10 +64,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     models, flaws = models_of(linked, out)
     if out.found:
         raise SpecError(out.found[:50])
-    joint = together(linked.decls, out)
-    if out.found:
-        raise SpecError(out.found[:50])
-    spec = with_fairness(_spec(linked, out, models, flaws), joint)
+    spec = with_fairness(_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
     check_ghosts(spec)
     return spec, names
 
@@ -95,6 +97,7 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     found += below.found
     if found:
         raise SpecError(found)
+    lower_byzantine(below, ())
     prop, refines = refinement(a, below, out)
     out.properties.append(prop)
     out.refines.append(refines)

@@ -6,6 +6,7 @@ always be taken, then some of them is taken.
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterable
 from dataclasses import dataclass, field, replace
 
 from pyspec.base.diagnostics import error
@@ -16,7 +17,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import article
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.text.messages import closest
-from pyspec.lang.typing.names import Names, Role
+from pyspec.lang.typing.names import Names, Role, short
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,18 +32,20 @@ class Member:
 @dataclass(frozen=True, slots=True)
 class Fairness:
     """For all values: whenever steps of the members with these values are enabled for ever (`strong`: again and again),
-    one of them is taken."""
+    one of them is taken. If there is a `condition`, steps count as enabled only while that function of the values is
+    true."""
 
     strong: bool
     members: tuple[Member, ...]
     text: str = ""  # as it is written; empty for `fair action`
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    condition: str | None = None
 
 
 @dataclass(frozen=True)
 class FairSpec(c.Spec):
-    """A protocol with actions that are fair together. `fairness` is all there is of it; in `actions`, `fair` says only
-    that some of it concerns the action."""
+    """A protocol with fairness that its actions alone do not express. `fairness` is all there is of it; in `actions`,
+    `fair` says only that some of it concerns the action."""
 
     fairness: tuple[Fairness, ...] = ()
 
@@ -51,7 +54,11 @@ def fairness_of(spec: c.Spec) -> tuple[Fairness, ...]:
     """All fairness of a protocol."""
     if isinstance(spec, FairSpec):
         return spec.fairness
-    return tuple(_own(action) for action in spec.actions if action.fair is not None)
+    return _of_each(spec.actions)
+
+
+def _of_each(actions: Iterable[c.Action]) -> tuple[Fairness, ...]:
+    return tuple(_own(action) for action in actions if action.fair is not None)
 
 
 def _own(action: c.Action) -> Fairness:
@@ -62,9 +69,9 @@ def _own(action: c.Action) -> Fairness:
 # --------------------------------------------------------------------------------------------------------- lowering
 
 
-def together(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
-    """What the lines `fair A, B` say, at top level and in roles."""
-    found: list[Fairness] = []
+def declared_fairness(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
+    """The fairness of each `fair action`, then that of the lines `fair A, B`, at top level and in roles."""
+    found = list(_of_each(out.actions))
     for d in decls:
         role = out.names.roles[d.name] if isinstance(d, s.RoleDecl) else None
         for item in d.items if isinstance(d, s.RoleDecl) else (d,):
@@ -130,6 +137,7 @@ def _given(step: s.FairStep, action: c.Action, role: Role | None, names: Names) 
     for name, value in zip(step.args, known.values(), strict=False):
         if name.name == "_":
             continue
+        _refuse_known(name, value.type, found, role, names)
         if not isinstance(value.type, t.Bool | t.Int | t.Enum | t.Sort):
             message = f"fairness cannot be said of each {article(value.type).partition(' ')[2]}"
             raise error("E0426", message, name.span, "write `_`, or name elements of a sort, an enum, or numbers")
@@ -137,11 +145,23 @@ def _given(step: s.FairStep, action: c.Action, role: Role | None, names: Names) 
     return found
 
 
-def with_fairness(spec: c.Spec, joint: tuple[Fairness, ...]) -> c.Spec:
-    """The protocol with what is said of several actions together."""
-    if not joint:
+def _refuse_known(name: s.Name, kind: t.Type, given: Container[str], role: Role | None, names: Names) -> None:
+    """An argument stands for every value. A name that already means one value would read as fairness to that alone."""
+    hint = "for one value alone, give it an action of its own and make that fair"
+    if name.name in given:
+        message = f"`{name.name}` already stands for another argument of this action"
+        raise error("E0426", message, name.span, "each argument has a name of its own, or is `_`")
+    member = any(short(known) == name.name for known in names.members)
+    element = isinstance(kind, t.Sort) and name.name in names.model_elements
+    if member or element or names.place_of(name) is not None or (role is not None and name.name in role.fields):
+        message = f"`{name.name}` is a declared name; an argument of `fair` is a new name, and stands for every value"
+        raise error("E0426", message, name.span, hint)
+
+
+def with_fairness(spec: c.Spec, every: tuple[Fairness, ...]) -> c.Spec:
+    """The protocol with all of its fairness."""
+    if not any(one.text or one.condition for one in every):
         return spec
-    every = (*fairness_of(spec), *joint)
     strength = {m.action: "strong" if f.strong else "weak" for f in reversed(every) for m in f.members}
     actions = tuple(replace(a, fair=strength.get(a.name)) for a in spec.actions)
     return FairSpec(**{**vars(spec), "actions": actions}, fairness=every)

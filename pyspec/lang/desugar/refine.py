@@ -22,6 +22,7 @@ from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
 from pyspec.lang.desugar.faults import crashes, network_faults
+from pyspec.lang.desugar.forging import forge_action, forgeable
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.text.messages import closest
@@ -343,7 +344,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[c.Property, c
     taken = {name for m in mapping.values() for node in walk(m) for name in _bound(node).values()}
     taken |= {x.name for x in (*before.values(), *after.values())}
     rewrite = _Rewrite(a.alias, {f.name: f for f in below.functions}, taken, out.names.consts)
-    _faults(below)
+    _faults(below, out)
     left = {v.name: c.Lit(INT, 1, span=span) for v in below.vars if v.kind == "budget"}
     steps = _Steps(rewrite, {**before, **left}, dict(after))
     allowed = tuple((x.name.removeprefix(f"{a.alias}."), steps.action(x)) for x in below.actions)
@@ -358,11 +359,15 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[c.Property, c
     return prop, c.Refines(a.alias, tuple(mapping.items()), allowed, span=span)
 
 
-def _faults(below: Lowered) -> None:
+def _faults(below: Lowered, out: Lowered) -> None:
     """Where the model grants faults, they are steps of the abstract protocol, too: as many as this one takes."""
     for role in below.names.roles.values():
         crashes(role, below)
     network_faults(below)
+    if any(message.forging == "steps" for message in out.names.messages.values()):
+        pools = {var.name for var in below.vars}
+        implicit = [m for m in forgeable(below).values() if m.forging == "implicit" and m.var in pools]
+        below.actions += [forge_action(message, below) for message in implicit]
 
 
 def _plain(name: str) -> str:

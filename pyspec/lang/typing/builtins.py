@@ -80,7 +80,7 @@ def _count(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     usage = "count(x in S where P)"
     if len(e.args) == 2:
         a = infer(e.args[0], env)
-        if isinstance(a, c.Op) and a.op == "bag.support":  # `network.M`: the messages, of which there may be copies
+        if isinstance(a, c.Op) and (in_transit(e.args[0], a) or a.op == "bag.support"):  # `network.M` has copies
             a = a.args[0]
         if isinstance(a.type, t.Bag):
             return op("bag.count", INT, e.span, a, check(e.args[1], env, a.type.item, "the element"))

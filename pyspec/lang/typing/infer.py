@@ -31,6 +31,10 @@ class Start(c.Expr):
     init: s.Expr
 
 
+#: How the variables begin that range over the fields of forged messages.
+FORGED = "forged_"
+
+
 class NeedsContext(SpecError):
     """The type of an expression cannot be told from the expression alone."""
 
@@ -136,8 +140,17 @@ def element_type(x: c.Expr, span: Span) -> t.Type:
 
 
 def in_transit(e: s.Expr, x: c.Expr) -> bool:
-    """Whether an expression is `network.M` of a bag network: read as a set, but with copies (`set(...)` drops them)."""
-    return isinstance(x, c.Op) and x.op == "bag.support" and not isinstance(e, s.CallExpr)
+    """Whether an expression is `network.M` of a bag network: read as a set, but with copies (`set(...)` drops them).
+
+    Raises SpecError if a Byzantine node can send into that bag.
+    """
+    if not isinstance(x, c.Op) or isinstance(e, s.CallExpr):
+        return False
+    forged = isinstance(x.args[-1], c.SetComp) and x.args[-1].gens[0].var.startswith(f"{FORGED}from")
+    if x.op == "set.union" and forged and in_transit(e, x.args[0]):
+        why = "a Byzantine node can send any number of copies of a message, so this bag has no definite size"
+        raise error("E0427", why, e.span, "`{m for m in network.M}` has each message once")
+    return x.op == "bag.support"
 
 
 def copies(e: s.Expr, env: Env, want: Want = None) -> c.Expr:

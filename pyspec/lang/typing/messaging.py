@@ -1,10 +1,12 @@
 """Messages and networks in terms of state: pools (sets, bags) by message type, and fifo channels by pair of nodes.
 
-A Byzantine node is not modelled as a sequence of steps. In a `set` network every message that it could sign counts as
-sent: reading the pool gives the sent messages and all well-typed ones from a Byzantine sender.
+Reading a set or bag gives the messages that were sent and all well-typed ones from a Byzantine sender, unless those are
+forged by steps (`pyspec.lang.desugar.forging`).
 """
 
 from __future__ import annotations
+
+from functools import reduce
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
@@ -14,8 +16,8 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, article, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.arguments import arguments
-from pyspec.lang.typing.infer import check, infer
-from pyspec.lang.typing.names import Env, Message
+from pyspec.lang.typing.infer import FORGED, check, infer
+from pyspec.lang.typing.names import Env, Message, Names
 
 
 def _op(name: str, type_: t.Type, span: Span, *args: c.Expr) -> c.Expr:
@@ -47,15 +49,24 @@ def _holder(message: Message, env: Env, span: Span) -> c.Expr:
     return c.StateVar(value_type(env.names.vars[message.var].type), message.var, span=span)
 
 
-def byzantine_of(message: Message, env: Env) -> str | None:
-    """The variable with the Byzantine nodes that could send this message, if there are any."""
-    sender = message.decl.sender
-    if sender is None:
+def byzantine_nodes(sort: t.Type | None, names: Names, span: Span) -> c.Expr | None:
+    """The nodes of a sort that are Byzantine in any of its roles; None if it has no Byzantine role."""
+    roles = (role for role in names.roles.values() if role.sort == sort and role.decl.byzantine)
+    sets: list[c.Expr] = [c.StateVar(t.Set(role.sort), f"{role.name}.byzantine", span=span) for role in roles]
+    return reduce(lambda a, b: _op("set.union", a.type, span, a, b), sets) if sets else None
+
+
+def placeholder(message: Message) -> str:
+    """The name that stands for the Byzantine senders of a message type until it is decided how they send it."""
+    return f"(forgers of {message.record.name})"
+
+
+def _forgers(message: Message, env: Env, span: Span) -> c.Expr | None:
+    """The nodes of which every message of this type counts as sent."""
+    nodes = byzantine_nodes(message.sender, env.names, span)
+    if nodes is None or message.forging == "steps":
         return None
-    for role in env.names.roles.values():
-        if role.sort.name == sender.name and role.decl.byzantine:
-            return f"{role.name}.byzantine"
-    return None
+    return nodes if message.forging == "implicit" else c.StateVar(nodes.type, placeholder(message), span=span)
 
 
 def in_network(x: c.Expr, env: Env, span: Span) -> c.Expr:
@@ -65,11 +76,10 @@ def in_network(x: c.Expr, env: Env, span: Span) -> c.Expr:
     message = env.names.messages[x.type.name]
     holder = pool(message, env, span)
     found = _op("set.in" if message.network == "set" else "bag.in", BOOL, span, x, holder)
-    byzantine = byzantine_of(message, env)
-    if byzantine is None:
+    faulty = _forgers(message, env, span)
+    if faulty is None:
         return found
     sender = c.Field(dict(x.type.fields)["from"], x, "from", span=span)
-    faulty = c.StateVar(t.Set(sender.type), byzantine, span=span)
     return _op("or", BOOL, span, found, _op("set.in", BOOL, span, sender, faulty))
 
 
@@ -77,12 +87,11 @@ def messages_in_network(name: str, env: Env, span: Span) -> c.Expr:
     """`network.M`: the set of M messages that can be received."""
     message = find_message(name, env, span)
     holder = pool(message, env, span)
-    if message.network == "bag":
-        return _op("bag.support", t.Set(message.record), span, holder)
-    byzantine = byzantine_of(message, env)
-    if byzantine is None:
-        return holder
-    return _op("set.union", t.Set(message.record), span, holder, _forged(message, byzantine, env, span))
+    sent = _op("bag.support", t.Set(message.record), span, holder) if message.network == "bag" else holder
+    faulty = _forgers(message, env, span)
+    if faulty is None:
+        return sent
+    return _op("set.union", t.Set(message.record), span, sent, forged(message, faulty, env, span))
 
 
 def queue_of(message: Message, ends: tuple[s.Expr, ...], env: Env, span: Span) -> c.Expr:
@@ -91,6 +100,9 @@ def queue_of(message: Message, ends: tuple[s.Expr, ...], env: Env, span: Span) -
     if len(ends) != 2:
         raise error("E0403", f"a queue has two ends: `network.{record.name}[sender, receiver]`", span)
     _holder(message, env, span)
+    if byzantine_nodes(message.sender, env.names, span) is not None:
+        why = f"a Byzantine node can put any number of messages into a queue of {record.name}, so it cannot be read"
+        raise error("E0427", why, span, f"receive the messages one by one, with a handler `on {record.name}`")
     assert message.channel is not None
     sender = check(ends[0], env, _sort(message, "from"), "the sender")
     to = check(ends[1], env, _sort(message, "to"), "the receiver")
@@ -103,13 +115,12 @@ def queue_of(message: Message, ends: tuple[s.Expr, ...], env: Env, span: Span) -
     return c.SeqComp(t.Seq(maybe), c.Gen(item.name, channel_at(message, sender, to, span)[0]), None, body, span=span)
 
 
-def _forged(message: Message, byzantine: str, env: Env, span: Span) -> c.Expr:
-    """Every well-typed message of this type whose sender is Byzantine."""
+def forged(message: Message, faulty: c.Expr, env: Env, span: Span) -> c.Expr:
+    """Every well-typed message of this type whose sender is one of the `faulty` nodes."""
     gens: list[c.Gen] = []
     fields: list[c.Expr] = []
     for name, type_ in message.record.fields:
-        local = env.fresh(f"forged_{name}")
-        faulty = c.StateVar(t.Set(type_), byzantine, span=span)
+        local = env.fresh(f"{FORGED}{name}")
         everything = c.Domain(t.Set(value_type(type_)), type_, span=span)
         if name == "from":  # first: without Byzantine nodes there is nothing to go through
             gens.insert(0, c.Gen(local, faulty))
@@ -192,7 +203,7 @@ def _post(
     """Put one message, or one for each receiver, where it belongs."""
     many = to is not None and isinstance(to.type, t.Set)
     if not many:
-        return [_store(message, values, sender, to, span)]
+        return [store(message, values, sender, to, span)]
     assert to is not None and isinstance(to.type, t.Set)
     name = env.fresh("receiver")
     each = c.Local(to.type.item, name, span=span)
@@ -200,7 +211,7 @@ def _post(
         body = _record(message, values, sender, each, span)
         new = c.SetComp(t.Set(message.record), (c.Gen(name, to),), None, body, span=span)
         return [_grow(message, "set.union", new, span)]
-    return [c.For(name, to, (_store(message, values, sender, each, span),), span=span)]
+    return [c.For(name, to, (store(message, values, sender, each, span),), span=span)]
 
 
 def _record(
@@ -215,9 +226,8 @@ def _grow(message: Message, with_: str, new: c.Expr, span: Span) -> c.Stmt:
     return c.Assign(message.var, (), _op(with_, new.type, span, held, new), span=span)
 
 
-def _store(
-    message: Message, values: tuple[c.Expr, ...], sender: c.Expr | None, to: c.Expr | None, span: Span
-) -> c.Stmt:
+def store(message: Message, values: tuple[c.Expr, ...], sender: c.Expr | None, to: c.Expr | None, span: Span) -> c.Stmt:
+    """The statement that puts one message into its network."""
     if message.network == "fifo":
         return _enqueue(message, values, sender, to, span)
     new = _record(message, values, sender, to, span)

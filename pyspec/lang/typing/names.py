@@ -63,6 +63,12 @@ class Message:
     duplicating: bool = False
     var: str = ""
     channel: t.Union | None = None
+    forging: str = "undecided"  # how a Byzantine sender sends it: "implicit" or "steps" (desugar/forging.py)
+
+    @property
+    def sender(self) -> t.Type | None:
+        """The sort of its sender, if it has one."""
+        return dict(self.record.fields)["from"] if self.decl.sender is not None else None
 
     @property
     def payload(self) -> tuple[tuple[str, t.Type], ...]:

@@ -12,6 +12,7 @@ from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.interpreter.machine import Args, Machine
 from pyspec.model.traces.trace import Trace
 
@@ -33,9 +34,12 @@ def advice(trace: Trace, prop: core.Property) -> tuple[str, ...]:
     if trace.instance is None or trace.loop_start is None or not trace.instance.spec.actions:
         return ()
     none = not fairness_of(trace.instance.spec)
-    lines = ("no action is `fair`: a run may stop anywhere, though there are steps to take",) if none else ()
+    lines: tuple[str, ...] = ("no action is `fair`: a run may stop anywhere, though there are steps to take",) * none
     try:
-        found = _starved(Machine(trace.instance), trace, prop)
+        machine = Machine(trace.instance)
+        around = _around(machine, trace)
+        lines += _only_aided(machine, around)
+        found = _starved(machine, around, trace, prop)
     except (EvaluationError, SpecError):
         return lines
     if found is None:
@@ -55,9 +59,30 @@ def _written(action: core.Action) -> str:
     return f"on {message if message and number.isdigit() else name.removeprefix('on_')}"
 
 
-def _starved(machine: Machine, trace: Trace, prop: core.Property) -> _Waiting | None:
+def _around(machine: Machine, trace: Trace) -> list[State]:
+    return [machine.state(step.state.values()) for step in trace.steps[trace.loop_start :] if step.state is not None]
+
+
+def _needs_byzantine(machine: Machine, action: core.Action, args: Args, state: State) -> bool:
+    """Whether a step is fair, but only a Byzantine node enables it."""
+    scope = Scope(locals=dict(zip((p.name for p in action.params), args, strict=True)))
+    fair = [(one.condition, m) for one in fairness_of(machine.instance.spec) for m in one.members]
+    own = [(condition, member) for condition, member in fair if member.action == action.name]
+    return bool(own) and not any(
+        condition is None or machine.call(condition, state, tuple(evaluate(v, scope) for v in member.values))
+        for condition, member in own
+    )
+
+
+def _only_aided(machine: Machine, around: list[State]) -> tuple[str, ...]:
+    """A line for each fair action that a Byzantine node could enable in the loop."""
+    steps = ((r.action, args, state) for state in around for r, args, to in machine.successors(state) if to != state)
+    names = dict.fromkeys(_written(step[0]) for step in steps if _needs_byzantine(machine, *step))
+    return tuple(f"`{name}` is fair, but here it needs a Byzantine node, which may stay silent" for name in names)
+
+
+def _starved(machine: Machine, around: list[State], trace: Trace, prop: core.Property) -> _Waiting | None:
     """The step to be fair to: one that is never taken, and from which the goal is nearest."""
-    around = [machine.state(step.state.values()) for step in trace.steps[trace.loop_start :] if step.state is not None]
     waiting = _waiting(machine, around)
     todo = deque((one, one.after) for one in waiting)
     seen = set(around)
@@ -81,7 +106,7 @@ def _waiting(machine: Machine, around: list[State]) -> list[_Waiting]:
     taken: set[tuple[str, Args]] = set()
     for state in states:
         for runner, args, after in machine.successors(state):
-            if after == state:
+            if after == state or _needs_byzantine(machine, runner.action, args, state):
                 continue
             possible.setdefault((runner.name, args), []).append((runner.action, state, after))
             if (state, after) in steps:

@@ -143,7 +143,7 @@ def _of_handler(action: core.Action, shown: Shown) -> str:
     return f"{show(me)} receives {bare(message)}{sender}{extra}"
 
 
-_VERBS = {"lose": "is lost", "duplicate": "is duplicated"}
+_VERBS = {"lose": "is lost", "duplicate": "is duplicated", "forge": "is forged"}
 
 
 def _of_fault(action: core.Action, shown: Shown) -> str:
@@ -153,6 +153,8 @@ def _of_fault(action: core.Action, shown: Shown) -> str:
         fields = dict(zip(message._names, message._values, strict=True))
         way = "".join(f" {word} {show(fields[word])}" for word in ("from", "to") if word in fields)
         return f"{bare(message)}{way} {_VERBS[verb]}"
+    if action.name.endswith("stay_silent"):
+        return "the Byzantine nodes stay silent from here on"
     if verb in ("crash", "restart") and shown:
         return f"{show(shown[0][1])} {verb}{'es' if verb == 'crash' else 's'}"
     return _of_action(action, shown)

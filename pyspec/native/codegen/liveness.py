@@ -21,6 +21,7 @@ from pyspec.native.data.ctypes import stream_bits
 
 MOST_FORMULAS = 4096
 MOST_LABELS = 32  # of one step: runtime/cx.h
+NOT_FAIR = 2  # the kind of label that fairness ignores: BREAKS in runtime/graph.h
 _UNLABELLED: WeakKeyDictionary[Em, Iterator[core.Action]] = WeakKeyDictionary()
 
 
@@ -62,7 +63,18 @@ def label(em: Em, params: list[V]) -> None:
             else:
                 _numbers(em, member)
             em.line(f"cx->strong[cx->labels] = {int(one.strong)}; cx->label[cx->labels++] = label; }}")
+            if one.condition is not None:
+                _excuse(em, core.Call(t.Bool(), one.condition, member.values, span=one.span))
     em.line("}")
+
+
+def _excuse(em: Em, condition: core.Expr) -> None:
+    """Unless the condition holds, replace the last label by one that is neither weakly nor strongly fair.
+
+    The step then no longer counts as taken. Weak fairness does not need it to, since it is disabled in this state.
+    """
+    em.line(f"if (!({truth(em, condition)})) {{")
+    em.line(f"cx->strong[cx->labels - 1] = {NOT_FAIR}; cx->label[cx->labels - 1] = mix(~0ULL); }}")
 
 
 def _stream(em: Em, values: list[V]) -> None:
@@ -87,6 +99,9 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
     """The body of model_live: every formula in a state, in the order of the combinations of the parameters; or of
     model_live_steps: those that speak of a step."""
     with em.body("s") as lines:
+        if found and not steps and any(one.condition for one in fairness_of(em.spec)):
+            # after an evaluation error in a condition, edges are missing
+            em.line("if (cx->failed || cx->g->stop == S_ROOM) longjmp(*cx->back, 1);")
         for one in found:
             if (one.prop.kind in core.OF_STEPS) != steps:
                 continue

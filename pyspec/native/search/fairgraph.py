@@ -7,6 +7,8 @@ import itertools
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from pyspec.lang.desugar.fairness import fairness_of
+from pyspec.native.codegen.model import Generated
 from pyspec.native.search.library import Search
 
 N, U64, I64, P = c.c_uint32, c.c_uint64, c.c_int64, c.c_void_p
@@ -47,10 +49,20 @@ def memory(distinct: int, generated: int, slots: int) -> int:
     return STATE_BYTES * distinct + EDGE_BYTES * generated * 3 // 2 + SLOT_BYTES * slots
 
 
+def _refuse_conditions(made: Generated) -> None:
+    """Raise NoGraph for fairness that depends on Byzantine nodes in a way that the graph in C cannot express."""
+    conditional = [one for one in fairness_of(made.em.spec) if one.condition is not None]
+    if any(one.strong for one in conditional):  # needs steps that count as taken, but not as enabled
+        raise NoGraph("strong fairness that depends on Byzantine nodes is decided only for small models")
+    if conditional and "#define N_TRANSITIONS" in made.source:  # a reduced search takes every fair step as required
+        raise NoGraph("fairness depends on Byzantine nodes")
+
+
 class FairGraph:
     """The states and fair steps of a finished search (a context manager)."""
 
     def __init__(self, search: Search) -> None:
+        _refuse_conditions(search.made)
         self.lib = search.lib
         for name, kind in (("open", P), ("build", I64), ("path", U64), ("labels", N), ("breaks", N), ("at", U64)):
             getattr(self.lib, f"liveness_{name}").restype = kind

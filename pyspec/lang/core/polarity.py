@@ -1,0 +1,142 @@
+"""Polarity: whether a value can only grow, or only shrink, when a set that it reads grows.
+
+Truth values are ordered false before true, integers by value, and sets by inclusion. The analysis is conservative: a
+dependence that it cannot classify has both polarities.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, Final
+
+from pyspec.lang import core as c
+from pyspec.lang.core.ghosts import children, reads, walk
+from pyspec.lang.core.substitute import reading
+
+#: (variable, True): the value may grow as the variable grows. (variable, False): it may shrink.
+Signs = frozenset[tuple[str, bool]]
+Locals = Mapping[str, Signs]
+NONE: Final[Signs] = frozenset()
+
+#: For each operand: `+` monotone, `-` antitone, `?` neither. The last sign stands for all further operands.
+_OPERANDS: Final = {
+    "and": "+", "or": "+", "not": "-", "implies": "-+",
+    "lt": "-+", "le": "-+", "gt": "+-", "ge": "+-",
+    "add": "+", "sub": "+-", "neg": "-", "min2": "+", "max2": "+",
+    "set.in": "?+", "set.union": "+", "set.inter": "+", "set.diff": "+-", "set.subset": "-+",
+    "set.size": "+", "set.subsets": "+", "set.flatten": "+", "set.majority": "+",
+}  # fmt: skip
+
+
+def _signed(signs: Signs, how: str) -> Signs:
+    opposite = frozenset((name, not grows) for name, grows in signs)
+    return signs if how == "+" else opposite if how == "-" else signs | opposite
+
+
+class Polarity:
+    """Computes how expressions and actions depend on the `watched` set variables."""
+
+    def __init__(self, functions: Iterable[c.Function], watched: Collection[str]) -> None:
+        self._functions = {f.name: f for f in functions}
+        self._reading = reading(self._functions.values())
+        self._watched = watched
+        self._calls: dict[tuple[str, tuple[Signs, ...]], Signs] = {}
+
+    def of_action(self, action: c.Action) -> Signs:
+        """The polarities of the action's set of steps."""
+        return NONE.union(*(self.of(p.domain) for p in action.params), self._block(action.body, {}))
+
+    def _block(self, block: c.Block, outer: Locals) -> Signs:
+        found, known = NONE, dict(outer)
+        for stmt in block:
+            if isinstance(stmt, c.Let):
+                known[stmt.name] = self.of(stmt.value, known)
+            elif isinstance(stmt, c.When | c.Any):
+                found |= self._parts(stmt, known)
+            elif isinstance(stmt, c.Either):
+                found = found.union(*(self._block(branch, known) for branch in stmt.branches))
+            elif isinstance(stmt, c.If):
+                found |= _signed(self.of(stmt.cond, known), "?")
+                found |= self._block(stmt.then, known) | self._block(stmt.other, known)
+            elif isinstance(stmt, c.For):
+                found |= _signed(self.of(stmt.domain, known), "?") | self._block(stmt.body, known)
+            elif isinstance(stmt, c.Assign):
+                found |= _signed(self._parts(stmt, known), "?")
+        return found
+
+    def of(self, e: object, known: Locals | None = None) -> Signs:
+        """The polarities of an expression; `known` has those of local names."""
+        known = known or {}
+        rule = _RULES.get(type(e))
+        return rule(self, e, known) if rule is not None else _signed(self._parts(e, known), "?")
+
+    def through(self, e: c.Expr, prefix: str) -> frozenset[str]:
+        """The variables that an expression reads by way of functions whose names begin with `prefix`."""
+        found: set[str] = set()
+        for call in (node for node in walk(e) if isinstance(node, c.Call)):
+            asks = call.name.startswith(prefix)
+            found |= reads(call, self._reading) if asks else self.through(self._functions[call.name].body, prefix)
+        return frozenset(found)
+
+    def _parts(self, node: object, known: Locals) -> Signs:
+        return NONE.union(*(self.of(part, known) for part in children(node)))
+
+    def _variable(self, e: c.StateVar, known: Locals) -> Signs:
+        return frozenset({(e.name, True)}) if e.name in self._watched else NONE
+
+    def _op(self, e: c.Op, known: Locals) -> Signs:
+        how = _operands(e)
+        return NONE.union(*(_signed(self.of(arg, known), how[min(i, len(how) - 1)]) for i, arg in enumerate(e.args)))
+
+    def _if(self, e: c.IfExpr, known: Locals) -> Signs:
+        then, other = _truth(e.then), _truth(e.other)
+        how = "+" if then is True or other is False else "-" if then is False or other is True else "?"
+        return _signed(self.of(e.cond, known), how) | self.of(e.then, known) | self.of(e.other, known)
+
+    def _let(self, e: c.LetExpr, known: Locals) -> Signs:
+        return self.of(e.body, {**known, e.name: self.of(e.value, known)})
+
+    def _quant(self, e: c.Quant, known: Locals) -> Signs:
+        return _signed(self.of(e.domain, known), "+" if e.kind == "exists" else "-") | self.of(e.body, known)
+
+    def _set(self, e: c.SetComp, known: Locals) -> Signs:
+        domains = (self.of(gen.domain, known) for gen in e.gens)
+        return self.of(e.cond, known).union(*domains, _signed(self.of(e.body, known), "?"))
+
+    def _call(self, e: c.Call, known: Locals) -> Signs:
+        key = e.name, tuple(self.of(arg, known) for arg in e.args)
+        if key not in self._calls:
+            function = self._functions[e.name]
+            params = {name: signs for (name, _), signs in zip(function.params, key[1], strict=True)}
+            self._calls[key] = self.of(function.body, params)
+        return self._calls[key]
+
+
+def _truth(e: c.Expr) -> object:
+    return e.value if isinstance(e, c.Lit) else None
+
+
+def _operands(e: c.Op) -> str:
+    """The sign of each operand; some are known only beside a literal, the empty set or a whole type."""
+    if e.op in ("eq", "ne"):
+        if any(isinstance(arg, c.Domain) for arg in e.args):
+            return "+" if e.op == "eq" else "-"
+        if any(isinstance(arg, c.SetLit) and not arg.items for arg in e.args):
+            return "-" if e.op == "eq" else "+"
+    factors = e.args if e.op == "mul" else e.args[1:] if e.op == "div" else ()
+    if any(isinstance(arg, c.Lit) and isinstance(arg.value, int) and arg.value > 0 for arg in factors):
+        return "+"
+    return _OPERANDS.get(e.op, "?")
+
+
+_RULES: Final[dict[type, Callable[[Polarity, Any, Locals], Signs]]] = {
+    c.StateVar: Polarity._variable,
+    c.Local: lambda _, e, known: known.get(e.name, NONE),
+    c.Prime: lambda self, e, known: self.of(e.item, known),
+    c.Op: Polarity._op,
+    c.IfExpr: Polarity._if,
+    c.LetExpr: Polarity._let,
+    c.Quant: Polarity._quant,
+    c.SetComp: Polarity._set,
+    c.Call: Polarity._call,
+}

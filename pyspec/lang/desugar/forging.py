@@ -1,0 +1,124 @@
+"""Forged messages: what a Byzantine node may send, and need not send.
+
+Where more messages only ever allow more steps, every message that could be forged counts as sent, which adds no
+states. That would hide behaviours of an action that notices a missing message. Such a message type, and every type in a
+fifo channel, is forged by an action `forge_M` instead, and read like any other.
+
+Until that is decided, a read of the network names its Byzantine senders by a placeholder (`messaging.placeholder`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import fields, replace
+from typing import Any, TypeVar
+
+from pyspec.lang import core as c
+from pyspec.lang.core import types as t
+from pyspec.lang.core.ghosts import reads
+from pyspec.lang.core.polarity import Polarity
+from pyspec.lang.core.substitute import reading
+from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.typing.messaging import byzantine_nodes, channel_at, forged, placeholder, store
+from pyspec.lang.typing.names import Env, Message
+
+Node = TypeVar("Node")
+#: Kinds of properties that claim progress.
+PROGRESS = ("terminal", "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to")
+_NODES = (c.Expr, c.Stmt, c.Gen, c.IndexStep, c.Param, c.Action, c.Function, c.Property)
+
+
+def forgeable(out: Lowered) -> dict[str, Message]:
+    """The message types that a Byzantine node can send, by the names of their placeholders."""
+    messages = (m for m in out.names.messages.values() if m.sender is not None)
+    return {placeholder(m): m for m in messages if byzantine_nodes(m.sender, out.names, m.decl.span) is not None}
+
+
+def forged_by_steps(out: Lowered) -> list[Message]:
+    """The message types for which it matters which forged messages have been sent so far."""
+    messages = forgeable(out)
+    polarity = Polarity(out.functions, messages)
+    found = {name for action in out.actions for name, grows in polarity.of_action(action) if not grows}
+    for formula in (x for p in out.properties if p.kind in PROGRESS for x in (p.body, p.second)):
+        signs = polarity.of(formula)
+        found |= {name for name, grows in signs if (name, not grows) in signs}
+    return [m for name, m in messages.items() if name in found or m.network == "fifo"]
+
+
+def fault_name(name: str, out: Lowered) -> str:
+    """A name for a step of the Byzantine nodes that no action has."""
+    return f"byzantine.{name}" if any(a.name == name for a in out.actions) else name
+
+
+def forge_action(message: Message, out: Lowered) -> c.Action:
+    """`forge_M`: a Byzantine node sends any message of this type. No more copies, or messages in a channel, are in
+    flight at a time than one step can observe: the next can be sent when one has been received."""
+    span, record = message.decl.span, message.record
+    senders = byzantine_nodes(message.sender, out.names, span)
+    assert senders is not None
+    msg = c.Local(record, "msg", span=span)
+    parts = {name: c.Field(value_type(kind), msg, name, span=span) for name, kind in record.fields}
+    if message.network == "fifo":
+        queue, _ = channel_at(message, parts["from"], parts["to"], span)
+        free = op("eq", BOOL, span, op("seq.len", INT, span, queue), c.Lit(INT, 0, span=span))
+    else:
+        pool = c.StateVar(value_type(out.names.vars[message.var].type), message.var, span=span)
+        free = op("not", BOOL, span, op(f"{message.network}.in", BOOL, span, msg, pool))
+        if message.network == "bag" and _read_by_handler(message, out):
+            free = op("lt", BOOL, span, op("bag.count", INT, span, pool, msg), c.Lit(INT, 2, span=span))
+    payload = tuple(parts[name] for name, _ in message.payload)
+    body = (c.When(free, span=span), store(message, payload, parts["from"], parts.get("to"), span))
+    params = (c.Param("msg", record, forged(message, senders, Env(out.names), span)),)
+    return c.Action(fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span)
+
+
+def _read_by_handler(message: Message, out: Lowered) -> bool:
+    """Whether a handler that has taken a message of this type can see a second copy of it."""
+    functions = reading(out.functions)
+    handlers = (a for a in out.actions if a.kind == "handler" and a.message == message.record.name)
+    return any(placeholder(message) in reads(handler.body, functions) for handler in handlers)
+
+
+def nobody(messages: Iterable[Message]) -> dict[str, c.Expr]:
+    """The empty set for the placeholder of each message type."""
+    return {placeholder(m): c.SetLit(t.Set(m.sender), ()) for m in messages if m.sender is not None}
+
+
+def resolve(out: Lowered, by_steps: list[Message]) -> None:
+    """Replace every placeholder: by the Byzantine nodes, or by the empty set where messages are forged by steps."""
+    values = nobody(by_steps)
+    for name, message in forgeable(out).items():
+        message.forging = "steps" if name in values else "implicit"
+        senders = byzantine_nodes(message.sender, out.names, message.decl.span)
+        assert senders is not None
+        values.setdefault(name, senders)
+    out.actions = [filled(action, values) for action in out.actions]
+    out.functions = [filled(function, values) for function in out.functions]
+    out.properties = [filled(prop, values) for prop in out.properties]
+    out.init_where = [filled(cond, values) for cond in out.init_where]
+
+
+def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
+    """A node with values for placeholders, and without the reads of forged messages that nobody sends."""
+    found: Any = node
+    if isinstance(node, tuple):
+        found = tuple(filled(item, values) for item in node)
+    elif isinstance(node, c.StateVar) and node.name in values:
+        found = replace(values[node.name], span=node.span)
+    elif isinstance(node, _NODES):
+        found = replace(node, **{f.name: filled(getattr(node, f.name), values) for f in fields(node)})
+        if isinstance(found, c.Op) and len(found.args) == 2 and _adds_nothing(found):
+            found = found.args[0]
+    result: Node = found
+    return result
+
+
+def _adds_nothing(e: c.Op) -> bool:
+    """Whether this is `sent or sender in {}`, or `sent | {... for sender in {}}`."""
+    last, senders = e.args[1], None
+    if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in":
+        senders = last.args[1]
+    elif e.op == "set.union" and isinstance(last, c.SetComp):
+        senders = last.gens[0].domain
+    return isinstance(senders, c.SetLit) and not senders.items

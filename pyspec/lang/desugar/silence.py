@@ -1,0 +1,238 @@
+"""A Byzantine node may stay silent for ever, so no claim of progress may rely on it.
+
+A step is *unaided* if it needs no forged message, sends none, and is not taken by a Byzantine node.
+
+- Fairness asks for a step only while an unaided one is enabled. A step that is taken counts, aided or not.
+- Where only aided steps are left, the fault `stay_silent` disables them: the engines then find an ordinary deadlock.
+- A property does not count a forged message where that would make it true.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import reduce
+
+from pyspec.base.source import Span
+from pyspec.lang import core as c
+from pyspec.lang.core import types as t
+from pyspec.lang.core.ghosts import children
+from pyspec.lang.core.polarity import Polarity
+from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
+from pyspec.lang.desugar.enabled import PREFIX
+from pyspec.lang.desugar.fairness import Fairness, Member, parameters
+from pyspec.lang.desugar.forging import (
+    PROGRESS,
+    fault_name,
+    filled,
+    forge_action,
+    forgeable,
+    forged_by_steps,
+    nobody,
+    resolve,
+)
+from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.typing.messaging import byzantine_nodes
+from pyspec.lang.typing.names import Message
+
+#: The variable that `stay_silent` sets.
+SILENT = "byzantine.silent"
+
+
+def lower_byzantine(out: Lowered, fairness: tuple[Fairness, ...]) -> tuple[Fairness, ...]:
+    """Give the Byzantine nodes their meaning. Returns the fairness, with the conditions under which it applies."""
+    if not any(role.decl.byzantine for role in out.names.roles.values()):
+        return fairness
+    by_steps = forged_by_steps(out)
+    silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
+    out.properties[:] = [silence.worst_case(p) for p in out.properties]
+    if any(p.kind in PROGRESS and p.kind != "terminal" for p in out.properties):
+        fairness = tuple(silence.conditional(one, number) for number, one in enumerate(fairness))
+    forging = [forge_action(message, out) for message in by_steps]
+    deadlock = next((p for p in out.properties if p.kind == "deadlock_free"), None)
+    if deadlock is not None:
+        silence.add_fault(forging, deadlock.span)
+    else:
+        out.actions += forging
+    resolve(out, by_steps)
+    return fairness
+
+
+def with_silence_in_views(models: tuple[c.Model, ...], out: Lowered) -> tuple[c.Model, ...]:
+    """The models with views that tell the state after `stay_silent` from the one before it."""
+    if not any(var.name == SILENT for var in out.vars):
+        return models
+
+    def seen(one: c.Setting) -> c.Setting:
+        if one.kind != "view" or one.value is None:
+            return one
+        parts = (one.value, c.StateVar(BOOL, SILENT, span=one.span))
+        return replace(one, value=c.TupleExpr(t.Tuple((one.value.type, BOOL)), parts, span=one.value.span))
+
+    return tuple(replace(model, settings=tuple(map(seen, model.settings))) for model in models)
+
+
+class _Silence:
+    """The specification as it is while the Byzantine nodes do nothing. `implicit` are the message types whose forged
+    messages count as sent."""
+
+    def __init__(self, out: Lowered, implicit: list[Message]) -> None:
+        self.out, self.nobody = out, nobody(implicit)
+        self.unfolder = Unfolder(out.functions)
+        self.polarity = Polarity(out.functions, self.nobody)
+        self.completion = Completion(self.unfolder, {v.name: v.type for v in out.vars})
+        self.actions = {action.name: action for action in out.actions}
+
+    # ---------------------------------------------------------------------------------------------- properties
+
+    def worst_case(self, prop: c.Property) -> c.Property:
+        """The property with the forged messages withheld that would help it. A safety property keeps the meaning of
+        `network`, and loses only the help that comes through `enabled`."""
+        if prop.kind == "leads_to" and prop.second is not None:
+            return replace(prop, body=self._withheld(prop.body, False), second=self._withheld(prop.second, True))
+        if prop.kind in PROGRESS:
+            return replace(prop, body=self._withheld(prop.body, True))
+        if prop.kind in ("invariant", "lemma", "step"):
+            return replace(prop, body=self._withheld(prop.body, True, self.polarity.through(prop.body, PREFIX)))
+        return prop
+
+    def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
+        signs = self.polarity.of(formula)
+        names = {name for name, sign in signs if sign == grows and (name, not grows) not in signs}
+        return self._without(formula, {name: self.nobody[name] for name in names if among is None or name in among})
+
+    def _without(self, e: c.Expr, values: dict[str, c.Expr]) -> c.Expr:
+        return filled(self.unfolder.expr(e, values), {}) if values else e
+
+    # ------------------------------------------------------------------------------------------- unaided steps
+
+    def _unaided(self, action: c.Action) -> c.Action:
+        """The action with its unaided steps alone."""
+        params = tuple(replace(p, domain=self._without(p.domain, self.nobody)) for p in action.params)
+        return replace(action, params=params, body=(*self._by_correct_node(action), *self._block(action.body, action)))
+
+    def _node(self, action: c.Action) -> c.Expr | None:
+        role = self.out.names.roles.get(action.role or "")
+        return None if role is None else parameters(action, self.out.names)[role.decl.self_name]
+
+    def _correct(self, node: c.Expr, span: Span) -> c.Block:
+        faulty = byzantine_nodes(node.type, self.out.names, span)
+        return () if faulty is None else (c.When(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty))),)
+
+    def _by_correct_node(self, action: c.Action) -> c.Block:
+        """A node that is Byzantine in one role still has the actions of its other roles."""
+        node = self._node(action)
+        roles = self.out.names.roles.values()
+        if node is None or not any(r.decl.byzantine and r.sort == node.type and r.name != action.role for r in roles):
+            return ()
+        return self._correct(node, action.span)
+
+    def _block(self, block: c.Block, action: c.Action) -> c.Block:
+        found: list[c.Stmt] = []
+        for stmt in block:
+            if isinstance(stmt, c.If):
+                stmt = replace(stmt, then=self._block(stmt.then, action), other=self._block(stmt.other, action))
+            elif isinstance(stmt, c.Either):
+                stmt = replace(stmt, branches=tuple(self._block(branch, action) for branch in stmt.branches))
+            elif isinstance(stmt, c.For):
+                stmt = replace(stmt, body=self._block(stmt.body, action))
+            elif isinstance(stmt, c.When | c.Any | c.Let):
+                parts = {k: v for k in ("cond", "domain", "value") if (v := getattr(stmt, k, None)) is not None}
+                stmt = replace(stmt, **{k: self._without(v, self.nobody) for k, v in parts.items()})  # type: ignore[arg-type]
+            elif isinstance(stmt, c.Assign) and (sender := _sender(stmt)) is not None and not self._own(sender, action):
+                found += self._correct(sender, stmt.span)
+            found.append(stmt)
+        return tuple(found)
+
+    def _own(self, sender: c.Expr, action: c.Action) -> bool:
+        role = self.out.names.roles.get(action.role or "")
+        return role is not None and sender == c.Local(role.sort, role.decl.self_name)
+
+    # ------------------------------------------------------------------------------------------------ fairness
+
+    def conditional(self, one: Fairness, number: int) -> Fairness:
+        """The fairness with a function that says, for its values, whether an unaided step changes the state."""
+        unaided = [self._unaided(self.actions[m.action]) for m in one.members]
+        if all(action == self.actions[action.name] for action in unaided):
+            return one
+        given = tuple(c.Local(v.type, self.unfolder.fresh("value"), span=one.span) for v in one.members[0].values)
+        body = _some([self._steps_with(a, m, given) for a, m in zip(unaided, one.members, strict=True)], one.span)
+        name = f"unaided fairness{number + 1}({', '.join(x.name for x in given)})"
+        self.out.functions.append(c.Function(name, tuple((x.name, x.type) for x in given), BOOL, body, span=one.span))
+        return replace(one, condition=name)
+
+    def _steps_with(self, action: c.Action, member: Member, given: tuple[c.Local, ...]) -> c.Expr:
+        """Whether the action changes the state by a step in which the member has these values."""
+        span, wanted = action.span, dict(zip(member.values, given, strict=True))
+        tests = (c.When(op("eq", BOOL, span, *pair)) for pair in wanted.items() if not isinstance(pair[0], c.Local))
+        found = self.completion.changes((*tests, *action.body), span)
+        for p in reversed(action.params):
+            value = wanted.get(c.Local(p.type, p.name))
+            if value is None:
+                found = c.Quant(BOOL, "exists", p.name, p.domain, found, span=span)
+            else:
+                found = op("and", BOOL, span, op("set.in", BOOL, span, value, p.domain), found)
+                found = c.LetExpr(BOOL, p.name, value, found, span=span)
+        return found
+
+    # ------------------------------------------------------------------------------------------------ deadlock
+
+    def add_fault(self, forging: list[c.Action], span: Span) -> None:
+        """Add `stay_silent` and the actions that forge. It is enabled only in a deadlock, so a specification that is
+        free of deadlocks has the same states with it as without it."""
+        out, silent = self.out, c.StateVar(BOOL, SILENT, span=span)
+        unaided = [self._unaided(action) for action in out.actions]
+        aided = {a.name for a in unaided if a != self.actions[a.name]} | {a.name for a in forging}
+        if not aided:
+            return
+        ends = [p.body for p in out.properties if p.kind == "terminal"]
+        going = _some([*map(self._has_step, unaided), *ends], span)
+        out.functions.append(c.Function("unaided progress()", (), BOOL, going, span=span))
+        stuck = op("not", BOOL, span, c.Call(BOOL, "unaided progress()", (), span=span))
+        guards = (op("not", BOOL, span, silent), self._any_byzantine(span), stuck)
+        body = (*(c.When(x, span=span) for x in guards), c.Assign(SILENT, (), TRUE, span=span))
+        out.actions[:] = [
+            replace(a, body=(replace(body[0], span=a.span), *a.body)) if a.name in aided else a
+            for a in (*out.actions, *forging)
+        ]
+        out.actions.append(c.Action(fault_name("stay_silent", out), (), body, "fault", span=span))
+        out.vars.append(c.Var(SILENT, BOOL, FALSE, span=span))
+        out.properties[:] = [_unless_silent(p, silent) if p.kind == "step" else p for p in out.properties]
+
+    def _has_step(self, action: c.Action) -> c.Expr:
+        def exists(body: c.Expr, p: c.Param) -> c.Expr:
+            return c.Quant(BOOL, "exists", p.name, p.domain, body, span=action.span)
+
+        return reduce(exists, reversed(action.params), self.completion.completes(action.body))
+
+    def _any_byzantine(self, span: Span) -> c.Expr:
+        faulty = (c.StateVar(v.type, v.name, span=span) for v in self.out.vars if v.kind == "byzantine")
+        return _some([op("ne", BOOL, span, x, c.SetLit(x.type, (), span=span)) for x in faulty], span)
+
+
+def _some(conditions: list[c.Expr], span: Span) -> c.Expr:
+    return FALSE if not conditions else conditions[0] if len(conditions) == 1 else op("or", BOOL, span, *conditions)
+
+
+def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
+    """A step property that says nothing of the step `stay_silent`."""
+    return replace(prop, body=op("or", BOOL, prop.body.span, c.Prime(BOOL, silent, span=prop.body.span), prop.body))
+
+
+def _sender(stmt: c.Assign) -> c.Expr | None:
+    """The sender of the message, if this statement sends one that has a sender."""
+    value = stmt.value
+    if not stmt.var.startswith("network.") or not isinstance(value, c.Op):
+        return None
+    if value.op == "seq.concat":
+        (step,) = stmt.path
+        assert isinstance(step, c.IndexStep) and isinstance(step.key, c.TupleExpr)
+        return step.key.items[0]
+    if value.op not in ("set.union", "bag.add"):
+        return None
+    new = value.args[1]
+    record = new.body if isinstance(new, c.SetComp) else children(new)[0]
+    if not isinstance(record, c.RecordExpr) or not isinstance(record.type, t.Record):
+        return None
+    return dict(zip((name for name, _ in record.type.fields), record.fields, strict=True)).get("from")
