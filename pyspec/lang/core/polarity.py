@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
 from pyspec.lang import core as c
+from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import children, reads, walk
 from pyspec.lang.core.substitute import reading
 
@@ -119,7 +120,7 @@ def _truth(e: c.Expr) -> object:
 def _operands(e: c.Op) -> str:
     """The sign of each operand; some are known only beside a literal, the empty set or a whole type."""
     if e.op in ("eq", "ne"):
-        if any(isinstance(arg, c.Domain) for arg in e.args):
+        if any(isinstance(arg, c.Domain) and isinstance(arg.of, t.Sort | t.Enum | t.Bool) for arg in e.args):
             return "+" if e.op == "eq" else "-"
         if any(isinstance(arg, c.SetLit) and not arg.items for arg in e.args):
             return "-" if e.op == "eq" else "+"
