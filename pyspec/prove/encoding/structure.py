@@ -56,7 +56,9 @@ def _sums(u: Universe, a: Sum, b: Sum) -> Truth:
 
 def common(a: SetVal | MapVal, b: SetVal | MapVal) -> tuple[Val, ...] | None:
     """The places where two collections may differ at most, if they were made from one by point-wise changes."""
-    return (*a.touched, *b.touched) if (a.root or a) is (b.root or b) else None
+    if (a.root or a) is not (b.root or b):
+        return None
+    return tuple({id(place): place for place in (*a.touched, *b.touched)}.values())
 
 
 def _sets(u: Universe, a: SetVal, b: SetVal) -> Truth:
@@ -163,6 +165,7 @@ def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
 
     places = common(a, b)
     root, touched = (None, ()) if places is None else (a.root or a, places)
+    contains, each = u.shared(contains), u.shared(each)
     return SetVal(item, contains, each, u.picker(item, contains), root=root, touched=touched)
 
 
@@ -174,7 +177,7 @@ def joined_item(a: SetVal | BagVal, b: SetVal | BagVal) -> ty.Type:
 def _choose_map(u: Universe, cond: Truth, a: MapVal, b: MapVal) -> MapVal:
     places = common(a, b)
     root, touched = (None, ()) if places is None else (a.root or a, places)
-    return MapVal(a.key, lambda key: choice(u, cond, a.at(key), b.at(key)), root=root, touched=touched)
+    return MapVal(a.key, u.shared(lambda key: choice(u, cond, a.at(key), b.at(key))), root=root, touched=touched)
 
 
 def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
@@ -183,12 +186,12 @@ def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
     def some(body: Callable[[Val], Truth]) -> Truth:
         return disj(conj((test, over_items(u, one, "exists", body))) for test, one in ((cond, a), (neg(cond), b)))
 
-    at = lambda i: choice(u, cond, a.at(i), b.at(i))  # noqa: E731
-    return SeqVal(a.item, ite(cond, a.length, b.length), at, most=most, some=some)
+    at = u.shared(lambda i: choice(u, cond, a.at(i), b.at(i)))
+    return SeqVal(a.item, ite(cond, a.length, b.length), at, most=most, some=u.shared(some))
 
 
 def _choose_bag(u: Universe, cond: Truth, a: BagVal, b: BagVal) -> BagVal:
-    return BagVal(joined_item(a, b), lambda x: ite(cond, a.count(x), b.count(x)))
+    return BagVal(joined_item(a, b), u.shared(lambda x: ite(cond, a.count(x), b.count(x))))
 
 
 _CHOICE: dict[type, Callable[..., Val]] = {

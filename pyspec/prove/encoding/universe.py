@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import itertools
 import math
+import operator
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -69,6 +70,7 @@ class Universe:
         self._sorts: dict[str, Term] = {}
         self._members: dict[str, tuple[Term, ...]] = {}
         self._fresh: Counter[str] = Counter()
+        self._made = 0  # fresh names so far
         self._shapes: dict[ty.Type, tuple[Shape, ...]] = {}
         self._loaded: dict[object, tuple[Val, tuple[Term, ...]]] = {}
 
@@ -139,8 +141,26 @@ class Universe:
     def new(self, hint: str) -> str:
         """A name not used before."""
         self._fresh[hint] += 1
+        self._made += 1
         number = self._fresh[hint]
         return f"{hint}~{number}"
+
+    def shared(self, make: Callable[..., Val]) -> Callable[..., Val]:
+        """A function that repeats its last result for the same arguments. Both branches of an `if` ask the value before
+        it, so without this n of them take 2^n calls. A result with fresh symbols or facts is never repeated."""
+        last: list[tuple[object, ...]] = []
+
+        def repeated(*args: Val) -> Val:
+            asked = (*args, *self.bound)
+            if last and len(last[0]) == len(asked) + 1 and all(map(operator.is_, asked, last[0])):
+                return last[0][-1]
+            before = self._made, len(self.facts)
+            result = make(*args)
+            if before == (self._made, len(self.facts)):
+                last[:] = [(*asked, result)]
+            return result
+
+        return repeated
 
     @contextmanager
     def collecting(self) -> Iterator[list[Truth]]:
