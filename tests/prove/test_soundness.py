@@ -124,6 +124,7 @@ def test_what_a_search_shows_wrong_is_not_proved(name, text):
     "text",
     [
         "var s: set[0..2] = {0}\ninvariant total: sum(6 // x for x in s) >= 0 or true",
+        "var a: (0..1)? = 0\nvar b: (0..3)? = 3\ninvariant one: len({a, b}) + 0 == 1",
         "var b: bag[0..1] = {}\naction add:\n    when b == {}\n    b += {3}",
         "var b: bag[0..1] = {}\ninvariant same: b == (b if b != {} else bag(3))",
     ],

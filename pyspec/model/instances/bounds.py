@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import value_type
 
 Bounds = tuple[int, int]
 #: Local names with types that their values surely lie in.
@@ -121,11 +122,13 @@ def _union(*several: ty.Type) -> ty.Type:
     if isinstance(first, ty.Tuple):
         rows = [one.items for one in several if isinstance(one, ty.Tuple)]
         return ty.Tuple(tuple(_union(*column) for column in zip(*rows, strict=True)))
+    if isinstance(first, ty.Option | ty.Set | ty.Bag | ty.Seq):
+        return type(first)(_union(*(getattr(one, "item", one) for one in several)))
     found = _of_type(first)
     for one in several:
         found = _hull(found, _of_type(one))
     if found is None:
-        return ty.Int() if isinstance(first, ty.Int | ty.Range) else first
+        return value_type(first)
     return ty.Range(*found)
 
 
