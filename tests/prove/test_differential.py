@@ -1,0 +1,44 @@
+"""What is proved of a random specification holds in searches at several sizes; planted bugs are found."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+
+import pytest
+
+from pyspec.model.instances.walk import rewritten
+from pyspec.prove.conditions import solve
+from pyspec.prove.encoding import equals, universe
+from tests.prove.differential.cases import run
+
+#: `make nightly` runs 2,000 seeds.
+COUNT, BATCH = int(os.environ.get("PYSPEC_RANDOM_SPECS", "100")), 25
+
+
+@pytest.mark.parametrize("first", range(0, COUNT, BATCH))
+def test_what_is_proved_holds(first, tmp_path):
+    counts = Counter()
+    for seed in range(first, first + BATCH):
+        case = run(seed, tmp_path)
+        assert not case.false_proofs, f"seed {seed}:\n{case.text}"
+        counts += case.counts
+    assert any(what.startswith("true") and what.endswith(": proved") for what in counts)
+    assert any(what.startswith("false") for what in counts)
+
+
+def unescaped_names(monkeypatch):
+    """Functions have the user's names, and the literals that track hypotheses are called a0, a1, and so on."""
+    escaped = universe.symbol
+    monkeypatch.setattr(universe, "symbol", lambda kind, name: name if name[1:].isdigit() else escaped(kind, name))
+    monkeypatch.setattr(solve, "tracker", lambda number: f"a{number}")
+
+
+def equals_under_primes(monkeypatch):
+    monkeypatch.setattr(equals, "_with", lambda expr, old, new: rewritten(expr, lambda e: new if e == old else None))
+
+
+@pytest.mark.parametrize(("plant", "seeds"), [(unescaped_names, range(2000)), (equals_under_primes, range(2000))])
+def test_a_planted_bug_is_found(plant, seeds, tmp_path, monkeypatch):
+    plant(monkeypatch)
+    assert any(run(seed, tmp_path).false_proofs for seed in seeds)
