@@ -39,7 +39,9 @@ def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
     """The expression with each pool of messages limited to correct senders. In the core a pool has what was sent; in a
     specification `network` also has everything that a Byzantine node could forge."""
     byzantine = {var.type: core.StateVar(var.type, var.name) for var in spec.vars if var.kind == "byzantine"}
-    fields = ((message.var, dict(message.type.fields)) for message in spec.messages)
+    faults = {action.name.rpartition(".")[2] for action in spec.actions if action.kind == "fault"}
+    implicit = (message for message in spec.messages if f"forge_{message.type.name}" not in faults)
+    fields = ((message.var, dict(message.type.fields)) for message in implicit)
     senders = {pool: ty.Set(types["from"]) for pool, types in fields if "from" in types}
     forgeable = {pool: byzantine[of] for pool, of in senders.items() if of in byzantine}
 
