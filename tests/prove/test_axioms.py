@@ -6,6 +6,7 @@ import itertools
 
 import pytest
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove
@@ -35,3 +36,16 @@ def test_the_axiom_is_used_and_named(kind: str) -> None:
     result = prove(load_text(SPEC.format(kind=kind)), options=Options(seconds=5, threads=1))
     assert result.verdict == "proved"
     assert any("have an element in common" in axiom for axiom in result.axioms)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "quorum Q of Node = {{n} for n in Node}\nmodel ci: Node = 2",
+        "quorum Q of Node\nmodel ci: Node = {a, b}  Q = {{a}, {b}}",
+    ],
+)
+def test_listed_quorums_must_intersect_unless_an_assumption_is_about_them(text: str) -> None:
+    with pytest.raises(SpecError, match="of Q do not intersect"):
+        instantiate(load_text(f"protocol q\nsort Node\n{text}"))
+    assert instantiate(load_text(f"protocol q\nsort Node\n{text}\nassume some: Q != {{}}")).constants["Q"]
