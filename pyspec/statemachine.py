@@ -10,40 +10,81 @@
             assert self.lock.holder == str(state.holder)
 
 An action without a method is not driven, unless its name is in `silent`: such steps happen in the specification alone.
-Where an action has several outcomes, the code agrees if it agrees with one of them.
+Where an action has several outcomes, the code agrees if it agrees with one of them. With `try_disabled`, methods are
+also called when their action is disabled, and must then leave the state as it is.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any
+import inspect
+import itertools
+import keyword
+import math
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any
 
+from hypothesis import note
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
-if TYPE_CHECKING:
-    from pyspec.check.statemodel import Choice, StateModel
-    from pyspec.model.data.state import State
+from pyspec.check.statemodel import Choice, StateModel
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import cardinality, values_of
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Value
+from pyspec.model.interpreter.machine import Args, Runner
+from pyspec.model.traces.story import message_of
+
+HOOKS = ("start", "check", "stop")
+#: `try_disabled` uses all values of an action's parameter types if there are at most this many combinations.
+MAX_COMBINATIONS = 1000
+
+Refusals = type[Exception] | tuple[type[Exception], ...]
+
+
+@dataclass(frozen=True)
+class Plan:
+    """What a test does with each action of a model."""
+
+    model: StateModel
+    methods: dict[str, str]  # action -> name of its method
+    silent: frozenset[str]
+    tried: frozenset[str]  # actions that are also called when disabled
+    refusals: Refusals
 
 
 def stateful(
-    path: str, /, *, model: str | None = None, silent: Iterable[str] = (), **overrides: Any
+    path: str,
+    /,
+    *,
+    model: str | None = None,
+    silent: Iterable[str] = (),
+    try_disabled: bool | Iterable[str] = False,
+    refusals: Refusals = (),
+    **overrides: Any,
 ) -> Callable[[type], Any]:
     """Turn a class with a method for each action into a test case (see the module).
 
-    Raises SpecError if the specification is wrong, TypeError if no method of the class is an action.
+    `try_disabled` is True or the names of some actions. `refusals` are the exceptions that a method may raise when its
+    action is disabled. Raises SpecError if the specification is wrong, TypeError if the class does not fit it.
     """
     import pyspec
 
     loaded = pyspec.load(path, model=model, **overrides)
-    quiet = frozenset(silent)
+    quiet = _names(silent)
+    asked = try_disabled if isinstance(try_disabled, bool) else _names(try_disabled)
 
     def decorate(user: type) -> Any:
-        driven = frozenset(name for name in loaded.actions if callable(getattr(user, _python(name), None)))
-        if not driven:
+        methods = {action: name for action in loaded.actions if (name := _method_name(user, action))}
+        if not methods:
             raise TypeError(f"no method of {user.__name__} is an action of {path}: {', '.join(loaded.actions)}")
-        machine = _machine(user, loaded, driven, quiet)
-        case: Any = machine.TestCase
+        tried = _tried(loaded, methods, asked)
+        if tried and not hasattr(user, "check"):
+            raise TypeError(f"try_disabled needs a method check(self, state) in {user.__name__}")
+        case: Any = _machine(user, Plan(loaded, methods, quiet, tried, refusals)).TestCase
         case.__name__ = case.__qualname__ = user.__name__
         case.__module__ = user.__module__
         case.__doc__ = user.__doc__
@@ -52,53 +93,166 @@ def stateful(
     return decorate
 
 
-def _python(action: str) -> str:
-    return action.replace(".", "_")
+def _names(given: Iterable[str]) -> frozenset[str]:
+    return frozenset([given] if isinstance(given, str) else given)
 
 
-def _machine(
-    user: type, model: StateModel, driven: frozenset[str], silent: frozenset[str]
-) -> type[RuleBasedStateMachine]:
+def _method_name(user: type, action: str) -> str | None:
+    name = action.replace(".", "_")
+    names = (f"{name}_", name) if name in HOOKS or keyword.iskeyword(name) else (name,)
+    return next((one for one in names if callable(getattr(user, one, None))), None)
+
+
+def _tried(model: StateModel, methods: dict[str, str], asked: bool | frozenset[str]) -> frozenset[str]:
+    """The actions to call when disabled. Code cannot refuse a fault, or a message from an empty fifo channel."""
+    possible = frozenset(
+        action.name
+        for action in model.instance.spec.actions
+        if action.name in methods and (action.kind == "action" or _takes_message(action))
+    )
+    if isinstance(asked, bool):
+        return possible if asked else frozenset()
+    if wrong := sorted(asked - possible):
+        raise TypeError(f"try_disabled cannot try {', '.join(wrong)}; it can try: {', '.join(sorted(possible))}")
+    return asked
+
+
+def _takes_message(action: core.Action) -> bool:
+    return action.kind == "handler" and any(isinstance(param.type, ty.Record) for param in action.params)
+
+
+class Run:
+    """One run of the user's code, with the states of the model that it may be in."""
+
+    def __init__(self, plan: Plan, code: Any, first: State) -> None:
+        self.plan, self.code, self.states = plan, code, [first]
+        self.earlier: dict[Choice, None] = {}  # calls that were enabled earlier in this run
+
+    def moves(self) -> dict[Choice, list[State]] | None:
+        """The enabled calls with their outcomes; None if the run has left the model's limits and cannot go on."""
+        found: dict[Choice, list[State]] = {}
+        for state in self.states:
+            try:
+                for choice, after in self.plan.model.successors(state):
+                    found.setdefault(choice, []).append(after)
+            except EvaluationError:
+                if self.plan.model.machine.within_limits(state):
+                    raise
+                return None
+        return found
+
+    def disabled(self, moves: dict[Choice, list[State]]) -> list[Choice]:
+        """The calls to try although the specification allows them in none of the possible states."""
+        self.earlier.update(dict.fromkeys(moves))
+        handled = {c.args for c in moves if self._action(c).kind == "handler"}
+        received = {tuple(value for _, value in args) for args in handled}
+        found = []
+        for runner in self.plan.model.machine.runners:
+            if runner.name in self.plan.tried:
+                names = [param.name for param in runner.action.params]
+                # The code may have one function for all handlers of a message: skip what another handler receives.
+                skipped = received if runner.action.kind == "handler" else set()
+                calls = [Choice(runner.name, tuple(zip(names, a))) for a in self._arguments(runner) if a not in skipped]
+                found += [call for call in calls if call not in moves]
+        return list(dict.fromkeys(found))
+
+    def _arguments(self, runner: Runner) -> Iterator[Args]:
+        for state in self.states:
+            yield from self.plan.model.machine.arguments(runner, state)
+        if runner.action.kind == "handler":  # only messages that were sent
+            return
+        types = [param.type for param in runner.action.params]
+        if math.prod(map(cardinality, types)) <= MAX_COMBINATIONS:
+            yield from itertools.product(*map(values_of, types))
+        yield from (tuple(value for _, value in c.args) for c in self.earlier if c.action == runner.name)
+
+    def _action(self, choice: Choice) -> core.Action:
+        return next(action for action in self.plan.model.instance.spec.actions if action.name == choice.action)
+
+    def take(self, choice: Choice, outcomes: list[State]) -> None:
+        """Calls the method of an action and checks the result."""
+        tried = choice.action in self.plan.tried
+        unchanged = [state for state in self.states if tried and not self.plan.model.steps(state, choice)]
+        if choice.action in self.plan.methods:
+            method = getattr(self.code, self.plan.methods[choice.action])
+            try:
+                method(**_keywords(self._action(choice), choice, method))
+            except self.plan.refusals:
+                if not unchanged:
+                    raise
+                outcomes = []
+        self.states = list(dict.fromkeys([*outcomes, *unchanged]))
+        self.check()
+
+    def check(self) -> None:
+        """Keeps the states that the code agrees with. Raises the AssertionError of its `check` if there is none."""
+        if not hasattr(self.code, "check"):
+            return
+        agreeing, wrong = [], None
+        for state in self.states:
+            try:
+                self.code.check(state)
+                agreeing.append(state)
+            except AssertionError as problem:
+                wrong = problem
+        if not agreeing and wrong is not None:
+            raise wrong
+        self.states = agreeing
+
+
+def _keywords(action: core.Action, choice: Choice, method: Callable[..., object]) -> dict[str, Value]:
+    """The arguments of a call, under the names that the method has for them."""
+    parameters = inspect.signature(method).parameters
+    given = dict(choice.args)
+    first = action.params[0] if action.params else None
+    if first is not None and (first.name == "self" or _is_node(action, first)):
+        own_name, node = first.name, given.pop(first.name)
+    elif action.role is not None and (message := message_of(list(choice.args))) is not None:
+        own_name, node = "self", message["to"]
+    else:
+        own_name, node = "", None
+    if own_name:
+        usual = "self_" if "node" in given else "node"
+        names = [usual] if own_name == "self" else [own_name, usual]
+        takes_any = any(p.kind is p.VAR_KEYWORD for p in parameters.values())
+        name = next((one for one in names if one in parameters), names[0] if takes_any else None)
+        if name is not None:
+            given[name] = node
+    return {f"{n}_" if keyword.iskeyword(n) and f"{n}_" in parameters else n: value for n, value in given.items()}
+
+
+def _is_node(action: core.Action, first: core.Param) -> bool:
+    return action.role is not None and isinstance(first.type, ty.Sort)
+
+
+def _machine(user: type, plan: Plan) -> type[RuleBasedStateMachine]:
     """The state machine of Hypothesis behind a test case."""
 
     class SpecMachine(RuleBasedStateMachine):
         @initialize(data=st.data())
         def begin(self, data: st.DataObject) -> None:
             self.code = user()
-            self.code.model = model
-            self.states: list[State] = [data.draw(st.sampled_from(model.initial()), label="initial state")]
+            self.code.model = plan.model
+            self.run = Run(plan, self.code, data.draw(st.sampled_from(plan.model.initial()), label="initial state"))
             if hasattr(self.code, "start"):
                 self.code.start()
-            self._agree()
+            self.run.check()
 
-        def _choices(self) -> list[Choice]:
-            wanted = driven | silent
-            found = [c for state in self.states for c in model.enabled(state) if c.action in wanted]
-            return list(dict.fromkeys(found))
-
-        @precondition(lambda self: bool(self._choices()))
+        # No precondition: Hypothesis fails a machine that has no rule to apply, but a specification may end.
         @rule(data=st.data())
         def step(self, data: st.DataObject) -> None:
-            choice = data.draw(st.sampled_from(self._choices()), label="step")
-            self.states = [after for state in self.states for after in model.steps(state, choice)]
-            if choice.action in driven:
-                method = getattr(self.code, _python(choice.action))
-                method(**{_parameter(name): value for name, value in choice.args})
-            self._agree()
-
-        def _agree(self) -> None:
-            if not hasattr(self.code, "check"):
+            moves = self.run.moves()
+            if moves is None:
                 return
-            agreeing, wrong = [], None
-            for state in self.states:
-                try:
-                    self.code.check(state)
-                    agreeing.append(state)
-                except AssertionError as problem:
-                    wrong = problem
-            if not agreeing and wrong is not None:
-                raise wrong
-            self.states = agreeing
+            enabled = [choice for choice in moves if choice.action in plan.methods or choice.action in plan.silent]
+            # Half of the steps are enabled ones, however many calls are disabled, so that runs still go deep.
+            groups = [st.sampled_from(calls) for calls in (enabled, self.run.disabled(moves)) if calls]
+            if not groups:
+                return
+            choice = data.draw(st.one_of(groups), label="step")
+            if choice not in moves:
+                note(f"# {choice} is disabled: the state must not change")
+            self.run.take(choice, moves.get(choice, []))
 
         def teardown(self) -> None:
             if hasattr(self, "code") and hasattr(self.code, "stop"):
@@ -106,8 +260,3 @@ def _machine(
 
     SpecMachine.__name__ = SpecMachine.__qualname__ = user.__name__
     return SpecMachine
-
-
-def _parameter(name: str) -> str:
-    """The node of a role is called `node` in the user's method: `self` is the method's own."""
-    return "node" if name == "self" else name
