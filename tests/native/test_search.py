@@ -326,7 +326,7 @@ def test_a_state_beyond_the_limit_with_a_view_that_is_known(check: Callable[...,
 
 
 def test_a_memory_budget_does_not_count_what_was_given_back() -> None:
-    asked = engine.SearchOptions(memory=engine._resident() + (200 << 20))
+    asked = engine.SearchOptions(memory=engine.resident_memory() + (200 << 20))
     slots = engine._slots(asked, 0)
     held = b"x" * (300 << 20)
     del held

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import errno
 import os
-import resource
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -12,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.resources import processors
+from pyspec.base.resources import machine_memory, memory_limit, processors, resident_memory
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.lang import core
@@ -224,21 +223,20 @@ def c_options(asked: SearchOptions, made: Generated, folder: str, variant: int =
 
 
 def _slots(asked: SearchOptions, memos: int) -> int:
-    """The greatest table, 7/8 of this power of two: what fits the memory budget, or the machine."""
-    if asked.memory is None:
-        room = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-        room = min(room // 4, 1 << 30) if asked.bitstate else room
-        return max(14, (room // 7).bit_length() - 1)
-    room = max(asked.memory - _resident() - (memos * (asked.threads or 1) + 2 << 20), 1 << 20)
+    """The greatest table, 7/8 of this power of two: what fits the memory budget, or the machine and the container."""
+    if asked.memory is not None:
+        return _slots_within(asked.memory, asked, memos)
+    limit = memory_limit()
+    room = limit or machine_memory()
+    room = min(room // 4, 1 << 30) if asked.bitstate else room
+    slots = max(14, (room // 7).bit_length() - 1)
+    # A container that exceeds its limit is killed, so a quarter is left for the rest of it.
+    return slots if limit is None else min(slots, _slots_within(limit * 3 // 4, asked, memos))
+
+
+def _slots_within(budget: int, asked: SearchOptions, memos: int) -> int:
+    room = max(budget - resident_memory() - (memos * (asked.threads or 1) + 2 << 20), 1 << 20)
     return max(14, (room * 63 // 64 // 7).bit_length() - 1 - asked.partial_order)  # which has two tables
-
-
-def _resident() -> int:
-    """Bytes that this process has now. Its peak is second best: that counts the program which started it, too."""
-    try:
-        return int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-    except OSError:
-        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
 
 
 def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bool:

@@ -7,12 +7,12 @@ interpreter builds the graph, up to LARGEST states; beyond that the verdict is `
 from __future__ import annotations
 
 import itertools
-import os
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
+from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.graph import LIVENESS, Explored
 from pyspec.check.lasso import confirmed
 from pyspec.lang import core
@@ -36,15 +36,17 @@ def wanted(instance: Instance, only: tuple[str, ...] | None) -> list[core.Proper
 
 @dataclass(frozen=True)
 class Budget:
-    """What the graph may take: bytes (None: three quarters of the machine's), and until when."""
+    """What the graph may take: bytes (None: three quarters of what the machine or container has), and until when."""
 
     memory: int | None
     until: float | None
 
     def bytes(self) -> int:
         """The memory for the graph."""
-        machine = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-        return self.memory if self.memory is not None else machine * 3 // 4
+        if self.memory is not None:
+            return self.memory
+        limit = memory_limit()
+        return machine_memory() * 3 // 4 if limit is None else max(limit - resident_memory(), 0) * 3 // 4
 
     def enough(self) -> bool:
         """Whether time is up."""
