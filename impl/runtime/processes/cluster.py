@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -18,6 +19,7 @@ from impl.runtime.fronts.resp import encode
 from impl.runtime.processes import certs, plan
 from impl.runtime.processes.plan import ClusterPlan, PlanError
 
+PROC = Path("/proc")
 READ_PER_SECOND = 10 << 20
 """Bytes of data that a node reads at its start, on a busy machine."""
 
@@ -132,11 +134,29 @@ def pid_of(folder: Path, name: str) -> int | None:
     """The process of a node, if it runs."""
     try:
         pid = int((folder / name / "pid").read_text(encoding="utf-8"))
-        state = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
-        command = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
-    except (OSError, ValueError, IndexError):
+    except (OSError, ValueError):
         return None
-    return pid if state != "Z" and name.encode() in command and str(folder.resolve()).encode() in command else None
+    runs = _in_proc if (PROC / "self" / "stat").exists() else _in_ps
+    return pid if pid > 0 and runs(pid, name, str(folder.resolve())) else None
+
+
+def _in_proc(pid: int, name: str, folder: str) -> bool:
+    """Whether a process is this node, and not a zombie or another program that got its number."""
+    try:
+        state = (PROC / f"{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
+        command = (PROC / f"{pid}/cmdline").read_bytes().split(b"\0")
+    except (OSError, ValueError, IndexError):
+        return False
+    return state != "Z" and name.encode() in command and os.fsencode(folder) in command
+
+
+def _in_ps(pid: int, name: str, folder: str) -> bool:
+    """The same without /proc, as on macOS."""
+    asked = ["/bin/ps", "-ww", "-o", "stat=", "-o", "args=", "-p", str(pid)]
+    line = subprocess.run(asked, capture_output=True, text=True, errors="replace", check=False).stdout.strip()
+    # How ps prints other characters than printable ASCII depends on the system and the locale.
+    plain = re.split(r"[^ -\[\]-~]+", f" node {name} --folder {folder}")
+    return not line.startswith("Z") and re.search(".+".join(map(re.escape, plain)) + "$", line) is not None
 
 
 def kill(folder: Path, name: str) -> None:

@@ -6,12 +6,30 @@ whoever reads the file again writes it anew before counting on it.
 """
 
 import contextlib
+import errno
+import fcntl
 import os
 from pathlib import Path
 from random import Random
 
 SECTOR = 512
 """What a disk writes whole or not at all."""
+
+
+def _sync(descriptor: int, data_only: bool = False) -> None:
+    """Wait until a file is on the disk. On macOS, fsync alone leaves it in the drive's volatile cache."""
+    full = getattr(fcntl, "F_FULLFSYNC", None)
+    if full is not None:
+        try:
+            fcntl.fcntl(descriptor, full)
+            return
+        except OSError as problem:
+            if problem.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):  # a file system that lacks it
+                raise
+    if data_only and hasattr(os, "fdatasync"):
+        os.fdatasync(descriptor)
+    else:
+        os.fsync(descriptor)
 
 
 class FileDisk:
@@ -43,7 +61,7 @@ class FileDisk:
     def _sync_folder(self) -> None:
         folder = os.open(self._folder, os.O_RDONLY)
         try:
-            os.fsync(folder)
+            _sync(folder)
         finally:
             os.close(folder)
 
@@ -55,7 +73,7 @@ class FileDisk:
 
     def sync(self, name: str) -> None:
         """Wait for the disk."""
-        os.fdatasync(self._descriptor(name))
+        _sync(self._descriptor(name), data_only=True)
 
     def replace(self, name: str, data: bytes) -> None:
         """Write beside, wait for the disk, rename, wait for the folder."""
@@ -63,7 +81,7 @@ class FileDisk:
         with beside.open("wb") as file:
             file.write(data)
             file.flush()
-            os.fsync(file.fileno())
+            _sync(file.fileno())
         beside.rename(self._folder / name)
         self._sync_folder()
 
@@ -75,7 +93,7 @@ class FileDisk:
             file.write(data)
             file.truncate()
             file.flush()
-            os.fsync(file.fileno())
+            _sync(file.fileno())
 
     def keep(self, name: str, data: bytes) -> None:
         """Put data at a file's start, without waiting for the disk; a full one does not matter, either."""

@@ -14,6 +14,11 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/types.h>
+
+#ifdef __APPLE__ /* its longjmp restores a signal mask, which _setjmp does not save */
+#define longjmp _longjmp
+#endif
 
 typedef uint64_t U;
 typedef int64_t I;

@@ -44,10 +44,12 @@ static int log_file(Log *l) {
     return 0;
 }
 
+#define MOST_AT_ONCE ((size_t)1 << 30) /* macOS refuses a read or write of more than INT_MAX bytes */
+
 int file_write(int fd, const void *from, size_t bytes, off_t at) {
     const char *p = from;
     while (bytes) {
-        ssize_t n = pwrite(fd, p, bytes, at);
+        ssize_t n = pwrite(fd, p, bytes < MOST_AT_ONCE ? bytes : MOST_AT_ONCE, at);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return n < 0 ? errno : ENOSPC;
         p += n; at += n; bytes -= (size_t)n;
@@ -58,7 +60,7 @@ int file_write(int fd, const void *from, size_t bytes, off_t at) {
 int file_read(int fd, void *to, size_t bytes, off_t at) {
     char *p = to;
     while (bytes) {
-        ssize_t n = pread(fd, p, bytes, at);
+        ssize_t n = pread(fd, p, bytes < MOST_AT_ONCE ? bytes : MOST_AT_ONCE, at);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return n < 0 ? errno : EIO;
         p += n; at += n; bytes -= (size_t)n;

@@ -93,7 +93,10 @@ int table_double(Table *t, int threads) {
 
 static void table_clear(Table *t) {
     size_t bytes = table_slots(t) * sizeof(U);
-    if (madvise(t->slot, bytes, MADV_DONTNEED)) memset(t->slot, 0, bytes);
+#ifdef __linux__ /* only there does MADV_DONTNEED zero the pages; elsewhere it is a hint */
+    if (madvise(t->slot, bytes, MADV_DONTNEED))
+#endif
+        memset(t->slot, 0, bytes);
     t->count = 0;
 }
 

@@ -1,5 +1,21 @@
 /* The threads of a search, and their meeting point. */
 
+/* Generated code keeps whole states on the stack. Threads get 8 MiB on Linux by default, but 512 KiB on macOS. */
+#define STACK_BYTES ((size_t)8 << 20)
+
+static int create_with_stack(pthread_t *id, void *(*run)(void *), void *arg) {
+    pthread_attr_t attributes;
+    size_t usual = 0;
+    int e = pthread_attr_init(&attributes);
+    if (e) return e;
+    pthread_attr_getstacksize(&attributes, &usual);
+    if (usual < STACK_BYTES) e = pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    if (!e) e = pthread_create(id, &attributes, run, arg);
+    pthread_attr_destroy(&attributes);
+    return e;
+}
+#define pthread_create(id, attributes, run, arg) create_with_stack(id, run, arg)
+
 /* Stop, but first save what a resumed search needs, if the search is to be saved. */
 void stop_saved(Search *g, int reason) {
     if (g->stop) return;
