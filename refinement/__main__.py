@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -71,7 +72,15 @@ def main() -> None:
     Exit codes: 0 nothing was wrong, 1 a step or a property failed, 2 the command line is wrong, 3 the time was up
     before everything within the bounds was covered.
     """
-    os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(cache_dir() / "hypothesis"))  # else in the user's folder
+    if "HYPOTHESIS_STORAGE_DIRECTORY" not in os.environ:  # else Hypothesis writes into the user's folder
+        os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = str(_storage() / "hypothesis")
+
+
+def _storage() -> Path:
+    """The cache folder; a temporary one if that cannot be written."""
+    with suppress(OSError), tempfile.TemporaryFile(dir=cache_dir()):
+        return cache_dir()
+    return Path(click.get_current_context().with_resource(tempfile.TemporaryDirectory(prefix="pyspec-")))
 
 
 @dataclass(frozen=True)

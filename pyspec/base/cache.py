@@ -1,9 +1,43 @@
-"""Where things that can be made again are kept."""
+"""The cache folder: where it is, and how it is kept below its size limit.
 
+Any process may delete any entry at any time, so readers treat a missing or damaged entry as a miss.
+"""
+
+import errno
 import os
+import re
+import stat
+import time
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+
+DEFAULT_MEGABYTES = 512
+BLOCK = 4096  # a file takes a whole number of these on most disks
+ABANDONED_AFTER = 24 * 3600  # seconds after which a temporary file belongs to a process that was killed
+#: Grows by one byte for each block that is added to the cache, so that a writer knows when to prune without a scan.
+COUNTER = "pyspec-added"
+
+_COMMON = r"common-[0-9a-f]{32}\.(o|sum)"
+_RECORD = r"[0-9a-f]{32,64}\.json"
+_PART = r"tmp[a-z0-9_]{8}\.part"
+_WORK = r"pyspec-[a-z0-9_]{8}"
+#: Folder -> the names of pyspec's entries in it. Nothing else is deleted: PYSPEC_CACHE may name a shared folder.
+_ENTRIES = {
+    "": rf"{_COMMON}|grammar-[0-9][\w.+]*-[a-z]+-?[0-9]+\.lark",
+    "native": rf"{_COMMON}|[0-9a-f]{{32}}\.(so|sum)",
+    "verdicts": _RECORD,
+    "proofs/[0-9a-f]{2}": _RECORD,
+    "hypothesis/constants": r"[0-9a-f]{16}",
+}
+#: The same for temporary files.
+_TEMPORARY = {
+    "verdicts": _PART,
+    "proofs/[0-9a-f]{2}": _PART,
+    _WORK: r"model\.(c|o|so|sum)",
+    f"native/{_WORK}": r"model\.(c|o|so|sum)",
+}
 
 
 def cache_dir() -> Path:
@@ -12,7 +46,10 @@ def cache_dir() -> Path:
     Raises OSError when it cannot be made.
     """
     given = os.environ.get("PYSPEC_CACHE")
-    base = Path(given) if given else Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pyspec"
+    try:
+        base = Path(given) if given else Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pyspec"
+    except RuntimeError:
+        raise OSError(errno.ENOENT, "there is no home directory for the cache") from None
     base.mkdir(parents=True, exist_ok=True)
     return base
 
@@ -24,6 +61,81 @@ def folder_for_module(file: str) -> Path | None:
 
     checkout = (Path(__file__).parents[2] / "requirements.lock").exists()
     for folder in (partial(Path(file).with_name, "__pycache__"), cache_dir) if checkout else (cache_dir,):
-        with suppress(OSError, RuntimeError), tempfile.TemporaryFile(dir=folder()):
+        with suppress(OSError), tempfile.TemporaryFile(dir=folder()):
             return folder()
     return None
+
+
+def size_limit() -> int:
+    """The most bytes that the cache may take. Raises ValueError if $PYSPEC_CACHE_MB is not a whole number."""
+    given = os.environ.get("PYSPEC_CACHE_MB", "").strip() or str(DEFAULT_MEGABYTES)
+    if not re.fullmatch("[0-9]{1,12}", given):
+        raise ValueError(f"PYSPEC_CACHE_MB must be a whole number of megabytes, not {given[:40]!r}")
+    return int(given) << 20
+
+
+def used(*paths: Path) -> None:
+    """Marks entries as recently used, so that they are pruned last."""
+    for path in paths:
+        with suppress(OSError):
+            os.utime(path)
+
+
+def added(size: int) -> None:
+    """Counts a file of `size` bytes that was put into the cache. Prunes after each tenth of the limit."""
+    try:
+        limit = size_limit()
+    except ValueError:
+        limit = DEFAULT_MEGABYTES << 20
+    with suppress(OSError):
+        base = cache_dir()
+        first = not (base / COUNTER).exists()  # an older pyspec, which never pruned, may have filled this folder
+        handle = os.open(base / COUNTER, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW, 0o666)
+        with open(handle, "ab", buffering=0) as counter:
+            try:
+                counter.write(bytes(_blocks(size)))
+                due = first or counter.tell() * BLOCK >= limit // 10
+            except OSError:  # the disk is full
+                due = False
+            if due:
+                counter.truncate(0)
+                prune(base, limit * 9 // 10)
+
+
+def prune(base: Path, keep: int) -> None:
+    """Deletes abandoned temporary files, and the least recently used entries beyond `keep` bytes."""
+    for path, status in _files(base, _TEMPORARY):
+        if status.st_mtime < time.time() - ABANDONED_AFTER:
+            with suppress(OSError):
+                path.unlink()
+                if re.fullmatch(_WORK, path.parent.name):
+                    path.parent.rmdir()
+    total = 0
+    for path, status in sorted(_files(base, _ENTRIES), key=lambda file: -file[1].st_mtime):
+        total += _blocks(status.st_size) * BLOCK
+        if total > keep:
+            with suppress(OSError):
+                path.unlink()
+
+
+def _blocks(size: int) -> int:
+    return -(-size // BLOCK)
+
+
+def _files(base: Path, layout: dict[str, str]) -> Iterator[tuple[Path, os.stat_result]]:
+    """The regular files that a layout describes. Symbolic links are not followed."""
+    for where, names in layout.items():
+        folders = [base]
+        for part in filter(None, where.split("/")):
+            folders = [p for folder in folders for p, status in _listed(folder, part) if stat.S_ISDIR(status.st_mode)]
+        for folder in folders:
+            yield from ((path, status) for path, status in _listed(folder, names) if stat.S_ISREG(status.st_mode))
+
+
+def _listed(folder: Path, names: str) -> list[tuple[Path, os.stat_result]]:
+    found = []
+    with suppress(OSError):
+        for name in filter(re.compile(names).fullmatch, os.listdir(folder)):
+            with suppress(OSError):  # another process has pruned it
+                found.append((folder / name, os.lstat(folder / name)))
+    return found

@@ -16,6 +16,7 @@ from typing import Final
 import click
 
 import pyspec
+from pyspec.base.cache import size_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.cli.output import exits
@@ -85,6 +86,10 @@ def cli() -> None:
     Exit codes: 0 every expectation met, 1 a property failed, 2 the specification
     or the command line is wrong, 3 a budget ran out, 4 a fault of the tool.
     """
+    try:
+        size_limit()
+    except ValueError as wrong:
+        raise click.ClickException(str(wrong)) from None
 
 
 def main(argv: Sequence[str] | None = None) -> None:

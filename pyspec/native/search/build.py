@@ -18,11 +18,12 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from pyspec.base.cache import cache_dir, folder_for_module
+from pyspec.base.cache import BLOCK, added, cache_dir, folder_for_module, used
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 COMMON = '#include "common/all.c"\n'
@@ -55,7 +56,7 @@ class Library:
 def compilers() -> Iterator[tuple[str, ...]]:
     """Commands that may compile C, best first: $CC, the usual names, the compiler of the `ziglang` wheel."""
     given = os.environ.get("CC")
-    if given:
+    if given and given.strip():
         yield tuple(shlex.split(given))
     for name in ("cc", "gcc", "clang"):
         found = shutil.which(name)
@@ -85,61 +86,65 @@ def prepare() -> None:
 def build(source: str, draft: bool = False) -> Library:
     """The library of a generated source, from the cache if it is there; a `draft` is not optimized.
 
-    A cache that cannot be written (a home that is read-only, a full disk) is done without: the library is then made in
-    a temporary folder, which goes as soon as it is loaded. Raises CannotBuild with what the compilers said, and
-    OSError when that cannot be written either.
+    If the cache cannot be used (it is read-only or full, or another process has just pruned it), the library is made in
+    a temporary folder, which is removed once it is loaded. Raises CannotBuild with what the compilers said, and
+    OSError when that folder cannot be written either.
     """
     try:
         folder = cache_dir() / "native"
         folder.mkdir(parents=True, exist_ok=True)
-        return _build(source, folder, draft)
-    except (OSError, RuntimeError):  # RuntimeError: no home directory
+        return _build(source, draft, folder, shared=True)
+    except (OSError, CannotBuild):
         with tempfile.TemporaryDirectory(prefix="pyspec-") as temporary:
-            return _build(source, Path(temporary), draft)
+            return _build(source, draft, Path(temporary), shared=False)
 
 
 def known(source: str) -> Library | None:
     """The optimized library of a source, if the cache has it."""
     began = time.perf_counter()
-    try:
-        folder = cache_dir() / "native"
-        paths = [folder / f"{_key(source, (*command, *flags(command, False)))}.so" for command in compilers()]
-    except (OSError, RuntimeError):
-        return None
-    path = next((path for path in paths if path.exists()), None)
-    found = _load(path) if path else None
-    return Library(found, path, True, time.perf_counter() - began) if path and found else None
+    with suppress(OSError):
+        for command in compilers():
+            path = cache_dir() / "native" / f"{_key(source, (*command, *flags(command, False)))}.so"
+            if _is_whole(path):
+                return Library(_load(path), path, True, time.perf_counter() - began)
+    return None
 
 
-def _build(source: str, folder: Path, draft: bool) -> Library:
+def _build(source: str, draft: bool, folder: Path, shared: bool) -> Library:
+    """Compiles into a folder, which is the cache if `shared`."""
     began = time.perf_counter()
     reasons = []
     for command in compilers():
         told = flags(command, draft)
         path = folder / f"{_key(source, (*command, *told))}.so"
-        known = _load(path)
-        if known is not None:
-            return Library(known, path, True, time.perf_counter() - began)
-        common, reason = _common(command, folder)
+        if _is_whole(path):
+            with suppress(OSError):  # it may be for another C library: then it is compiled again
+                return Library(_load(path), path, True, time.perf_counter() - began)
+        common, reason = _common(command, folder, shared)
         reason = reason or _compile((*command, *told, "-shared", str(common)), source, path)
-        if reason is None and (made := _load(path)) is not None:
-            return Library(made, path, False, time.perf_counter() - began)
-        reasons.append(f"{' '.join(command)}: {reason or 'its output cannot be loaded'}")
+        if reason is None:
+            try:
+                return Library(_load(path), path, False, time.perf_counter() - began)
+            except OSError as problem:
+                reason = f"its output cannot be loaded, as when TMPDIR is on a noexec mount ({problem})"
+            finally:
+                if shared:
+                    added(path.stat().st_size + BLOCK)
+        reasons.append(f"{' '.join(command)}: {reason}")
     raise CannotBuild("; ".join(reasons) or "no C compiler was found")
 
 
-def _common(command: tuple[str, ...], spare: Path) -> tuple[Path, str | None]:
+def _common(command: tuple[str, ...], folder: Path, shared: bool = True) -> tuple[Path, str | None]:
     """The object file of what all models share, and what kept it from being made."""
     told = (*command, *FLAGS, *_processor(), *CAREFUL, "-c")
     name = f"common-{_key(COMMON, told)}.o"
-
-    def made(path: Path) -> tuple[Path, str | None]:
-        return path, None if _is_whole(path) else _compile(told, COMMON, path)
-
-    try:
-        return made((folder_for_module(__file__) or spare) / name)
-    except OSError:
-        return made(spare / name)
+    kept = (folder_for_module(__file__) or folder) / name
+    if shared:
+        return kept, None if _is_whole(kept) else _compile(told, COMMON, kept)
+    if _is_whole(kept):
+        with suppress(OSError):
+            return Path(shutil.copy(kept, folder)), None
+    return folder / name, _compile(told, COMMON, folder / name)
 
 
 def _key(source: str, command: tuple[str, ...]) -> str:
@@ -151,8 +156,13 @@ def _key(source: str, command: tuple[str, ...]) -> str:
 
 def flags(command: tuple[str, ...], draft: bool) -> tuple[str, ...]:
     """What a compiler is told."""
-    clang = "ziglang" in command or "clang" in command[0]
-    return (*FLAGS, *_processor(), *(DRAFT if draft else CAREFUL if clang else FAST))
+    return (*FLAGS, *_processor(), *(DRAFT if draft else CAREFUL if _is_clang(command) else FAST))
+
+
+def _is_clang(command: tuple[str, ...]) -> bool:
+    """Whether a command may be clang, which refuses the options in FAST. On macOS, `cc` and `gcc` are clang too."""
+    names = [Path(os.path.realpath(shutil.which(word) or word)).name for word in command]
+    return sys.platform == "darwin" or "ziglang" in command or any("clang" in name or name == "zig" for name in names)
 
 
 @cache
@@ -175,18 +185,23 @@ def _checksum(data: bytes) -> str:
 
 
 def _is_whole(path: Path) -> bool:
+    """Whether a file is there and matches its checksum; if so, it counts as used."""
     try:
-        return _sum_file(path).read_text() == _checksum(path.read_bytes())
+        whole = _sum_file(path).read_text() == _checksum(path.read_bytes())
     except (OSError, UnicodeDecodeError):
         return False
+    if whole:
+        used(path, _sum_file(path))
+    return whole
 
 
-def _load(path: Path) -> ctypes.CDLL | None:
-    """The library, if it is there and whole."""
+def _load(path: Path) -> ctypes.CDLL:
+    """Loads a library; from a temporary copy if its folder is on a noexec mount. Raises OSError."""
     try:
-        return ctypes.CDLL(str(path)) if _is_whole(path) else None
+        return ctypes.CDLL(str(path))
     except OSError:
-        return None
+        with tempfile.TemporaryDirectory(prefix="pyspec-") as temporary:
+            return ctypes.CDLL(shutil.copy(path, temporary))
 
 
 def _compile(command: tuple[str, ...], source: str, path: Path) -> str | None:
@@ -210,8 +225,11 @@ def _compile(command: tuple[str, ...], source: str, path: Path) -> str | None:
 
 
 def _environment(command: tuple[str, ...], work: str) -> dict[str, str]:
-    """Temporary files go where the library goes. Zig hangs when it cannot write its cache; then that goes there too."""
-    given = {**os.environ, "TMPDIR": work}
+    """Temporary files go where the library goes, and so does Zig's cache of this model, which nothing would prune.
+
+    Zig hangs when it cannot write its global cache; then that goes there too.
+    """
+    given = {**os.environ, "TMPDIR": work, "ZIG_LOCAL_CACHE_DIR": work}
     if "ziglang" not in command or _writable(_zig_cache()):
         return given
     return {**given, "ZIG_GLOBAL_CACHE_DIR": work}

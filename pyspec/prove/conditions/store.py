@@ -1,7 +1,8 @@
 """Outcomes of obligations, kept by content: an edit of one action, or a lemma more or less, solves what it touches.
 
 An outcome is known if the same obligation was solved before; a proof also if its goal was proved before from hypotheses
-all of which are there.
+all of which are there. Records are found by the program that wrote them too, and carry a checksum of their name and
+content: one of another version, a damaged one or a misplaced one is a miss.
 """
 
 from __future__ import annotations
@@ -9,10 +10,12 @@ from __future__ import annotations
 import json
 import os
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.cache import cache_dir
+from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.program import identity
 from pyspec.prove.conditions.smtlib import digest
 from pyspec.prove.conditions.solve import Outcome, Task, solver_version
 
@@ -23,7 +26,7 @@ ALTERNATIVES = 8
 def load(task: Task) -> Outcome | None:
     """The outcome of the same obligation in an earlier run, or the proof of its goal from some of its hypotheses."""
     try:
-        kept = _read(_file(task.text))
+        kept = _read(task.text)
         core = tuple(task.labels[number] for number in kept["core"])
         return Outcome(kept["status"], float(kept["seconds"]), kept["by"], core, cached=True)
     except (OSError, ValueError, KeyError, TypeError, IndexError):
@@ -37,8 +40,8 @@ def _from_fewer(task: Task) -> Outcome | None:
         for kept in _alternatives(task):
             if all(one in labels for one in kept["core"]):
                 core = {labels[one] for one in kept["core"]}
-                used = tuple(label for label in task.labels if label in core)
-                return Outcome("proved", float(kept["seconds"]), kept["by"], used, cached=True)
+                needed = tuple(label for label in task.labels if label in core)
+                return Outcome("proved", float(kept["seconds"]), kept["by"], needed, cached=True)
     except (ValueError, KeyError, TypeError):
         pass
     return None
@@ -50,8 +53,8 @@ def store(task: Task, outcome: Outcome) -> None:
         return
     record = {"status": outcome.status, "seconds": round(outcome.seconds, 3), "by": outcome.by}
     core = [number for number, label in enumerate(task.labels) if label in outcome.core]
-    _write(_file(task.text), {**record, "core": core})
-    if outcome.status == "proved" and task.digests:
+    _write(task.text, {**record, "core": core})
+    if outcome.status == "proved" and task.digests and set(outcome.core) <= set(task.labels):
         proof = {**record, "core": [task.digests[number] for number in core]}
         others = [one for one in _alternatives(task) if one.get("core") != proof["core"]]
         _write(_goal(task), [proof, *others][:ALTERNATIVES])
@@ -66,27 +69,35 @@ def _alternatives(task: Task) -> list[dict[str, Any]]:
     return [one for one in kept if isinstance(one, dict)] if isinstance(kept, list) else []
 
 
-def _file(text: str) -> Path:
-    name = digest(solver_version() + "\n" + text)
+def _goal(task: Task) -> str:
+    return f"goal {task.digests[-1]}"
+
+
+def _file(key: str) -> Path:
+    name = digest(f"{identity()}\n{solver_version()}\n{key}")
     return cache_dir() / "proofs" / name[:2] / f"{name}.json"
 
 
-def _goal(task: Task) -> Path:
-    return _file(f"goal {task.digests[-1]}")
+def _read(key: str) -> Any:
+    """The record of a key. Raises OSError if there is none, ValueError if it is damaged."""
+    path = _file(key)
+    checksum, _, text = path.read_text(encoding="utf-8").partition("\n")
+    if checksum != digest(path.name + text):
+        raise ValueError("damaged record")
+    used(path)
+    return json.loads(text)
 
 
-def _read(path: Path) -> Any:
-    return json.loads(path.read_text(encoding="utf-8"))
-
-
-def _write(path: Path, record: object) -> None:
-    temporary = None
-    try:
+def _write(key: str, record: object) -> None:
+    """Stores a record, unless the cache cannot be written."""
+    with suppress(OSError):
+        path, text = _file(key), json.dumps(record)
         path.parent.mkdir(parents=True, exist_ok=True)
         handle, temporary = tempfile.mkstemp(dir=path.parent, suffix=".part")
-        with os.fdopen(handle, "w", encoding="utf-8") as stream:
-            json.dump(record, stream)
-        os.replace(temporary, path)
-    except OSError:
-        if temporary:
+        try:
+            with os.fdopen(handle, "w", encoding="utf-8") as stream:
+                size = stream.write(f"{digest(path.name + text)}\n{text}")
+            os.replace(temporary, path)
+        finally:
             Path(temporary).unlink(missing_ok=True)
+        added(size)
