@@ -15,6 +15,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Source, Span
+from pyspec.base.text import read_text
 from pyspec.lang import core as c
 from pyspec.lang import load
 from pyspec.lang import syntax as s
@@ -74,6 +75,14 @@ class Session(Texts):
     def change(self, path: Path, text: str) -> None:
         """The text of an open file is now this."""
         self.opened[path] = text
+        self.stamps.pop(path, None)  # `versions` no longer has the text on the disk
+
+    def is_saved(self, path: Path) -> bool:
+        """Whether the disk has the text of a file, whatever its line ends and encoding."""
+        try:
+            return path not in self.opened or self.opened[path] == read_text(path)
+        except (OSError, ValueError):
+            return False
 
     def copy(self) -> Session:
         """The same texts, to be changed on trial; what is known of them need not be found out again."""

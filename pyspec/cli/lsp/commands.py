@@ -9,7 +9,8 @@ from typing import Any
 
 from lsprotocol import types as lsp
 
-from pyspec.cli.lsp.runs import SUFFIX, actions, folder, text_of, written
+from pyspec.cli.lsp.current import Check
+from pyspec.cli.lsp.runs import SUFFIX, actions, text_of
 from pyspec.cli.lsp.server import Server
 from pyspec.cli.lsp.verdicts import UNKNOWN, default_model, models_of, on_flaw, on_model, on_property
 from pyspec.cli.output.report import Report, violated_runs
@@ -44,8 +45,10 @@ def _property(name: str) -> str:
 
 def _lenses(ls: Server, path: Path) -> list[lsp.CodeLens]:
     lines = ls.session.version(path).text.split("\n")
-    out = []
+    out, current = [], Check(ls.session)
     for entry, offered in _above(ls, path):
+        if not current.stands(entry.name, entry.place):
+            continue
         about = [ls.places.uri(path), entry.kind, _property(entry.name)]
         for title, act in offered:
             command = f"pyspec.{'check' if title == UNKNOWN else act}"
@@ -128,7 +131,7 @@ async def explain(ls: Server, path: Path, kind: str, name: str) -> None:
 async def draw(ls: Server, path: Path, kind: str, name: str) -> None:
     """The pictures: of a model those of its protocol, of a flaw the chart of its counterexample."""
     asked = ["--flaw", name] if kind == "flaw" else ["-m", name]
-    job = ls.warm.run(["diagram", str(path), *asked, "-o", str(folder()), "--json"])
+    job = ls.warm.run(["diagram", str(path), *asked, "-o", str(ls.scratch.folder()), "--json"])
     answer = await ls.busy(f"drawing {name}", job)
     if answer is None:
         return
@@ -147,7 +150,7 @@ async def _report(ls: Server, arguments: list[str], name: str) -> None:
 
 async def open_text(ls: Server, name: str, text: str) -> None:
     """Opens a text beside the one that is edited."""
-    await open_file(ls, written(name, text))
+    await open_file(ls, ls.scratch.write(name, text))
 
 
 async def open_file(ls: Server, path: Path, external: bool = False) -> None:

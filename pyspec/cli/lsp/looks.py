@@ -11,6 +11,7 @@ from pygls import uris
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Source, Span
+from pyspec.cli.lsp.current import Check
 from pyspec.cli.lsp.runs import links
 from pyspec.cli.lsp.server import Server
 from pyspec.editor.fixes import fixes
@@ -46,6 +47,11 @@ def _symbol(ls: Server, entry: Entry, lines: list[str]) -> lsp.DocumentSymbol:
     )
 
 
+def _symbols(ls: Server, path: Path) -> list[lsp.DocumentSymbol]:
+    lines = ls.lines(path)
+    return [_symbol(ls, entry, lines) for entry in Check(ls.session).entries(outline(ls.session, path))]
+
+
 def _colours(ls: Server, path: Path) -> list[int]:
     """Five numbers for each name: lines and columns since the last one, length, type, modifiers."""
     lines = ls.lines(path)
@@ -66,7 +72,7 @@ def _modifiers(use: Use) -> int:
     return use.declares + 2 * (use.kind in ("constant", "flaw")) + 4 * (use.kind == "builtin")
 
 
-def _formatted(ls: Server, path: Path) -> list[lsp.TextEdit]:
+def _formatted(ls: Server, path: Path, line_end: str) -> list[lsp.TextEdit]:
     """The lines that differ from the one layout; none while the text cannot be read."""
     old = ls.session.version(path).text
     try:
@@ -83,12 +89,16 @@ def _formatted(ls: Server, path: Path) -> list[lsp.TextEdit]:
     text = "".join(f"{line}\n" for line in b[first : len(b) - same])
     if not same:  # up to the end, which has no line end of its own
         end, text = ls.places.position(len(a), len(a[-1]) + 1, a), text[:-1]
-    return [lsp.TextEdit(lsp.Range(start, end), text)]
+    return [lsp.TextEdit(lsp.Range(start, end), text.replace("\n", line_end))]
 
 
-def _actions(ls: Server, path: Path, shown: Sequence[lsp.Diagnostic]) -> list[lsp.CodeAction]:
-    """The changes for these messages."""
-    lines = ls.session.version(path).text.split("\n")
+def _actions(ls: Server, path: Path, shown: Sequence[lsp.Diagnostic], line_end: str) -> list[lsp.CodeAction]:
+    """The fixes for these diagnostics. One that the editor still shows from an earlier text gets none."""
+    text = ls.session.version(path).text
+    lines = text.split("\n")
+    reported_for, current = ls.published.get(path, (None, []))
+    if shown and reported_for != text:
+        current = ls.shown(path, ls.session.diagnose(path))
     out = []
     for one in shown:
         if one.source != "pyspec":
@@ -96,8 +106,9 @@ def _actions(ls: Server, path: Path, shown: Sequence[lsp.Diagnostic]) -> list[ls
         message, _, hint = one.message.partition("\n")
         a, b = ls.places.column(one.range.start, lines), ls.places.column(one.range.end, lines)
         wrong = Diagnostic(str(one.code), message, Span(str(path), *a, *b), hint or None)
-        for number, fix in enumerate(fixes(ls.session, path, wrong)):
-            edit = lsp.TextEdit(ls.places.range(fix.span, lines), fix.new)
+        is_current = any((one.code, one.range, one.message) == (now.code, now.range, now.message) for now in current)
+        for number, fix in enumerate(fixes(ls.session, path, wrong) if is_current else ()):
+            edit = lsp.TextEdit(ls.places.range(fix.span, lines), fix.new.replace("\n", line_end))
             change = lsp.WorkspaceEdit({ls.places.uri(path): [edit]})
             out.append(lsp.CodeAction(fix.title, lsp.CodeActionKind.QuickFix, [one], number == 0, edit=change))
         ask = lsp.Command(f"Explain {one.code}", "pyspec.explainCode", arguments=[str(one.code)])
@@ -111,8 +122,7 @@ def register(server: Server) -> None:
     @server.feature(lsp.TEXT_DOCUMENT_DOCUMENT_SYMBOL)
     async def symbols(ls: Server, params: lsp.DocumentSymbolParams) -> Sequence[lsp.DocumentSymbol]:
         path = ls.places.path(params.text_document.uri)
-        found = await ls.ask(outline, ls.session, path) or ()
-        return [_symbol(ls, entry, ls.lines(path)) for entry in found]
+        return await ls.ask(_symbols, ls, path) or []
 
     @server.feature(lsp.TEXT_DOCUMENT_FOLDING_RANGE)
     async def folding(ls: Server, params: lsp.FoldingRangeParams) -> Sequence[lsp.FoldingRange]:
@@ -129,12 +139,13 @@ def register(server: Server) -> None:
 
     @server.feature(lsp.TEXT_DOCUMENT_FORMATTING)
     async def formatting(ls: Server, params: lsp.DocumentFormattingParams) -> Sequence[lsp.TextEdit]:
-        return await ls.ask(_formatted, ls, ls.places.path(params.text_document.uri)) or []
+        path = ls.places.path(params.text_document.uri)
+        return await ls.ask(_formatted, ls, path, ls.line_ends.get(path, "\n")) or []
 
     @server.feature(lsp.TEXT_DOCUMENT_CODE_ACTION, lsp.CodeActionOptions([lsp.CodeActionKind.QuickFix]))
     async def actions(ls: Server, params: lsp.CodeActionParams) -> Sequence[lsp.CodeAction]:
         path = ls.places.path(params.text_document.uri)
-        return await ls.ask(_actions, ls, path, params.context.diagnostics) or []
+        return await ls.ask(_actions, ls, path, params.context.diagnostics, ls.line_ends.get(path, "\n")) or []
 
     @server.feature(lsp.TEXT_DOCUMENT_DOCUMENT_LINK)
     async def places(ls: Server, params: lsp.DocumentLinkParams) -> Sequence[lsp.DocumentLink]:

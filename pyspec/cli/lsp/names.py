@@ -14,7 +14,6 @@ from pyspec.base.source import Span
 from pyspec.cli.lsp.server import Server
 from pyspec.editor import rename
 from pyspec.editor.complete import Item, complete
-from pyspec.editor.uses import Use
 
 T = TypeVar("T")
 
@@ -38,76 +37,95 @@ def _item(item: Item, number: int) -> lsp.CompletionItem:
     )
 
 
-def _uses(ls: Server, path: Path, line: int, column: int) -> list[Use]:
-    """Every use of the name at a place."""
-    use = ls.answers.at(path, line, column)
-    return list(ls.answers.references(use.home, use.name)) if use is not None and use.home is not None else []
+def _place(ls: Server, params: Any) -> tuple[Path, int, int]:
+    """The file, line and column that a request names."""
+    path = ls.places.path(params.text_document.uri)
+    return path, *ls.places.column(params.position, ls.lines(path))
+
+
+def _range(ls: Server, span: Span) -> lsp.Range:
+    return ls.places.range(span, ls.lines(Path(span.file)))
 
 
 def _location(ls: Server, span: Span) -> lsp.Location:
-    return lsp.Location(ls.places.uri(span.file), ls.places.range(span, ls.session.raw(Path(span.file)).split("\n")))
+    return lsp.Location(ls.places.uri(span.file), _range(ls, span))
+
+
+def _completion(ls: Server, params: lsp.CompletionParams) -> list[lsp.CompletionItem]:
+    return [_item(item, number) for number, item in enumerate(complete(ls.lenient, *_place(ls, params)))]
+
+
+def _hover(ls: Server, params: lsp.HoverParams) -> lsp.Hover | None:
+    found = ls.answers.hover(*_place(ls, params))
+    if found is None:
+        return None
+    span, head, doc = found
+    text = f"```pspec\n{head}\n```" + (f"\n\n{doc}" if doc else "")
+    return lsp.Hover(lsp.MarkupContent(lsp.MarkupKind.Markdown, text), _range(ls, span))
+
+
+def _definition(ls: Server, params: lsp.DefinitionParams) -> lsp.Location | None:
+    found = ls.answers.definition(*_place(ls, params))
+    return _location(ls, found) if found is not None else None
+
+
+def _references(ls: Server, params: lsp.ReferenceParams) -> list[lsp.Location]:
+    use = ls.answers.at(*_place(ls, params))
+    found = ls.answers.references(use.home, use.name) if use is not None and use.home is not None else ()
+    return [_location(ls, one.span) for one in found if params.context.include_declaration or not one.declares]
+
+
+def _highlights(ls: Server, params: lsp.DocumentHighlightParams) -> list[lsp.DocumentHighlight]:
+    path, line, column = _place(ls, params)
+    use = ls.answers.at(path, line, column)
+    if use is None or use.home is None:
+        return []
+    return [lsp.DocumentHighlight(_range(ls, one.span)) for one in ls.answers.known(path).uses if one.home == use.home]
+
+
+def _renamable(ls: Server, params: lsp.PrepareRenameParams) -> lsp.Range:
+    return _range(ls, rename.renamable(ls.answers, *_place(ls, params)).span)
+
+
+def _renamed(ls: Server, params: lsp.RenameParams) -> lsp.WorkspaceEdit:
+    edits = rename.rename(ls.answers, *_place(ls, params), params.new_name)
+    changes = {
+        ls.places.uri(file): [lsp.TextEdit(_range(ls, span), params.new_name) for span in spans]
+        for file, spans in edits.items()
+    }
+    return lsp.WorkspaceEdit(changes)
 
 
 def register(server: Server) -> None:
-    """Adds these features to the server."""
-
-    def place(ls: Server, params: Any) -> tuple[Path, int, int]:
-        path = ls.places.path(params.text_document.uri)
-        return path, *ls.places.column(params.position, ls.lines(path))
+    """Adds these features to the server. Each request is one question, so that all of it sees the same texts."""
 
     @server.feature(lsp.TEXT_DOCUMENT_COMPLETION, lsp.CompletionOptions(trigger_characters=[".", "("]))
     async def completion(ls: Server, params: lsp.CompletionParams) -> lsp.CompletionList:
-        found = await ls.ask(complete, ls.answers, *place(ls, params)) or []
-        return lsp.CompletionList(False, [_item(item, number) for number, item in enumerate(found)])
+        return lsp.CompletionList(False, await ls.ask(_completion, ls, params) or [])
 
     @server.feature(lsp.TEXT_DOCUMENT_HOVER)
     async def hover(ls: Server, params: lsp.HoverParams) -> lsp.Hover | None:
-        path, line, column = place(ls, params)
-        found = await ls.ask(ls.answers.hover, path, line, column)
-        if found is None:
-            return None
-        span, head, doc = found
-        text = f"```pspec\n{head}\n```" + (f"\n\n{doc}" if doc else "")
-        return lsp.Hover(lsp.MarkupContent(lsp.MarkupKind.Markdown, text), ls.places.range(span, ls.lines(path)))
+        return await ls.ask(_hover, ls, params)
 
     @server.feature(lsp.TEXT_DOCUMENT_DEFINITION)
     async def definition(ls: Server, params: lsp.DefinitionParams) -> lsp.Location | None:
-        found = await ls.ask(ls.answers.definition, *place(ls, params))
-        return await ls.ask(_location, ls, found) if found is not None else None
+        return await ls.ask(_definition, ls, params)
 
     @server.feature(lsp.TEXT_DOCUMENT_REFERENCES)
     async def references(ls: Server, params: lsp.ReferenceParams) -> Sequence[lsp.Location]:
-        found = await ls.ask(_uses, ls, *place(ls, params)) or []
-        with_home = params.context.include_declaration
-        return [_location(ls, use.span) for use in found if with_home or not use.declares]
+        return await ls.ask(_references, ls, params) or []
 
     @server.feature(lsp.TEXT_DOCUMENT_DOCUMENT_HIGHLIGHT)
     async def highlight(ls: Server, params: lsp.DocumentHighlightParams) -> Sequence[lsp.DocumentHighlight]:
-        path, line, column = place(ls, params)
-
-        def here() -> list[Span]:
-            use = ls.answers.at(path, line, column)
-            same = ls.answers.known(path).uses if use is not None and use.home is not None else ()
-            return [one.span for one in same if use is not None and one.home == use.home]
-
-        return [lsp.DocumentHighlight(ls.places.range(span, ls.lines(path))) for span in await ls.ask(here) or []]
+        return await ls.ask(_highlights, ls, params) or []
 
     @server.feature(lsp.TEXT_DOCUMENT_PREPARE_RENAME)
     async def prepare(ls: Server, params: lsp.PrepareRenameParams) -> lsp.Range:
-        path, line, column = place(ls, params)
-        use = await _or_why(ls, partial(rename.renamable, ls.answers, path, line, column))
-        return ls.places.range(use.span, ls.lines(path))
+        return await _or_why(ls, partial(_renamable, ls, params))
 
     @server.feature(lsp.TEXT_DOCUMENT_RENAME, lsp.RenameOptions(prepare_provider=True))
     async def renamed(ls: Server, params: lsp.RenameParams) -> lsp.WorkspaceEdit:
-        edits = await _or_why(ls, partial(rename.rename, ls.answers, *place(ls, params), params.new_name))
-        changes = {
-            ls.places.uri(file): [
-                lsp.TextEdit(ls.places.range(span, ls.session.raw(file).split("\n")), params.new_name) for span in spans
-            ]
-            for file, spans in edits.items()
-        }
-        return lsp.WorkspaceEdit(changes)
+        return await _or_why(ls, partial(_renamed, ls, params))
 
 
 async def _or_why(ls: Server, question: Callable[[], T]) -> T:

@@ -11,6 +11,13 @@ from pygls import uris
 from pyspec.base.source import Span
 
 
+def line_end(text: str) -> str:
+    """The line end that a text uses most."""
+    both = text.count("\r\n")
+    counts = {"\n": text.count("\n") - both, "\r\n": both, "\r": text.count("\r") - both}
+    return max(counts, key=counts.__getitem__)
+
+
 @dataclass
 class Places:
     """How this editor counts, and what it calls the files that it has open."""

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.cache import cache_dir
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Span
 from pyspec.editor.session import Session
@@ -45,15 +45,25 @@ def links(text: str) -> Iterator[tuple[int, int, int, str, int]]:
             yield number, found.start() + 1, found.end() + 1, found[1], int(found[2])
 
 
-def folder() -> Path:
-    """Where the texts and pictures are that an editor is shown."""
-    found = cache_dir() / "editor"
-    found.mkdir(parents=True, exist_ok=True)
-    return found
+class Scratch:
+    """The texts and diagrams that an editor is shown, in a temporary folder that lasts as long as the server."""
 
+    def __init__(self) -> None:
+        self._temporary: tempfile.TemporaryDirectory[str] | None = None
 
-def written(name: str, text: str) -> Path:
-    """A file that an editor can open. The one of the same name before it is replaced."""
-    path = folder() / name
-    path.write_text(text, encoding="utf-8")
-    return path
+    def folder(self) -> Path:
+        """The folder, made if absent."""
+        if self._temporary is None or not Path(self._temporary.name).is_dir():
+            self._temporary = tempfile.TemporaryDirectory(prefix="pyspec-editor-", ignore_cleanup_errors=True)
+        return Path(self._temporary.name)
+
+    def write(self, name: str, text: str) -> Path:
+        """Writes a file that an editor can open, in place of an earlier one of that name."""
+        path = self.folder() / name
+        path.write_text(text, encoding="utf-8")
+        return path
+
+    def remove(self) -> None:
+        """Removes the folder."""
+        if self._temporary is not None:
+            self._temporary.cleanup()

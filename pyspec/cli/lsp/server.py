@@ -1,7 +1,8 @@
 """The server: texts come in, what is wrong with them goes out.
 
-The loop that talks to the editor never computes. One thread answers questions, in order; each text that is typed
-replaces the one before, and what was begun for that is given up. Searches run in processes of their own (`warm.py`).
+The loop that talks to the editor never computes. One thread answers questions in order, each for the texts as they
+were when it was asked; positions are converted within the question, since the loop may have newer texts by then. A new
+text cancels the diagnosis of the one before. Searches run in processes of their own (`warm.py`).
 """
 
 from __future__ import annotations
@@ -25,8 +26,9 @@ from pygls.lsp.server import LanguageServer
 import pyspec
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.text import with_line_feeds
-from pyspec.cli.lsp.places import Places
-from pyspec.cli.lsp.runs import SUFFIX
+from pyspec.cli.lsp.current import CurrentAnswers
+from pyspec.cli.lsp.places import Places, line_end
+from pyspec.cli.lsp.runs import SUFFIX, Scratch
 from pyspec.cli.lsp.verdicts import Verdicts, default_model
 from pyspec.cli.output.diagnostics import from_json
 from pyspec.cli.running.warm import Job, Warm
@@ -59,13 +61,17 @@ class Server(LanguageServer):
     def __init__(self) -> None:
         super().__init__("pyspec", pyspec.__version__, lsp.TextDocumentSyncKind.Full)
         self.session = Session()
-        self.answers = Answers(self.session)
+        self.answers = CurrentAnswers(self.session)
+        self.lenient = Answers(self.session, self.answers.kept)  # for completion, which is asked in broken text
         self.places = Places(names={})
         self.verdicts = Verdicts(self.session)
         self.warm = Warm()
         self.wishes = Wishes()
         self.desk = ThreadPoolExecutor(1, "questions")
-        self.typed: dict[Path, str | None] = {}  # texts that the thread has not seen yet; None: closed
+        self.texts: dict[Path, str] = {}  # of the open files, as the loop last heard of them
+        self.line_ends: dict[Path, str] = {}  # of the open files
+        self.published: dict[Path, tuple[str, list[lsp.Diagnostic]]] = {}  # a text, and what was reported for it
+        self.scratch = Scratch()
         self.looking: dict[Path, asyncio.Task[None]] = {}
         self.runs: dict[Path, str] = {}  # open counterexamples
         self.slow: set[Path] = set()  # specifications whose check takes long
@@ -74,23 +80,21 @@ class Server(LanguageServer):
 
     async def ask(self, question: Callable[..., T], *given: Any, still: Callable[[], bool] | None = None) -> T | None:
         """The answer to a question about the texts as they are now; None if there is none."""
-        work = partial(self._answer, question, given, still)
+        work = partial(self._answer, dict(self.texts), partial(question, *given), still)
         try:
             return await asyncio.get_running_loop().run_in_executor(self.desk, work)
         except Exception:  # noqa: BLE001 - a fault in one answer must not end the session; the editor's log has it
             self.window_log_message(lsp.LogMessageParams(lsp.MessageType.Error, traceback.format_exc()))
             return None
 
-    def _answer(self, question: Callable[..., T], given: tuple[Any, ...], still: Callable[[], bool] | None) -> T | None:
-        while self.typed:
-            path, text = self.typed.popitem()
-            if text is None:
-                self.session.close(path)
-            else:
-                self.session.change(path, text)
+    def _answer(self, texts: dict[Path, str], question: Callable[[], T], still: Callable[[], bool] | None) -> T | None:
+        for path in self.session.opened.keys() - texts.keys():
+            self.session.close(path)
+        for path, text in texts.items():
+            self.session.change(path, text)
         self.session.still = still
         try:
-            return question(*given)
+            return question()
         except (SpecError, RecursionError, Superseded, OSError):
             return None  # there is no such file, it cannot be read, or nobody waits any more
         finally:
@@ -106,7 +110,8 @@ class Server(LanguageServer):
         if path.suffix == SUFFIX:
             self.runs[path] = text
             return
-        self.typed[path] = with_line_feeds(text)
+        self.texts[path] = with_line_feeds(text)
+        self.line_ends[path] = line_end(text)
         self._look(path, pause)
 
     def _look(self, path: Path, pause: float) -> None:
@@ -117,17 +122,18 @@ class Server(LanguageServer):
     async def _looked(self, path: Path, pause: float) -> None:
         """At once what a keystroke can wait for; after a pause all that is known of the mistakes, and the verdict."""
         me = asyncio.current_task()
-        found = await self.ask(self.session.diagnose, path, False, still=lambda: self.looking.get(path) is me)
+        found = await self._publish(
+            path, partial(self.session.diagnose, path, False), still=lambda: self.looking.get(path) is me
+        )
         if found is None:
             return
-        self._publish(path, found)
         verdict = self._verdict(path) if not found and self.wishes.check == "typing" else None
         try:
             await asyncio.sleep(pause)
             await self._thoroughly(path)
-            for other in list(self.session.opened):
+            for other in list(self.texts):
                 if other != path and other.stem and await self.ask(self._names, other, path):
-                    self._publish(other, await self.ask(self.session.diagnose, other) or [])
+                    await self._publish(other, partial(self.session.diagnose, other))
             if verdict is not None:
                 await verdict
         finally:
@@ -140,13 +146,13 @@ class Server(LanguageServer):
 
     async def _thoroughly(self, path: Path) -> None:
         """The mistakes in the words of the command line, and what is odd."""
-        texts = {str(file): text for file, text in self.session.opened.items()}
+        texts = {str(file): text for file, text in self.texts.items()}
         answer = None
         with contextlib.suppress(TimeoutError):  # of a long text with many mistakes the first messages are enough
             async with asyncio.timeout(SECONDS):
                 answer = await self.wait(self.warm.mistakes(str(path), texts, list(map(str, self.session.folders))))
         if answer is not None:
-            self._publish(path, await self.ask(self.session.here, [from_json(e) for e in answer["errors"]], path) or [])
+            await self._publish(path, partial(self.session.here, [from_json(e) for e in answer["errors"]], path))
 
     async def wait(self, job: Job) -> dict[str, Any] | None:
         """The answer of a job; it is stopped when nobody waits for it any more."""
@@ -170,10 +176,21 @@ class Server(LanguageServer):
         finally:
             shown.end(token, lsp.WorkDoneProgressEnd())
 
-    def _publish(self, path: Path, found: list[Diagnostic]) -> None:
+    async def _publish(
+        self, path: Path, diagnose: Callable[[], list[Diagnostic]], still: Callable[[], bool] | None = None
+    ) -> list[lsp.Diagnostic] | None:
+        """Sends the diagnostics of an open file, unless it has changed or was closed meanwhile."""
+        text = self.texts.get(path)
+        shown = await self.ask(lambda: self.shown(path, diagnose()), still=still)
+        if shown is not None and text is not None and self.texts.get(path) == text:
+            self.published[path] = (text, shown)
+            self.text_document_publish_diagnostics(lsp.PublishDiagnosticsParams(self.places.uri(path), shown))
+        return shown
+
+    def shown(self, path: Path, found: list[Diagnostic]) -> list[lsp.Diagnostic]:
+        """Diagnostics of a file in the protocol's form. Call it within a question."""
         lines = self.lines(path)
-        shown = [self._shown(one, lines) for one in found]
-        self.text_document_publish_diagnostics(lsp.PublishDiagnosticsParams(self.places.uri(path), shown))
+        return [self._shown(one, lines) for one in found]
 
     def _shown(self, one: Diagnostic, lines: list[str]) -> lsp.Diagnostic:
         notes = [
@@ -195,11 +212,8 @@ class Server(LanguageServer):
         )
 
     def lines(self, path: Path) -> list[str]:
-        """The lines of a file as it was last read."""
-        if path in self.typed:
-            return (self.typed[path] or "").split("\n")
-        known = self.session.versions.get(path)
-        return known.text.split("\n") if known is not None else []
+        """The lines of a file. Call it within a question."""
+        return self.session.raw(path).split("\n")
 
     # ------------------------------------------------------------------------------------------------- the verdicts
 
@@ -238,7 +252,7 @@ class Server(LanguageServer):
         unsaved = {}
         for file in map(Path, linked.files):
             text = self.session.opened.get(file)
-            if text is not None and not (file.is_file() and file.read_bytes() == text.encode()):
+            if text is not None and not self.session.is_saved(file):
                 unsaved[str(file)] = text
         return model or default_model(self.session, path), self.session.stamp(linked), unsaved
 
@@ -251,6 +265,7 @@ class Server(LanguageServer):
     def shutdown(self) -> None:
         """Ends what is still at work."""
         self.warm.close()
+        self.scratch.remove()
         self.desk.shutdown(wait=False, cancel_futures=True)
         super().shutdown()  # type: ignore[no-untyped-call]
 
@@ -300,7 +315,8 @@ def texts(server: Server) -> None:
     @server.feature(lsp.TEXT_DOCUMENT_DID_CLOSE)
     async def closed(ls: Server, params: lsp.DidCloseTextDocumentParams) -> None:
         path = ls.places.path(params.text_document.uri)
-        ls.typed[path] = None
+        for known in (ls.texts, ls.line_ends, ls.published, ls.runs):
+            known.pop(path, None)
         if (task := ls.looking.pop(path, None)) is not None:
             task.cancel()
         ls.text_document_publish_diagnostics(lsp.PublishDiagnosticsParams(params.text_document.uri, []))

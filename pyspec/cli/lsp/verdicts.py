@@ -38,19 +38,11 @@ class Verdicts:
         now = self.stamp(path)
         stamp, report = self.said.get((path, what), ((), None))
         if report is None or stamp != now:
-            stored = self._stored(path, what) if self._saved(path) else None
+            stored = self._stored(path, what) if self.session.is_saved(path) else None
             if stored is not None:
                 self.said[path, what] = (now, stored)
                 return stored, True
         return report, stamp == now
-
-    def _saved(self, path: Path) -> bool:
-        """Whether the text is that of the file."""
-        text = self.session.opened.get(path)
-        try:
-            return text is None or text.encode() == path.read_bytes()
-        except OSError:
-            return False
 
     def _stored(self, path: Path, what: str) -> Report | None:
         """What an earlier run has found; it may have named the file in another way."""
