@@ -94,9 +94,9 @@ def test_itf(trace: Trace) -> None:
     assert len(found["states"]) == 5
     last = found["states"][1]
     assert last["#meta"] == {"index": 1, "action": "ask"}
-    assert last["Server.term"] == {"#map": [["Server1", 1], ["Server2", 0]]}
+    assert last["Server.term"] == {"#map": [["Server1", {"#bigint": "1"}], ["Server2", {"#bigint": "0"}]]}
     assert last["Server.votes"]["#map"][0] == ["Server1", {"#set": []}]
-    assert last["Server.log"]["#map"][0] == ["Server1", [{"tag": "Entry", "term": 1}]]
+    assert last["Server.log"]["#map"][0] == ["Server1", [{"term": {"#bigint": "1"}}]]
 
 
 def test_mermaid(trace: Trace) -> None:
