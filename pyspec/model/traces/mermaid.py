@@ -2,32 +2,64 @@
 
 from __future__ import annotations
 
+import re
+
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.traces.story import bare, changes, label, message_of
 from pyspec.model.traces.trace import Step, Trace
 
+#: What Mermaid would take for syntax inside a text.
+_SPECIAL = re.compile(
+    r"""[#;"<&%`$*\\\ufb02\u00b6]  # ends of statements, HTML, comments, Markdown, formulas, Mermaid's own placeholders
+    | :(?![ ]) | (?<=wrap):       # icons, styles, wrapping
+    | (?<![^\W_])_                # Markdown emphasis
+    | (?<=direction)[ ]           # a statement of flowcharts, even within quotes
+    """,
+    re.VERBOSE,
+)
+
+
+def escaped(text: str) -> str:
+    """Text that Mermaid shows as it is, on one line: in a label of a flowchart or a sequence diagram."""
+    line = "".join(sign if sign.isprintable() else " " for sign in text).strip()
+    return _SPECIAL.sub(lambda found: f"#{ord(found[0])};", line) or "#32;"
+
+
+def identifier(name: str) -> str:
+    """The identifier of a participant. No keyword of Mermaid ends in a digit or an underscore."""
+    if re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name):
+        return name if name[-1].isdigit() else f"{name}_"
+    return f"_{name.encode(errors='replace').hex()}_"
+
+
+def participant(name: str) -> str:
+    """The statement that declares a participant."""
+    alias = "" if identifier(name) == name else f" as {escaped(name)}"
+    return f"    participant {identifier(name)}{alias}"
+
 
 def mermaid(trace: Trace) -> str:
     """The text of a sequence diagram; participants in the order of their first appearance."""
-    lines: list[str] = []
+    statements: list[tuple[str | None, str]] = []  # what stands before the colon (None: a note over all), and the text
     people: list[str] = []
-    before = trace.states()[0] if trace.steps else None
+    before = trace.states()[0] if trace.states() else None
     for step in trace.steps[1:]:
-        who, line = _step(trace, step)
-        people += [name for name in who if name not in people]
-        lines.append(line)
+        who, text = _step(trace, step)
+        people = list(dict.fromkeys([*people, *who]))
+        ids = [identifier(name) for name in who]
+        statements.append(("->>".join(ids) if len(ids) == 2 else f"Note over {ids[0]}" if ids else None, text))
         if before is not None and step.state is not None and who:
             local = [text for text in changes(before, step.state, trace.instance) if text.startswith(f"{who[-1]}.")]
-            lines += [f"    Note over {who[-1]}: {_clean('; '.join(local))}"] if local else []
+            statements += [(f"Note over {ids[-1]}", ", ".join(local))] if local else []
         before = step.state or before
-    everyone = ",".join((people[0], people[-1]) if len(people) > 1 else people or ["system"])
-    heads = [f"    participant {name}" for name in people or ["system"]]
-    body = [line.replace("@all", everyone) for line in lines]
-    return "\n".join(["sequenceDiagram", *heads, *body]) + "\n"
+    people = people or ["system"]
+    everyone = "Note over " + ",".join(dict.fromkeys(map(identifier, (people[0], people[-1]))))
+    body = [f"    {head or everyone}: {escaped(text)}" for head, text in statements]
+    return "\n".join(["sequenceDiagram", *map(participant, people), *body]) + "\n"
 
 
 def _step(trace: Trace, step: Step) -> tuple[list[str], str]:
-    """Who takes part, and the line of the diagram."""
+    """Who takes part (two: a sender and a receiver), and what is said."""
     shown: list[tuple[str, Value]] = list(step.args)
     message = message_of(shown)
     action = trace.instance.action(step.action) if trace.instance is not None and step.action else None
@@ -36,15 +68,10 @@ def _step(trace: Trace, step: Step) -> tuple[list[str], str]:
         me = next((value for name, value in shown if name == "self"), fields.get("to"))
         sender = fields.get("from")
         if isinstance(me, Atom) and isinstance(sender, Atom):
-            return [sender.name, me.name], f"    {sender.name}->>{me.name}: {_clean(bare(message))}"
+            return [sender.name, me.name], bare(message)
         if isinstance(me, Atom):
-            return [me.name], f"    Note over {me.name}: receives {_clean(bare(message))}"
+            return [me.name], f"receives {bare(message)}"
     actor = next((value for name, value in shown if isinstance(value, Atom)), None)
     if actor is not None and not isinstance(message, Rec):
-        return [actor.name], f"    Note over {actor.name}: {_clean(label(trace, step))}"
-    return [], f"    Note over @all: {_clean(label(trace, step))}"
-
-
-def _clean(text: str) -> str:
-    """Text that does not end a Mermaid statement."""
-    return text.replace(";", ",").replace("#", "no. ").replace("\n", " ")
+        return [actor.name], label(trace, step)
+    return [], label(trace, step)

@@ -9,6 +9,7 @@ from typing import Any
 
 from impl.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite, Send
 from impl.runtime.simulator.world import Choice, Deliver
+from pyspec.model.traces.mermaid import escaped, identifier, participant
 from refinement.harness.following.nearest import nearest
 from refinement.harness.following.refiner import Rejection
 from refinement.harness.following.source import BORING, Ran, ran, shown
@@ -213,16 +214,17 @@ def steps_of(found: Found) -> list[tuple[float, Step]]:
 
 def chart(mapping: ProtocolMapping, steps: Iterable[tuple[float, Step]]) -> str:
     """The last steps as a Mermaid sequence diagram: an arrow for each message that arrived, a note for other events."""
-    lines = ["sequenceDiagram", *(f"    participant {node}" for node in mapping.nodes)]
+    lines = ["sequenceDiagram", *map(participant, mapping.nodes)]
     telling = [step for _, step in steps if _tells(mapping, step)]
     for step in telling[-LAST:]:
+        node = identifier(step.node)
         if isinstance(step.event, Receive) and step.event.sender != step.node:
-            lines.append(f"    {step.event.sender}->>{step.node}: {clean(repr(step.event.message))}")
+            lines.append(f"    {identifier(step.event.sender)}->>{node}: {escaped(clean(repr(step.event.message)))}")
         else:
-            lines.append(f"    Note over {step.node}: {clean(event_text(step).removeprefix(step.node + ' '))}")
-        news = "<br/>".join(clean(line, 120) for line in changes(mapping, step))
+            lines.append(f"    Note over {node}: {escaped(clean(event_text(step).removeprefix(step.node + ' ')))}")
+        news = "<br/>".join(escaped(clean(line, 120)) for line in changes(mapping, step))
         if news:
-            lines.append(f"    Note right of {step.node}: {news}")
+            lines.append(f"    Note right of {node}: {news}")
     return "\n".join(lines) + "\n"
 
 
@@ -231,9 +233,9 @@ def _tells(mapping: ProtocolMapping, step: Step) -> bool:
 
 
 def clean(text: str, most: int = 200) -> str:
-    """Text that fits into a line of Mermaid."""
+    """Text on one line of at most `most` characters."""
     short = text if len(text) <= most else text[: most - 1] + "…"
-    return short.replace(";", ",").replace("#", "no. ").replace("\n", " ")
+    return short.replace("\n", " ")
 
 
 def campaign_data(report: Campaign) -> dict[str, Any]:
