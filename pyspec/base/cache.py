@@ -17,7 +17,7 @@ DEFAULT_MEGABYTES = 512
 BLOCK = 4096  # a file takes a whole number of these on most disks
 ABANDONED_AFTER = 24 * 3600  # seconds after which a temporary file belongs to a process that was killed
 #: Grows by one byte for each block that is added to the cache, so that a writer knows when to prune without a scan.
-COUNTER = "pyspec-added"
+COUNTER = "added-by-pyspec"
 
 _COMMON = r"common-[0-9a-f]{32}\.(o|sum)"
 _RECORD = r"[0-9a-f]{32,64}\.json"
