@@ -76,7 +76,7 @@ def test_go_to_a_counterexample_and_walk_along_it(path: Path) -> None:
 def test_a_walk_is_saved_in_every_format(path: Path, tmp_path: Path) -> None:
     files = {end: tmp_path / f"out{end}" for end in FORMATS}
     assert session(path, "1", "pour", *(f"save {file}" for file in files.values())).return_value == 0
-    assert json.loads(files[".itf.json"].read_text())["states"][2]["big"] == 2
+    assert json.loads(files[".itf.json"].read_text())["states"][2]["big"] == {"#bigint": "2"}
     assert json.loads(files[".json"].read_text())["steps"][1]["action"] == "fill_big"
     assert files[".mmd"].read_text().startswith("sequenceDiagram")
     assert "2  pour" in files[".txt"].read_text()
