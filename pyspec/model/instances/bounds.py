@@ -124,6 +124,8 @@ def _union(*several: ty.Type) -> ty.Type:
         return ty.Tuple(tuple(_union(*column) for column in zip(*rows, strict=True)))
     if isinstance(first, ty.Option | ty.Set | ty.Bag | ty.Seq):
         return type(first)(_union(*(getattr(one, "item", one) for one in several)))
+    if isinstance(first, ty.Map):
+        return ty.Map(first.key, _union(*(one.value for one in several if isinstance(one, ty.Map))))
     found = _of_type(first)
     for one in several:
         found = _hull(found, _of_type(one))
