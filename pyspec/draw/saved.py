@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
+from pyspec.base.limits import load_json
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
 from pyspec.lang.core import types as ty
@@ -30,13 +31,11 @@ class Misfit(Exception):
 def read_json(path: str) -> Json:
     """The object in a file. Raises SpecError."""
     try:
-        made = json.loads(read_text(path))
+        made = load_json(read_text(path))
     except json.JSONDecodeError as wrong:
         raise error("E0804", f"this is not JSON: {wrong.msg}", Span(path, wrong.lineno, 1, wrong.lineno, 1)) from None
     except Undecodable as wrong:
         raise error("E0804", f"cannot read {path}: {wrong.why}", Span(path, wrong.line, 1, wrong.line, 1)) from None
-    except RecursionError:
-        raise error("E0804", "this is not JSON: it is nested too deeply", Span(path)) from None
     except OSError as wrong:
         raise error("E0002", f"cannot read {path}: {wrong.strerror or wrong}", Span(path)) from None
     if not isinstance(made, dict):

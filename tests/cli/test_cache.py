@@ -93,11 +93,11 @@ def test_nothing_half_written_is_left(spec: Path) -> None:
 
 
 def test_old_records_go(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cache, "KEEP", 10)
-    for i in range(25):
+    monkeypatch.setenv("PYSPEC_CACHE_MB", "1")  # 256 blocks
+    for i in range(300):
         spec.write_text(f"protocol a{i}\n")
         keep(spec)
-    assert len(list((cache.cache_dir() / "verdicts").iterdir())) <= 10
+    assert 0 < len(list((cache.cache_dir() / "verdicts").iterdir())) <= 256
 
 
 MAIN = "protocol main\nimport counter\ninvariant small: n <= 2\nmodel ci\n"

@@ -295,7 +295,6 @@ def texts(server: Server) -> None:
         ls.wishes = Wishes.of(params.initialization_options)
         ls.places.units = getattr(ls.workspace.position_encoding, "value", "utf-16")
         ls.session.folders = [ls.places.path(uri) for uri in ls.workspace.folders or filter(None, [params.root_uri])]
-        ls.verdicts.folders = ls.session.folders
         ls.warm.begin()
 
     @server.feature(lsp.TEXT_DOCUMENT_DID_OPEN)

@@ -22,7 +22,6 @@ class Verdicts:
     """Reports by file and model; that on the flaws of a file has no model."""
 
     session: Session
-    folders: list[Path] = field(default_factory=list)  # of the workspace: files may have been named from there
     said: dict[tuple[Path, str], tuple[Stamp, Report]] = field(default_factory=dict)
 
     def note(self, path: Path, what: str, stamp: Stamp, report: Report) -> None:
@@ -45,15 +44,12 @@ class Verdicts:
         return report, stamp == now
 
     def _stored(self, path: Path, what: str) -> Report | None:
-        """What an earlier run has found; it may have named the file in another way."""
-        names = [str(path), path.name]
-        names += [str(path.relative_to(folder)) for folder in self.folders if path.is_relative_to(folder)]
-        for name in dict.fromkeys(names):
-            for model in (what, None) if what == default_model(self.session, path) else (what,):
-                asked = Request(path=name, model=None if what == "flaws" else model).decides()
-                found = cache.load(cache.key(name, {"campaign": "flaws", **asked} if what == "flaws" else asked))
-                if found is not None:
-                    return found
+        """What an earlier run has found."""
+        for model in (what, None) if what == default_model(self.session, path) else (what,):
+            asked = Request(path=str(path), model=None if what == "flaws" else model).decides()
+            found = cache.load(cache.key(str(path), {"campaign": "flaws", **asked} if what == "flaws" else asked))
+            if found is not None:
+                return found
         return None
 
 

@@ -16,14 +16,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.base.cache import cache_dir
+from pyspec.base.cache import added, cache_dir, used
 from pyspec.base.program import digest, identity
 from pyspec.cli.output.paths import renamed
 from pyspec.cli.running.sources import Sources, resolve
 
 __all__ = ["Key", "digest", "key", "load", "store"]
-
-KEEP = 2000  # records; the oldest go when there are more
 
 
 @dataclass(frozen=True)
@@ -59,8 +57,10 @@ def _folder() -> Path:
 def load(name: Key) -> dict[str, object] | None:
     """The report of an earlier run with the paths of this one, or None."""
     try:
-        checksum, _, text = (_folder() / f"{name}.json").read_text(encoding="utf-8").partition("\n")
+        record = _folder() / f"{name}.json"
+        checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
         if checksum == _checksum(text):
+            used(record)
             return renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
     except (OSError, RuntimeError, ValueError, AttributeError):
         pass  # absent, half-deleted or foreign: as if there were none
@@ -87,15 +87,7 @@ def store(name: Key, report: dict[str, object], files: Iterable[str]) -> None:
             text = json.dumps(renamed(report, marks))
             stream.write(f"{_checksum(text)}\n{text}")
         os.replace(temporary, folder / f"{name}.json")
-        _prune(folder)
+        added(len(text))
     except (OSError, RuntimeError):
         if temporary:
             Path(temporary).unlink(missing_ok=True)
-
-
-def _prune(folder: Path) -> None:
-    names = [name for name in os.listdir(folder) if name.endswith(".json")]
-    if len(names) > KEEP:
-        records = [folder / name for name in names]
-        for record in sorted(records, key=lambda r: r.stat().st_mtime)[: len(records) - KEEP + KEEP // 10]:
-            record.unlink(missing_ok=True)

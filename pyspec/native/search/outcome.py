@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import resource
 import time
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.resources import peak_memory
 from pyspec.check import laws
 from pyspec.check.graph import Undefined
 from pyspec.check.options import SearchOptions
@@ -77,7 +77,7 @@ def outcome(
         symmetry=made.symmetry,
         collision_probability=_collision(made.layout.bits, instance, state),
         threads=options.threads or 1,
-        peak_bytes=resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024,
+        peak_bytes=peak_memory(),
         cached=compiled.library.cached,
         flaws=instance.flaws,
         viewed=instance.view is not None,
