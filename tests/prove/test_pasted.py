@@ -8,8 +8,8 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.lang import core, load
+from pyspec.prove import pasted
 from pyspec.prove.engine import Options, prove
-from pyspec.prove.lemmas import pasted
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.suggest import Suggestions
 

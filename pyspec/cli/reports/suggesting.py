@@ -36,8 +36,8 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, told: Callable[[st
     """The report of a search for lemmas."""
     from pyspec.lang.modules.link import read
     from pyspec.prove.engine import Options as ProofOptions
-    from pyspec.prove.lemmas.pasted import confirmed
     from pyspec.prove.lemmas.spell import lemma_line
+    from pyspec.prove.pasted import confirmed
     from pyspec.prove.suggest import Options, suggest
 
     spec, began = load(path), time.monotonic()
