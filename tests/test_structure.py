@@ -37,8 +37,10 @@ LAYERS: dict[str, set[str]] = {
     "editor": {"base", "lang"},
     "observe": {"base"},
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
-    "cli": {"base", "lang", "model", "check", "native", "prove", "conform", "draw", "editor", "explorer", "observe"},
 }
+LAYERS["run"] = set(LAYERS)
+LAYERS["lsp"] = LAYERS["mcp"] = set(LAYERS)
+LAYERS["cli"] = set(LAYERS)
 MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "setdefault", "update"}
 MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Counter", "OrderedDict"}
 
