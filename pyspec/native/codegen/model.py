@@ -52,6 +52,7 @@ class Generated:
     symmetry: tuple[str, ...]
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
     foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
+    drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
 
     def seen_by(self, variant: Instance) -> Generated:
         """The same for one of the instances that were compiled as one."""

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import reduce
 from itertools import accumulate
+from operator import or_
 
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.emitter import emit
-from pyspec.native.codegen.model import Model
+from pyspec.native.codegen.model import Generated, Model
 from pyspec.native.reduction.transitions import NUMBER, transitions
 from pyspec.native.reduction.visible import visible
 
@@ -23,6 +25,10 @@ class ReducedModel(Model):
         self.transitions = transitions(instance)
         spec = replace(instance.spec, actions=tuple(one.action for one in self.transitions.actions))
         super().__init__(replace(instance, spec=spec), symmetry)
+
+    def write(self) -> Generated:
+        """With the number of queues and pools that can overflow."""
+        return replace(super().write(), drained=len(self.transitions.drains))
 
     def defines(self) -> list[str]:
         """With the number of transitions."""
@@ -42,16 +48,23 @@ class ReducedModel(Model):
         yield
         em.line("}")
 
+    def _sets(self, name: str, masks: Iterable[int]) -> str:
+        """A C array of sets of transitions, each T_WORDS long."""
+        shifts = range(0, len(self.transitions.needs), 64)
+        words = (f"{(mask >> at) % (1 << 64)}ULL" for mask in masks for at in shifts)
+        return f"static const U {name}[] = {{{', '.join(words)}}};"
+
     def expand(self) -> None:
-        """With NEEDS, its rows for each transition (other guards, then counts of guards), and model_visible."""
+        """With NEEDS, its rows for each transition (other guards, then counts of guards), DRAINS and model_visible."""
         super().expand()
         instead = self.transitions.instead
         needs = [(*more[::-1], *own) for more, own in zip(instead, self.transitions.needs, strict=True)]
         firsts = (at + len(more) for more, at in zip(instead, accumulate(map(len, needs), initial=0)))
         rows = {mask: at for at, mask in enumerate(dict.fromkeys(mask for own in needs for mask in own))}
-        words = (f"{(mask >> at) % (1 << 64)}ULL" for mask in rows for at in range(0, len(needs), 64))
+        drains = self.transitions.drains
         self.functions += [
-            f"static const U NEEDS[] = {{{', '.join(words)}}};",
+            self._sets("NEEDS", rows),
+            self._sets("DRAINS", [0, reduce(or_, drains, 0), *drains]),
             f"static const int ROW[] = {{{', '.join(str(rows[mask]) for own in needs for mask in own)}}};",
             f"static const int FIRST_ROW[] = {{{', '.join(map(str, firsts))}}};",
         ]

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import bound, cardinality
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec, Value
 from pyspec.model.instances.evaluate import Scope, evaluate
@@ -36,6 +37,7 @@ class Mode(enum.Enum):
 
 READING = (Mode.READ, Mode.TAKE, Mode.HEAD, Mode.ROOM, Mode.HAS)
 #: A step that is possible now, and uses a place in the first way, can go before steps that use it in the second.
+#: Removing an item earlier can hide an overflow, which search/overflow.py looks for.
 COMMUTING = {
     *((one, other) for one in READING for other in READING),
     *((Mode.ADD, other) for other in (Mode.ADD, Mode.TAKE, Mode.REMOVE)),
@@ -90,7 +92,7 @@ class Accesses:
     """Goes through an action in its order.
 
     `fronts` are the sequences that a guard has found not empty, `taken` the bag that each name is an element of; both
-    only until the action writes there.
+    only until the action writes there. `grown` are the sets and bags with a capacity that it has added to.
     """
 
     def __init__(self, spec: core.Spec) -> None:
@@ -98,6 +100,7 @@ class Accesses:
         self.functions = {function.name: function for function in spec.functions}
         self.fronts: set[Place] = set()
         self.taken: dict[str, Place] = {}
+        self.grown: set[Place] = set()
         self._calls: dict[object, frozenset[Access]] = {}
 
     def facts(self, expr: core.Expr, names: Names) -> Facts:
@@ -111,7 +114,7 @@ class Accesses:
             return self._in_part(expr, names)
 
     def _in_part(self, expr: core.Expr, names: Names) -> Facts:
-        if isinstance(expr, core.Field):
+        if isinstance(expr, core.Field) and isinstance(expr.item, core.Local | core.Field):  # others may fail
             return {path[1:]: one for path, one in self.facts(expr.item, names).items() if path[:1] == (expr.name,)}
         items: list[tuple[object, core.Expr]] = list(enumerate(expr.items)) if isinstance(expr, core.TupleExpr) else []
         if isinstance(expr, core.RecordExpr) and isinstance(expr.type, ty.Record):
@@ -127,6 +130,17 @@ class Accesses:
         if (args := operands(expr, "map.at")) and (whole := self.place(args[0], names)):
             return whole.below(self.facts(args[1], names))
         return None
+
+    def container(self, place: Place) -> Place | None:
+        """The sequence, set or bag that a place is or is an element of, if it can exceed its capacity."""
+        of, depth = self.types[place.var], 0
+        while isinstance(of, ty.Map | ty.Record) and depth < len(place.levels):
+            of = of.value if isinstance(of, ty.Map) else dict(of.fields)[str(dict(place.levels[depth])[()])]
+            depth += 1
+        if not isinstance(of, ty.Seq | ty.Set | ty.Bag) or of.capacity is None:
+            return None
+        roomy = isinstance(of, ty.Set) and bound(of.capacity) >= cardinality(of.item)
+        return None if roomy else Place(place.var, place.levels[:depth])
 
     def keys(self, expr: object, names: Names) -> Iterator[Access]:
         """What is read to find a place."""
@@ -169,8 +183,13 @@ class Accesses:
                 yield from () if isinstance(part, core.Stmt) else self.reads(part, names)
             if isinstance(one, core.Let):
                 names = {**names, one.name: self.facts(one.value, names)}
+            before = self.grown
             for inner, more in self._blocks(one, names):
+                earlier, self.grown = self.grown, self.grown if isinstance(one, core.For) else before
                 yield from self.block(inner, {**names, **more})
+                self.grown = self.grown | earlier
+            if _may_end_run(one):  # such a run has no successor, but it fails if others have filled the container
+                yield from ((Mode.READ, place) for place in self.grown)
 
     def _blocks(self, one: core.Stmt, names: Names) -> list[tuple[core.Block, Names]]:
         if isinstance(one, core.If):
@@ -221,11 +240,18 @@ class Accesses:
         only = items[0] if len(items) == 1 else None
         if value.op == "bag.diff" and isinstance(only, core.Local) and self.taken.get(only.name) == place:
             mode = Mode.REMOVE
+        if mode is Mode.ADD and self.container(place):
+            self.grown = self.grown | {place}
         yield from [(mode, place.below(self.facts(item, names))) for item in items] or [(mode, place)]
 
     def _written(self, place: Place) -> None:
         self.fronts = {one for one in self.fronts if not one.overlaps(place)}
         self.taken = {name: one for name, one in self.taken.items() if not one.overlaps(place)}
+
+
+def _may_end_run(one: core.Stmt) -> bool:
+    """Whether it is a guard or a choice, or a loop in which one may come after the rest of the body."""
+    return any(isinstance(node, core.When | core.Any) for node in (nodes(one) if isinstance(one, core.For) else (one,)))
 
 
 def _same(one: core.Expr, place: core.Expr) -> bool:

@@ -18,7 +18,7 @@ from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import expressions, locals_in
-from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, facts_of, operands
+from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, Place, facts_of, operands
 from pyspec.native.reduction.guards import Guards, conjuncts, may_fail, not_empty
 
 #: An action is divided into at most so many transitions.
@@ -43,12 +43,14 @@ class Divided:
 class Transitions:
     """`needs[t][k]`: the transitions, as bits, that come with t where k of its guards hold; the last is for all.
 
-    `instead[t][k]` will do as well where the k-th of its other guards is false.
+    `instead[t][k]` will do as well where the k-th of its other guards is false. `drains` has, for each queue or pool
+    that can overflow, the transitions that make room in it.
     """
 
     actions: tuple[Divided, ...]
     needs: tuple[tuple[int, ...], ...]
     instead: tuple[tuple[int, ...], ...]
+    drains: tuple[int, ...]
 
 
 def transitions(instance: Instance) -> Transitions:
@@ -72,7 +74,24 @@ def transitions(instance: Instance) -> Transitions:
         return _union(bits for (other, at), bits in others if (mode, other) not in COMMUTING and place.overlaps(at))
 
     needs, instead = (tuple(tuple(_union(map(against, some)) for some in own) for own in of) for of in (uses, others))
-    return Transitions(tuple(actions), needs, instead)
+    return Transitions(tuple(actions), needs, instead, _drains(accesses, users.values()))
+
+
+def _drains(accesses: Accesses, users: Iterable[dict[Access, int]]) -> tuple[int, ...]:
+    """For each container with a capacity that transitions add to, those that take single items out of it."""
+    found = []
+    for of_variable in users:
+        filled, drained = set[Place](), defaultdict[Place, int](int)
+        for (mode, place), bits in of_variable.items():
+            container = accesses.container(place)
+            if container and mode in (Mode.ADD, Mode.APPEND):
+                filled.add(container)
+            elif container and (mode in (Mode.POP, Mode.REMOVE) or (mode is Mode.WRITE and place != container)):
+                drained[container] |= bits
+        for container in drained:
+            if any(map(container.overlaps, filled)):
+                found.append(_union(bits for other, bits in drained.items() if container.overlaps(other)))
+    return tuple(sorted(set(found)))
 
 
 def _union(masks: Iterable[int]) -> int:
@@ -125,7 +144,7 @@ class _Parts:
     def _begin(self, row: dict[str, Value]) -> dict[str, Facts]:
         """What is known before the first statement."""
         accesses, names = self.accesses, _names(row)
-        accesses.fronts, accesses.taken = set(), {}
+        accesses.fronts, accesses.taken, accesses.grown = set(), {}, set()
         if pool := accesses.place(self.pool, names):
             message = self.free[0].var
             names[message], accesses.taken[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}, pool

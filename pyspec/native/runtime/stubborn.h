@@ -5,7 +5,10 @@
  * Holzmann, SPIN 2005). Those levels have a table of their own, so that counts do not depend on threads.
  *
  * For liveness all its steps must lead beyond, so that every cycle has a state that is not reduced, and one must be fair, so
- * that no run may end there. */
+ * that no run may end there.
+ *
+ * A step that makes room in a queue or pool can hide an overflow if it goes first. The variant of the search chooses a row of
+ * DRAINS, whose transitions count as visible: none, those of all queues, or those of one (search/overflow.py). */
 #ifndef PYSPEC_STUBBORN_H
 #define PYSPEC_STUBBORN_H
 
@@ -22,7 +25,7 @@ static void probed(Cx *cx) {
     Probe *p = (Probe *)cx->tap;
     U w[W_MAX], t = cx->transition;
     wide_add(p->enabled, t);
-    if (model_visible(cx, &cx->cur, &cx->nxt)) wide_add(p->visible, t);
+    if (wide_in(DRAINS + cx->g->o.variant * T_WORDS, t) || model_visible(cx, &cx->cur, &cx->nxt)) wide_add(p->visible, t);
     if (wide_in(p->visible, t) || (!N_LIVE && wide_in(p->onward, t))) return;
     int beyond = table_find(&cx->g->closed, fingerprint(w, pack_representative(cx, &cx->nxt, w))) < 0;
     if (N_LIVE && !beyond) wide_add(p->visible, t);

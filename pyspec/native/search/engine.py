@@ -26,6 +26,7 @@ from pyspec.native.search.build import CannotBuild, Library, available
 from pyspec.native.search.code import Code, code_of
 from pyspec.native.search.kinds import qualified, refuse_impossible
 from pyspec.native.search.library import S_FAULT, S_INTERRUPT, S_ROOM, S_TIME, Options, Progress, Search, Unsaved
+from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
 from pyspec.native.search.saved import FirstOften, begin_anew, discard, folder_for
 
@@ -132,7 +133,11 @@ def _check(
 
             return ranks.check(instance, options, options.ranks)
         ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
-        result = _search(instance, options, ready, variant, began)
+        result, state = _search(instance, options, ready, variant, began)
+        if state.reduced and ready.made.drained:
+            result = with_overflows(
+                result, options, ready.made.drained, lambda how, row: _search(instance, how, ready, row, began)[0]
+            )
     except (CannotEmit, CannotBuild) as problem:
         if folder or not fallback:
             raise
@@ -175,7 +180,9 @@ def _in_python(instance: Instance, options: SearchOptions, reason: str) -> Check
     return replace(result, warnings=(*result.warnings, warning))
 
 
-def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, variant: int, began: float) -> CheckResult:
+def _search(
+    instance: Instance, asked: SearchOptions, compiled: Compiled, variant: int, began: float
+) -> tuple[CheckResult, Progress]:
     from pyspec.native.search.outcome import outcome
 
     if not asked.symmetry:
@@ -189,11 +196,11 @@ def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, varian
             stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
-            result = qualified(result, asked, search.progress())
+            state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:
             discard(Path(asked.checkpoint))
-        return result
+        return qualified(result, asked, state), state
 
 
 def raise_failure(state: Progress) -> None:

@@ -6,6 +6,7 @@ import math
 from dataclasses import replace
 
 from pyspec.base.diagnostics import error
+from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, overall
@@ -30,11 +31,18 @@ def refuse_impossible(instance: Instance, asked: SearchOptions) -> None:
         raise error("E0911", "--mpi cannot search a model with a view", instance.view.span)
 
 
+def ended_early(result: CheckResult, asked: SearchOptions) -> bool:
+    """Whether an error, a violation or a goal ended the search before it had seen every state."""
+    ending = (one for one in result.properties if one.kind not in (*LIVENESS, "law", "reachable"))
+    violated = not asked.keep_going and any(one.verdict == "violated" for one in ending)
+    return violated or result.partial or result.error is not None
+
+
 def qualified(result: CheckResult, asked: SearchOptions, state: Progress) -> CheckResult:
     """The result with what the kind of its search means for it."""
     if asked.partial_order:
         note = f"partial-order reduction has left out steps of {state.reduced:,} of these states"
-        more = "; traces may be longer than needed, and a full queue or pool may go unnoticed" if state.reduced else ""
+        more = "; traces may be longer than needed" if state.reduced else ""
         return replace(result, notes=(note + more,))
     if not asked.bitstate:
         return result

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import deepcopy
 from dataclasses import replace
 
 from pyspec.check.graph import LIVENESS
@@ -11,36 +12,69 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import rewritten
 from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.vacuity import antecedents
+from pyspec.native.search.kinds import ended_early
 
 STUTTERS = " holds if nothing changes"
+#: How far the full search goes to see whether it ends in the same way as a reduced search that ended early.
+COMPARED_STATES = 1_000_000
+
+Search = Callable[[Instance, SearchOptions], CheckResult]
 
 
-def reduced(
-    instance: Instance, options: SearchOptions, search: Callable[[Instance, SearchOptions], CheckResult]
-) -> CheckResult:
+def reduced(instance: Instance, options: SearchOptions, search: Search) -> CheckResult:
     """The reduction moves steps that no property sees. So a step property must hold of such a step in every state."""
     only = options.only
     asked = [p for p in instance.spec.properties if only is None or p.name in only or p.kind == "terminal"]
+    full = replace(options, partial_order=False)
     why = _obstacle(instance, asked)
     if why is None:
         steps = [p for p in asked if p.kind in core.STEP_KINDS]
-        more = {p.name + STUTTERS: rewritten(p.body, _unprimed) for p in steps}
+        # A copy, because generated code notes by the identity of an `implies` that it was tested.
+        more = {p.name + STUTTERS: deepcopy(rewritten(p.body, _unprimed)) for p in steps}
         properties = (*asked, *(core.Property("lemma", name, body) for name, body in more.items()))
         watched = replace(instance, spec=replace(instance.spec, properties=properties))
         result = search(watched, replace(options, only=only and (*only, *more)))
-        if more and result.error:
-            why = "there is an evaluation error"
-        elif any(p.name in more and p.trace for p in result.properties):
-            why = "a step property rules out steps that it does not see"
-        elif any(p.kind in LIVENESS and p.verdict == "unknown" for p in result.properties):
-            why = "liveness is violated, or rests on which steps are fair in a cycle"
-        else:
-            warnings = tuple(one for one in result.warnings if STUTTERS not in one.message)
-            own = tuple(p for p in result.properties if p.name not in more)
-            return replace(result, properties=own, warnings=warnings)
         if options.max_seconds is not None:
-            options = replace(options, max_seconds=max(options.max_seconds - result.seconds, 0.001))
-    result = search(instance, replace(options, partial_order=False))
+            full = replace(full, max_seconds=max(options.max_seconds - result.seconds, 0.001))
+        why = _doubt(result, steps)
+        if why is None:
+            result = replace(result, properties=tuple(p for p in result.properties if p.name not in more))
+            compare = result.engine == "native" and not result.stopped_by and ended_early(result, options)
+            return _compared(result, instance, full, search) if compare else result
+    return _unreduced(search(instance, full), why)
+
+
+def _doubt(result: CheckResult, steps: list[core.Property]) -> str | None:
+    """Why the result of a reduced search may not be that of the full search."""
+    if steps and result.error:
+        return "there is an evaluation error"
+    if any(p.name.endswith(STUTTERS) and p.trace for p in result.properties):
+        return "a step property rules out steps that it does not see"
+    if any(p.kind in LIVENESS and p.verdict == "unknown" for p in result.properties):
+        return "liveness is violated, or rests on which steps are fair in a cycle"
+    if any(one.warning() in result.warnings for p in steps for one in antecedents(p)):
+        return "a step that was left out may test a step property that looks vacuous"
+    return None
+
+
+def _compared(result: CheckResult, instance: Instance, full: SearchOptions, search: Search) -> CheckResult:
+    """A search ends at its first failure, and the full search may meet another one first. Then its result is taken."""
+    other = search(instance, replace(full, max_states=min(full.max_states or COMPARED_STATES, COMPARED_STATES)))
+    if _failures(other) - _failures(result):
+        return _unreduced(other, "the full search ends with another failure than the reduced search")
+    if other.stopped_by:
+        note = f"the full search was stopped after {other.distinct:,} states; it may end with another failure"
+        return replace(result, notes=(*result.notes, note))
+    return result
+
+
+def _failures(result: CheckResult) -> set[object]:
+    violated: set[object] = {p.name for p in result.properties if p.verdict == "violated"}
+    return violated | ({(result.error.code, result.error.span)} if result.error else set())
+
+
+def _unreduced(result: CheckResult, why: str) -> CheckResult:
     return replace(result, notes=(*result.notes, f"no partial-order reduction: {why}"))
 
 

@@ -1,0 +1,59 @@
+"""Finds the overflows of queues and pools that partial-order reduction hides.
+
+The reduction lets a receiver go before the senders, so a queue may never get as long as it can. A search that never
+moves the receivers of some queues forward reaches every overflow of those queues. One such search for all queues may be
+as large as the full search; one for each queue stays small, but there may be many. The first is tried with as many
+states as the others are expected to take together.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from pyspec.check.options import SearchOptions
+from pyspec.model.traces.result import CheckResult, overall
+from pyspec.native.search.kinds import ended_early
+
+#: Rows of DRAINS in runtime/stubborn.h.
+ALL_QUEUES, FIRST_QUEUE = 1, 2
+#: Runs the reduced search again, with a row of DRAINS.
+Search = Callable[[SearchOptions, int], CheckResult]
+
+
+def with_overflows(result: CheckResult, options: SearchOptions, queues: int, search: Search) -> CheckResult:
+    """The result of a reduced search, with the error if one of its `queues` overflows in an order that it left out."""
+    if result.stopped_by or ended_early(result, options):
+        return result
+    states, seconds = 0, result.seconds
+    for found, final in _searches(result, replace(options, only=(), whole=True), queues, search):
+        states, seconds = states + found.distinct, found.seconds
+        if found.error or (found.stopped_by and final):
+            return _ended_by(found, result)
+    note = f"no queue or pool overflows in the orders that were left out: {states:,} more states were searched for that"
+    return replace(result, seconds=seconds, notes=(*result.notes, note))
+
+
+def _searches(
+    result: CheckResult, options: SearchOptions, queues: int, search: Search
+) -> Iterator[tuple[CheckResult, bool]]:
+    """Searches that together cover all queues, each with whether no other one replaces it if it stops early."""
+    if queues == 1 or result.symmetry:  # symmetry exchanges the queues, so they cannot be taken one by one
+        yield search(options, ALL_QUEUES), True
+        return
+    budget = queues * result.distinct
+    together = search(replace(options, max_states=min(budget, options.max_states or budget)), ALL_QUEUES)
+    too_large = together.stopped_by == "states"
+    yield together, not too_large
+    for queue in range(queues if too_large else 0):
+        yield search(options, FIRST_QUEUE + queue), True
+
+
+def _ended_by(found: CheckResult, result: CheckResult) -> CheckResult:
+    """The result after a search for overflows has failed or stopped: only laws and what has a trace stay decided."""
+    properties = tuple(
+        one if one.trace or one.kind == "law" else replace(one, verdict="incomplete", evidence="bounded")
+        for one in result.properties
+    )
+    verdict = overall([one.verdict for one in properties], bool(found.error), bool(found.stopped_by))
+    return replace(found, verdict=verdict, properties=properties)
