@@ -156,7 +156,7 @@ SPLITTING: dict[type, Callable[..., None]] = {**_SPLITTING, core.If: FastActions
 
 
 #: What this module uses under its own name, besides what every generated module does.
-OWN = ("new", "made", "sent", "value", "items")
+OWN = ("new", "sent", "value")
 
 
 class FastModule(ModuleWriter):
@@ -232,7 +232,7 @@ class FastModule(ModuleWriter):
 
     def action(self, action: core.Action) -> None:
         """An action: for each parameter the set it ranges over, and the runs."""
-        locals_ = [self.names.local(param.name) for param in action.params]
+        locals_ = self.names.parameters([param.name for param in action.params])
         for position, param in enumerate(action.params):
             self._domain(action, position, param, locals_[:position])
         self.def_(self.names.of("action", action.name), ["state", *locals_])

@@ -11,11 +11,11 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import describe
 from pyspec.model.instances.instance import Instance, describe_constants
-from pyspec.model.instances.walk import expressions, named_types
-from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, quoted, text, tupled
+from pyspec.model.instances.walk import expressions
+from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, printable, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import ActionWriter, headed
 from pyspec.model.interpreter.pyexpr import Writer
-from pyspec.model.interpreter.pynames import Naming
+from pyspec.model.interpreter.pynames import Naming, constructed_types
 from pyspec.model.interpreter.pytypes import TypeTable
 
 #: Kinds of properties whose body is a predicate of one state, or of a step.
@@ -94,8 +94,7 @@ class ModuleWriter:
 
     def doc(self, indent: int, *parts: str | None) -> None:
         """A docstring."""
-        lines = "\n".join(part.strip() for part in parts if part).replace("\\", "\\\\").replace('"', "'").splitlines()
-        lines = lines or [""]
+        lines = [printable(line) for line in "\n\n".join(part.strip() for part in parts if part).splitlines()] or [""]
         self.line(indent, f'"""{lines[0]}' + ('"""' if len(lines) == 1 else ""))
         for line in lines[1:]:
             self.line(indent if line.strip() else 0, line.strip())
@@ -130,12 +129,13 @@ class ModuleWriter:
         self.line()
         for var in self.spec.vars:
             kind = f"{self.names.attribute(var.name)}: {_PYTHON.get(type(var.type), 'object')}"
-            self.line(1, f"{kind}  # {describe(var.type)}{'' if '.' not in var.name else f', {var.name}'}")
+            comment = describe(var.type) + (f", {var.name}" if "." in var.name else "")
+            self.line(1, f"{kind}  # {printable(comment)}")
         if not self.spec.vars:
             self.line(1, "pass")
 
     def _records(self) -> None:
-        for kind in named_types(self.spec):
+        for kind in constructed_types(self.spec):
             if isinstance(kind, ty.Record):
                 self.record(self.names.of("type", kind.name), kind, 0)
             for position, case in enumerate(kind.cases if isinstance(kind, ty.Union) else ()):
@@ -167,7 +167,8 @@ class ModuleWriter:
     def _function(self, function: core.Function) -> None:
         first = ["state"] if function.name in self.writer.stateful else []
         self.def_(
-            self.names.of("function", function.name), [*first, *(self.names.local(name) for name, _ in function.params)]
+            self.names.of("function", function.name),
+            [*first, *self.names.parameters([name for name, _ in function.params])],
         )
         if function.doc:
             self.doc(1, function.doc)
@@ -185,10 +186,10 @@ class ModuleWriter:
         for var in self.spec.vars:
             attribute = self.names.attribute(var.name)
             if var.choices is not None:
-                local = self.names.local(f"{attribute}_chosen")
+                local = self.names.local(f"{attribute} chosen")
                 self.module.line(indent, headed(f"for {local} in ", self.writer.items(var.choices), ":"), var.span)
                 indent += 1
-                chosen = core.Local(var.type, f"{attribute}_chosen", span=var.span)
+                chosen = core.Local(var.type, f"{attribute} chosen", span=var.span)
                 values.append(text(f"{attribute}=", self.writer.storing(chosen, var.type, var.name)))
             elif var.init is not None:
                 values.append(text(f"{attribute}=", self.writer.storing(var.init, var.type, var.name)))
@@ -203,7 +204,7 @@ class ModuleWriter:
     def action(self, action: core.Action) -> None:
         """An action: its parameters' values, and its runs."""
         name = self.names.of("action", action.name)
-        locals_ = [self.names.local(param.name) for param in action.params]
+        locals_ = self.names.parameters([param.name for param in action.params])
         if action.params:
             self.def_(self.names.of("params", action.name, f"{name}_params"), ["state"])
             self.doc(1, f"The arguments that {action.name} may be tried with.")
@@ -220,7 +221,7 @@ class ModuleWriter:
     def predicate(self, prop: core.Property) -> None:
         """The predicate of a property."""
         more = ["after"] if prop.kind in core.OF_STEPS else []
-        more += [self.names.local(name) for name, _ in prop.params]
+        more += self.names.parameters([name for name, _ in prop.params])
         self.def_(self.names.of("property", prop.name), ["state", *more])
         self.doc(1, f"{prop.kind} {prop.name}", prop.doc)
         self.return_(prop.body)

@@ -6,7 +6,6 @@ specification that they stand for. A `Module` lays them out and can say which pl
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -70,11 +69,17 @@ def tupled(items: Sequence[Code | str]) -> Code:
 
 
 def quoted(name: str | tuple[str, ...]) -> str:
-    """A name, or several, as Python strings in double quotes."""
+    """A text, or several, as Python string literals of ASCII characters in double quotes."""
     if isinstance(name, str):
-        return json.dumps(name)
-    inner = ", ".join(map(json.dumps, name))
+        return '"' + name.encode("unicode_escape").decode().replace('"', '\\"') + '"'
+    inner = ", ".join(map(quoted, name))
     return f"({inner},)" if len(name) == 1 else f"({inner})"
+
+
+def printable(line: str) -> str:
+    """A text for one line of a docstring or a comment: it can neither end that nor contain a control character."""
+    escaped = (c if c.isprintable() and c != "\\" else c.encode("unicode_escape").decode() for c in line)
+    return "".join(escaped).replace('"', "'")
 
 
 def call(name: str, *arguments: Code | str, span: Span | None = None) -> Code:

@@ -202,6 +202,4 @@ def _no_arguments(state: State) -> list[Args]:
 
 
 def _execute(code: CodeType, space: dict[str, Any]) -> None:
-    exec(
-        code, space
-    )  # the source was generated from a typed core; nothing of the user's text is in it but names and strings
+    exec(code, space)  # the user's text is in it only as names from Naming, and escaped in strings and comments

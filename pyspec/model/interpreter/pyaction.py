@@ -55,9 +55,9 @@ class ActionWriter:
         self.block(block, indent, lambda deeper: None)
 
     def fresh(self, wish: str) -> str:
-        """A name for an inner function."""
+        """A name for an inner function or its parameter."""
         self._count += 1
-        return f"{wish}_{self._count}"
+        return self.writer.local(f"{wish} {self._count}")
 
     def test(self, cond: core.Expr, indent: int, keyword: str = "if") -> None:
         """The head of a conditional."""
@@ -119,7 +119,7 @@ class ActionWriter:
         self.module.line(indent, _headed(head, self.writer.items(domain), ":"), statement.span)
 
     def _assert(self, statement: core.Assert, indent: int) -> None:
-        message = ascii(statement.message or "the assertion does not hold")
+        message = quoted(statement.message or "the assertion does not hold")
         self.module.line(indent, call("rt.check", self.writer.expr(statement.cond), message), statement.span)
 
     # --------------------------------------------------------------------------------- one run in, several out
@@ -136,7 +136,7 @@ class ActionWriter:
 
     def _any(self, statement: core.Any, rest: core.Block, indent: int, finish: Finish) -> None:
         var = self.writer.local(statement.var)
-        name = f"with_{statement.var}"
+        name = self.writer.local(f"with {statement.var}")
         self.module.line(indent, f"def {name}(state, {var}):")
         self.block(rest, indent + 1, finish)
         self.module.line(indent)
@@ -163,13 +163,14 @@ class ActionWriter:
 
     def _split_for(self, statement: core.For, indent: int, after: Finish) -> None:
         name, var = self.fresh("each"), self.writer.local(statement.var)
-        self.module.line(indent, f"def {name}(state, items):")
-        self.module.line(indent + 1, "if not items:")
+        left = self.fresh("items")  # a name for each loop: an inner one goes on with the items of the outer one
+        self.module.line(indent, f"def {name}(state, {left}):")
+        self.module.line(indent + 1, f"if not {left}:")
         after(indent + 2)
         self.module.line(indent + 2, "return")
-        self.module.line(indent + 1, f"{var}, *items = items")
+        self.module.line(indent + 1, f"{var}, *{left} = {left}")
         self.block(
-            statement.body, indent + 1, lambda deeper: self.module.line(deeper, f"yield from {name}(state, items)")
+            statement.body, indent + 1, lambda deeper: self.module.line(deeper, f"yield from {name}(state, {left})")
         )
         self.module.line(indent)
         items = call(name, "state", self.writer.items(statement.domain))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import keyword
 from collections.abc import Callable
 
 from pyspec.lang import core
@@ -14,7 +13,7 @@ from pyspec.model.data.domains import member as is_member
 from pyspec.model.instances.bounds import small
 from pyspec.model.instances.evaluate import case_of, set_item
 from pyspec.model.interpreter.layout import Code, Soft, call, listed, quoted, text, tupled
-from pyspec.model.interpreter.pynames import Naming, plain
+from pyspec.model.interpreter.pynames import Naming, is_field_attribute, plain
 from pyspec.model.interpreter.pytypes import TypeTable, literal
 
 # How tightly a fragment binds: Python's precedence.
@@ -152,7 +151,7 @@ def _choose(self: Writer, expr: core.Choose) -> Code:
 
 
 def _fold(self: Writer, expr: core.Fold) -> Code:
-    step = text(f"lambda {self.local(expr.acc)}, {self.local(expr.var)}: ", self.expr(expr.body))
+    step = text(f"lambda {', '.join(self.names.parameters([expr.acc, expr.var]))}: ", self.expr(expr.body))
     return call("rt.fold", self.expr(expr.init), self.items(expr.domain), step)
 
 
@@ -189,8 +188,8 @@ def _case_field(self: Writer, expr: core.CaseField) -> Code:
 
 
 def _field(self: Writer, expr: core.Field) -> Code:
-    plain_name = expr.name.isidentifier() and not keyword.iskeyword(expr.name) and not expr.name.startswith("_")
-    return text(self.expr(expr.item, ATOM), f".{expr.name}" if plain_name else f"[{quoted(expr.name)}]")
+    read = f".{expr.name}" if is_field_attribute(expr.name) else f"[{quoted(expr.name)}]"
+    return text(self.expr(expr.item, ATOM), read)
 
 
 def _with(self: Writer, expr: core.With) -> Code:

@@ -1,30 +1,39 @@
-"""Python names for what a specification names, so that no two of a generated module collide."""
+"""Python names for what a specification names, so that no two of a generated module collide.
+
+Every identifier of a generated module is in TAKEN, is built into Python, or is handed out by `Naming`. A name that a
+generator makes up is asked for with a blank in it, so it differs from every name of a specification.
+"""
 
 from __future__ import annotations
 
 import builtins
 import keyword
-import re
+from collections.abc import Sequence
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.operators import Names
 from pyspec.model.data.state import State
+from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import named_types
+from pyspec.model.instances.walk import named_types, type_parts
+from pyspec.model.interpreter.distinct import refuse_equal_names
 
 #: What the generated module uses under its own name.
 TAKEN = {"rt", "ty", "Rec", "Map", "Bag", "State", "state", "after", "dataclass", "initial", "Atom", "annotations"}
-
-
-#: Functions inside the generator of an action.
-_MADE_UP = re.compile(r"(then|either|each)_[0-9]+")
 
 
 def plain(name: str) -> str:
     """A name of the specification as a Python identifier."""
     text = "".join(letter if (letter.isalnum() and letter.isascii()) or letter == "_" else "_" for letter in name)
     return f"n{text}" if text[:1].isdigit() else text
+
+
+def constructed_types(spec: core.Spec) -> list[ty.Type]:
+    """The named types, with the unions of fifo channels even where a declared type has the same name (`AToB`)."""
+    found = named_types(spec)
+    queues = (var.type.value for var in spec.vars if var.kind == "channel" and isinstance(var.type, ty.Map))
+    return [*found, *(kind for queue in queues for kind in type_parts(queue) if kind not in found)]
 
 
 class Naming:
@@ -35,7 +44,8 @@ class Naming:
         self._locals: dict[str, str] = {}
         self._used = set(TAKEN) | set(keyword.kwlist) | set(dir(builtins))
         spec = instance.spec
-        for kind in named_types(spec):
+        refuse_equal_names(spec)
+        for kind in constructed_types(spec):
             assert isinstance(kind, ty.Enum | ty.Sort | ty.Record | ty.Union)
             self._claim("type", kind.name)
             if isinstance(kind, ty.Union):
@@ -62,7 +72,7 @@ class Naming:
     def _free(self, wish: str) -> str:
         """A name like this one that nothing in the module has; from now on it is taken."""
         found = f"n{wish}" if wish.startswith("__") else wish
-        while found in self._used or _MADE_UP.fullmatch(found):
+        while found in self._used:
             found += "_"
         self._used.add(found)
         return found
@@ -77,6 +87,10 @@ class Naming:
             self._locals[name] = self._free(plain(name))
         return self._locals[name]
 
+    def parameters(self, names: Sequence[str]) -> list[str]:
+        """The names of a function's parameters. Several may be called `_`; the last one keeps that name."""
+        return [self.local(f"unused {at}" if name in names[at + 1 :] else name) for at, name in enumerate(names)]
+
     def attribute(self, var: str) -> str:
         """The attribute of the state that holds a variable."""
         return self._attributes[var]
@@ -89,7 +103,7 @@ class Naming:
 def _attributes(spec: core.Spec) -> dict[str, str]:
     found: dict[str, str] = {}
     groups = {var.name.split(".")[0] for var in spec.vars if "." in var.name}
-    used = {"self", *keyword.kwlist, *dir(State), *groups}
+    used = {"self", *keyword.kwlist, *dir(State), *dir(type), *groups}  # dataclass takes `mro` for a default
     for var in spec.vars:
         name = plain(var.name)
         while name in used or name.startswith("_"):
@@ -97,6 +111,12 @@ def _attributes(spec: core.Spec) -> dict[str, str]:
         used.add(name)
         found[var.name] = name
     return found
+
+
+def is_field_attribute(name: str) -> bool:
+    """Whether `record.name` is valid Python and reads the field of that name, not something that every record has."""
+    sayable = name.isidentifier() and name.isascii() and not keyword.iskeyword(name) and not name.startswith("_")
+    return sayable and isinstance(vars(Rec).get(name, property()), property)
 
 
 def member(of: str, item: str, position: int) -> str:

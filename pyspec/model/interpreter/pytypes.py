@@ -37,7 +37,7 @@ class TypeTable:
         """The module-level name of a named type."""
         if of not in self._done:
             right = _DEFINE[type(of)](self, of)
-            name = self.names.of("type value", of.name, f"{of.name}_type")
+            name = self.names.of("type value", str(len(self._done)), f"{of.name}_type")
             self.lines.append(f"{name} = {right}")
             self._done[of] = name
         return self._done[of]

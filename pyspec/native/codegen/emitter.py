@@ -3,6 +3,8 @@
 An expression is emitted as C statements appended to the current body and an operand, a C expression without side
 effects that stays valid until the next assignment to a state variable. Statements come out in the language's evaluation
 order, so the first evaluation error met is the one that is defined to happen.
+
+Variables, functions, actions and properties are numbered, so that no text of a specification becomes C.
 """
 
 from __future__ import annotations

@@ -253,7 +253,7 @@ class Model:
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
             params(0, action.body)
-        self.function(f"static void action_{number}(Cx *cx) /* {action.name} */", em.kept(lines))
+        self.function(f"static void action_{number}(Cx *cx)", em.kept(lines))
 
     def around(self, action: int) -> AbstractContextManager[None]:
         """What stands around the body of an action once its parameters are bound."""

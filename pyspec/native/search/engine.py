@@ -18,6 +18,7 @@ from pyspec.check.options import USUAL, SearchOptions
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
+from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
@@ -104,6 +105,7 @@ def check(
     written (E0907), nothing to resume (E0908), a folder in use (E0909).
     """
     asked = replace(options, **changes)
+    refuse_equal_names(instance.spec)
     refuse_impossible(instance, asked)
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))

@@ -1,0 +1,23 @@
+"""Generated code and results refer to variables, actions and properties by name, so those names must differ."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from pyspec.base.diagnostics import error
+from pyspec.lang import core
+
+
+def refuse_equal_names(spec: core.Spec) -> None:
+    """Raises SpecError if a declared name is also one that the language makes up, such as `lose_M` for a message M."""
+    kinds: dict[str, Sequence[core.Var | core.Action | core.Property]] = {
+        "variable": spec.vars,
+        "action": spec.actions,
+        "property": spec.properties,
+    }
+    for kind, declared in kinds.items():
+        first = {one.name: one for one in reversed(declared)}
+        for one in declared:
+            if first[one.name] != one:
+                message = f"`{one.name}` is also the name of a built-in {kind} of this specification"
+                raise error("E0202", message, first[one.name].span, "choose another name")
