@@ -50,6 +50,7 @@ PROPERTIES = (
     *("invariant vacuous: flag implies level >= 0", "reachable goal: flag and level == {n}"),
     *("step stays: flag implies level' >= 0", "step both: (flag implies level >= 0) and level' >= 0"),
     *("step idle: flag and flag' implies level >= 0", "deadlock free\nterminal done: flag or level == 1"),
+    "reachable undefined: flag or 2 // level > 2",
     "liveness ends: eventually level >= 0",
 )
 

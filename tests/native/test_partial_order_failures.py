@@ -115,6 +115,13 @@ CASES = {
         steps(f"{FLAG}; step s: (flag implies flag) and (flag' or not flag)", "flag = true"),
         "W0801 in line 3",
     ),
+    "an error in a goal that another order reaches first": (
+        steps(
+            f"{FLAG}; var x: 0..1 = 1; reachable g: flag or 1 // x > 1",
+            *("pass", "when done0", "when done1; flag = true", "x = 0"),
+        ),
+        "E0603",
+    ),
     "the nearer of two errors": (steps("var x: 0..1 = 0", *TWO_FAILURES), "E0611"),
 }
 

@@ -9,10 +9,12 @@ from dataclasses import replace
 from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
 from pyspec.lang import core
+from pyspec.lang.core.typeops import BOOL
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import rewritten
+from pyspec.model.instances.walk import expressions, rewritten
 from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.vacuity import antecedents
+from pyspec.native.reduction.guards import may_fail
 from pyspec.native.search.kinds import ended_early
 
 STUTTERS = " holds if nothing changes"
@@ -23,32 +25,43 @@ Search = Callable[[Instance, SearchOptions], CheckResult]
 
 
 def reduced(instance: Instance, options: SearchOptions, search: Search) -> CheckResult:
-    """The reduction moves steps that no property sees. So a step property must hold of such a step in every state."""
+    """The result of the reduced search where it stands for that of the full search, else that of the full search."""
     only = options.only
     asked = [p for p in instance.spec.properties if only is None or p.name in only or p.kind == "terminal"]
     full = replace(options, partial_order=False)
     why = _obstacle(instance, asked)
     if why is None:
+        goals_only = only is not None and all(p.kind in ("reachable", "terminal") for p in asked)
         steps = [p for p in asked if p.kind in core.STEP_KINDS]
-        # A copy, because generated code notes by the identity of an `implies` that it was tested.
-        more = {p.name + STUTTERS: deepcopy(rewritten(p.body, _unprimed)) for p in steps}
+        more = _stutter_lemmas(steps) | ({} if goals_only else _goal_lemmas(asked))
         properties = (*asked, *(core.Property("lemma", name, body) for name, body in more.items()))
         watched = replace(instance, spec=replace(instance.spec, properties=properties))
         result = search(watched, replace(options, only=only and (*only, *more)))
         if options.max_seconds is not None:
             full = replace(full, max_seconds=max(options.max_seconds - result.seconds, 0.001))
-        why = _doubt(result, steps)
+        why = "there is an evaluation error" if more and result.error else _doubt(result, steps)
         if why is None:
             result = replace(result, properties=tuple(p for p in result.properties if p.name not in more))
-            compare = result.engine == "native" and not result.stopped_by and ended_early(result, options)
+            early = ended_early(result, options) or (goals_only and result.verdict == "holds")
+            compare = early and result.engine == "native" and not result.stopped_by
             return _compared(result, instance, full, search) if compare else result
     return _unreduced(search(instance, full), why)
 
 
+def _stutter_lemmas(steps: list[core.Property]) -> dict[str, core.Expr]:
+    """The reduction moves steps that no property sees. So a step property must hold of such a step in every state."""
+    # A copy, because generated code notes by the identity of an `implies` that it was tested.
+    return {p.name + STUTTERS: deepcopy(rewritten(p.body, _unprimed)) for p in steps}
+
+
+def _goal_lemmas(asked: list[core.Property]) -> dict[str, core.Expr]:
+    """A goal is no longer evaluated once it is reached, and the full search may meet an error in it before that."""
+    goals = (p for p in asked if p.kind == "reachable" and any(map(may_fail, expressions(p.body))))
+    return {f"{p.name} has a value": core.Op(BOOL, "or", (p.body, core.Lit(BOOL, True))) for p in goals}
+
+
 def _doubt(result: CheckResult, steps: list[core.Property]) -> str | None:
     """Why the result of a reduced search may not be that of the full search."""
-    if steps and result.error:
-        return "there is an evaluation error"
     if any(p.name.endswith(STUTTERS) and p.trace for p in result.properties):
         return "a step property rules out steps that it does not see"
     if any(p.kind in LIVENESS and p.verdict == "unknown" for p in result.properties):
