@@ -1,8 +1,9 @@
-"""The models of every specification beside `ci`: exhausted and as they declare, or clean for ten million states.
+"""Every model that ships in specs/: exhausted and as it declares, or clean within a budget of states and in random runs.
 
-`deep` is either, for every specification; where it is exhausted it pins its count.
+docs/decisions/library.md states the budget. A model `deep` that is exhausted pins its count.
 """
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -10,17 +11,24 @@ import pytest
 from pyspec.cli.output.exits import BUDGET, OK
 from pyspec.cli.output.report import exit_code
 from pyspec.cli.running.runner import Request, run
-from pyspec.lang import load_spec
+from pyspec.lang import core, load_spec
+from pyspec.lang.core.typeops import BOOL
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import engine, walks
 
-SPECS = sorted((Path(__file__).parents[2] / "specs").glob("*.pspec"))
-MODELS = [(path, model.name) for path in SPECS for model in load_spec(path).models if model.name != "ci"]
+SPECS = sorted((Path(__file__).parents[2] / "specs").rglob("*.pspec"))
+PROTOCOLS = [path for path in SPECS if path.parent.name != "lib"]
+MODELS = [(path, model.name) for path in PROTOCOLS for model in load_spec(path).models]
 #: No model that pins its count has more states; the others are searched so far.
 ENOUGH = 11_000_000
+#: Random runs reach deeper states than a breadth-first search that is cut off.
+RUNS, STEPS = 10_000, 150
+
+pytestmark = pytest.mark.slow
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("path", "model"), MODELS, ids=[f"{path.stem}-{model}" for path, model in MODELS])
-def test_a_larger_model_is_as_declared(path: Path, model: str) -> None:
+def test_a_model_is_as_declared(path: Path, model: str) -> None:
     report = run(Request(str(path), model=model, max_states=ENOUGH, use_cache=False))
     assert report["errors"] == []
     pinned = [e["what"] for e in report["expectations"]]
@@ -28,6 +36,18 @@ def test_a_larger_model_is_as_declared(path: Path, model: str) -> None:
         assert exit_code(report) == BUDGET
         assert report["distinct"] >= 10_000_000
         assert not pinned, "a count is pinned that no nightly run can compare"
+        sampled = walks.simulate(instantiate(load_spec(path), model), runs=RUNS, steps=STEPS, seed=1)
+        assert sampled.verdict != "violated", str(sampled)
     else:
         assert exit_code(report) == OK, (report["verdict"], report["expectations"])
         assert pinned or model != "deep", f"{report['distinct']} states are all: pin them"
+
+
+@pytest.mark.parametrize("path", PROTOCOLS, ids=lambda path: path.stem)
+def test_goals_have_a_value_in_every_state(path: Path) -> None:
+    """A search no longer evaluates a goal that it has reached, so an error in one shows only in another order."""
+    instance = instantiate(load_spec(path), "ci")
+    goals = [one for one in instance.spec.properties if one.kind == "reachable"]
+    always = [core.Property("lemma", one.name, core.Op(BOOL, "or", (one.body, core.Lit(BOOL, True)))) for one in goals]
+    result = engine.check(replace(instance, spec=replace(instance.spec, properties=tuple(always))))
+    assert result.verdict == "holds", str(result)
