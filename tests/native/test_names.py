@@ -41,8 +41,8 @@ FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM_SPECS", "6")))
 #: Words that the language gives a meaning in some place.
 LANGUAGE = {*HARD, *SOFT, *RESERVED, *BUILTINS, "self", "sender", "msg", "_"} | set(
-    """via later fifo lossy duplicating unordered eventually always leads free violates unless crashes losses duplications
-    disconnects symmetric distinct states violated enabled budget len majority""".split()  # noqa: SIM905
+    """via later fifo lossy duplicating unordered eventually always leads free violates unless crashes losses
+    duplications disconnects symmetric distinct states violated enabled budget len majority""".split()  # noqa: SIM905
 )
 #: What is found by name on the objects that generated Python uses.
 ATTRIBUTES = sorted({name for of in (Rec, Atom, Names, State, type) for name in dir(of)} - LANGUAGE)

@@ -1,4 +1,4 @@
-"""Every model that ships in specs/: exhausted and as it declares, or clean within a budget of states and in random runs.
+"""Every model in specs/: exhausted and as it declares, or clean within a budget of states and in random runs.
 
 docs/decisions/library.md states the budget. A model `deep` that is exhausted pins its count.
 """
