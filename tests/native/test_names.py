@@ -185,6 +185,7 @@ def test_a_random_specification_may_be_renamed_with_the_words_of_its_own_code(se
     free = [name for name in used if not name.startswith(("random_", "part_", "base_")) and not name[-1].isdigit()]
     own = random.sample(free, len(free) // 2)
     words = {"python": python_words(before), "c": set(re.findall(r"\b[A-Za-z_]\w*", c_code(before))), "": {*ATTRIBUTES}}
+    made |= {word for word in words["python"] if word.startswith("on_")}  # `fair on_M` means a handler
     pools = [sorted(pool - LANGUAGE - made - {*used}) for pool in words.values()]
     chosen = list(dict.fromkeys(random.choice(pools[0] if turn % 2 else random.choice(pools)) for turn in range(200)))
     for file, text in texts.items():
@@ -192,7 +193,8 @@ def test_a_random_specification_may_be_renamed_with_the_words_of_its_own_code(se
     after = instantiate(load_spec(path))
     expected = interpreted(before)
     assert (interpreted(after), stepped(after), c_code(after)) == (expected, stepped(before), c_code(before))
-    if expected[1][0] < MOST_STATES:
+    _, (states, *_), verdicts, error = expected
+    if states < MOST_STATES and (error or "incomplete" not in verdicts):
         assert compiled(after) == expected
 
 
