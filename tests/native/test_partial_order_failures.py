@@ -159,3 +159,10 @@ def test_a_failure_stands_if_the_full_search_is_too_large_to_compare(monkeypatch
     _, found = both(CASES["the nearer of two errors"][0])
     assert failures(found) == {"E0603"}
     assert "may end with another" in found.notes[-1]
+
+
+def test_an_error_in_a_state_goes_before_one_in_a_step_from_the_same_level():
+    text = steps(f"var x: 0..1 = 1; {FLAG}; invariant i: 1 // x > 0", "flag = true", "when flag; assert false", "x = 0")
+    instance = instantiate(load_text(text))
+    found = [search.check(instance), engine.check(instance, draft=True, threads=1), engine.check(instance, REDUCED)]
+    assert [one.error.code for one in found] == ["E0603"] * 3

@@ -34,12 +34,14 @@ static COLD void found(Cx *cx, int property, unsigned n, const U *w) {
     if (!wanted(cx, property) || cx->tap) return;
     pthread_mutex_lock(&g->lock);
     Finding *f = &g->found[property];
-    if (!f->set) {
+    /* An error in a state is one step nearer than one in a step from a state of the same level. */
+    int nearer = property == P_ERROR && f->phase == EXPANDING && f->level == g->level && !n && cx->phase == CHECKING;
+    if (!f->set || nearer) {
+        if (!f->set && g->undecided) g->undecided--;
         *f = (Finding){.set = 1, .phase = n ? EXPANDING : cx->phase, .at = cx->pos, .n = n, .level = g->level,
                        .action = cx->phase == EXPANDING ? cx->item : NO_ACTION,
                        .kind = cx->error_kind, .span = cx->error_span};
         if (n) memcpy(f->w, w, n * sizeof(U));
-        if (g->undecided) g->undecided--;
     }
     if (ends_search(g, property)) {
         if (f->phase == CHECKING) g->bad_state = 1;
