@@ -52,6 +52,7 @@ class Generated:
     symmetry: tuple[str, ...]
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
     foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
+    drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
 
     def seen_by(self, variant: Instance) -> Generated:
         """The same for one of the instances that were compiled as one."""
@@ -252,7 +253,7 @@ class Model:
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
             params(0, action.body)
-        self.function(f"static void action_{number}(Cx *cx) /* {action.name} */", em.kept(lines))
+        self.function(f"static void action_{number}(Cx *cx)", em.kept(lines))
 
     def around(self, action: int) -> AbstractContextManager[None]:
         """What stands around the body of an action once its parameters are bound."""
