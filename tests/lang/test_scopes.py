@@ -7,6 +7,7 @@ import re
 import sys
 from collections.abc import Iterator
 
+import pyspec
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.resolved import CaseValue, Member, Pool, TopLevel
 from pyspec.lang.modules.scopes import BINDS, LASTING, NAMES, ORDER, WRITTEN_TYPE
@@ -46,3 +47,9 @@ def test_what_binds_names_has_its_parts_in_order() -> None:
     known = {s.Binder, s.FoldExpr, s.LetIn, s.LetStmt, s.ParamDecl, s.HandlerDecl, s.RoleDecl}
     assert binding == known, "does the new one bind for what follows it (LASTING), and are its parts in order?"
     assert {s.Binder, s.LetStmt, s.ParamDecl} <= set(LASTING)
+
+
+def test_an_action_named_like_a_handler_is_fair_under_an_alias(tmp_path):
+    (tmp_path / "part.pspec").write_text("module part\nvar x: bool = false\naction on_go: x = true\nfair on_go\n")
+    (tmp_path / "whole.pspec").write_text("protocol whole\nimport part as left\nliveness done: eventually left.x\n")
+    assert pyspec.load(tmp_path / "whole.pspec").check(engine="python").verdict == "holds"

@@ -301,7 +301,7 @@ class Renaming:
         if not isinstance(e, s.Name):
             aliased = isinstance(e, s.Attr) and isinstance(e.item, s.Name) and e.item.name in self.aliases
             return e if aliased else self._visit(e, here)
-        before, name = ("on_", e.name[3:]) if e.name.startswith("on_") else ("", e.name)
+        before, name = ("on_", e.name[3:]) if e.name.startswith("on_") and e.name not in self.declared else ("", e.name)
         if f"action {name}" in here or name not in self.declared:
             return e
         return dataclasses.replace(e, name=before + self.declared[name])
