@@ -50,6 +50,16 @@ WRONG = {
         action count: budget.crashes = 1
         invariant even: budget.crashes == 0
         model shows: Node = 1  crashes <= 1"""),
+    "a union named like a channel": ("dot", """
+        message Ping from A to B via fifo
+        union AToB: Dot | Line | Box
+        var shape: AToB = Dot
+        role A:
+            action ping(b: B): send Ping to b
+        role B:
+            on Ping: shape = Box
+        invariant dot: shape is not Box
+        model shows: A = 1  B = 1  capacity network = 1"""),
     "an undefined step property": ("small", """
         var x: (0..2)? = none
         action take: x = 0
@@ -228,3 +238,8 @@ def test_the_report_lists_what_was_assumed(pyspec_command):  # noqa: F811
 def test_an_evaluation_error_is_shown_with_its_line(pyspec_command):  # noqa: F811
     done = pyspec_command("prove spec.pspec", "protocol p\nvar x: 0..3 = 0\naction go: x += 1\nmodel ci\n")
     assert done.code == 1 and "spec.pspec:3:12: error E0601: 4 is outside 0..3" in done.out
+
+
+def test_an_action_named_like_a_fault_is_refused():
+    with pytest.raises(SpecError, match="also the name of a built-in action"):
+        prove(spec("network bag lossy\nmessage M\naction lose_M: send M" + FALSE), options=OPTIONS)

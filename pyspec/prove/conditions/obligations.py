@@ -14,6 +14,7 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.types import Type
 from pyspec.model.instances.instance import check_flaws
 from pyspec.model.instances.walk import nodes
+from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.prove.conditions.parts import (
     ASSUMED,
     EVALUATION,
@@ -49,6 +50,7 @@ class Obligations:
 
     def __init__(self, spec: core.Spec, *, finite: bool = False, flaws: tuple[str, ...] = ()) -> None:
         check_flaws(spec, flaws)
+        refuse_equal_names(spec)
         self.spec = spec
         self.encoder = Encoder(spec, finite=finite, flaws=flaws)
         self.functions = {function.name: function for function in spec.functions}

@@ -373,7 +373,8 @@ class Universe:
         return lambda item: ite(fits(self, of, item), self.by_shape(of, item, make), outside)
 
     def _load_union(self, of: ty.Union, name: str, keys: tuple[Term, ...]) -> Sum:
-        cases = ty.Enum(f"case of {of.name}", tuple(case.name for case in of.cases))
+        # A user's union may have the name of that of a fifo channel, with another number of cases.
+        cases = ty.Enum(f"{len(of.cases)} cases of {of.name}", tuple(case.name for case in of.cases))
         tag = self.apply(f"{name}^", keys, cases)
         tags = tuple(tag == member for member in self.members(cases))
         return Sum(tags, tuple(self.load(case, f"{name}^{case.name}", keys) for case in of.cases))
