@@ -68,7 +68,7 @@ def crashing() -> Trace:
     """Work is given out, done, its acknowledgement lost; then the worker crashes and comes back."""
     model = pyspec.load(text=QUEUE, Item=1)
     states = [model.initial()[0]]
-    for name in ("give", "on_Job", "finish", "lose_Ack", "crash", "restart"):
+    for name in ("give", "on_Job", "finish", "lose_Ack", "Consumer.crash", "restart"):
         states.append(next(s for choice, s in model.successors(states[-1]) if choice.action.endswith(name)))
     return model.replay(states)
 

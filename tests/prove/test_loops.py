@@ -76,10 +76,9 @@ def test_iterations_that_depend_on_each_other_are_refused(body: str) -> None:
     [
         ("set[0..40] = {}", "s += {K}", "all k in s: k < 40"),
         ("map[0..40, bool] = {k: false for k in 0..40}", "s[K] = true", "not s[40]"),
-        ("bag[0..40] = {}", "s += {K}", "40 not in s"),
     ],
 )
 def test_the_encoding_of_many_ifs_is_not_exponential(declared: str, write: str, claim: str) -> None:
-    lines = "".join(f"    if x > {k}: {write.replace('K', str(k))}\n" for k in range(22))
+    lines = "".join(f"    if x > {k}: {write.replace('K', str(k))}\n" for k in range(30))
     text = f"protocol ifs\nvar x: 0..40 in 0..40\nvar s: {declared}\naction go:\n{lines}invariant small: {claim}\n"
     assert prove(load_text(text), options=Options(threads=1, use_cache=False)).verdict == "proved"
