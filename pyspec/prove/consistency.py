@@ -9,17 +9,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
+from itertools import combinations_with_replacement
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.operators import elements
+from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.counterexamples.start import Question, initial_states, instances, with_values, without_steps
-from pyspec.prove.encoding.constants import byzantine_quorums
+from pyspec.prove.encoding.constants import byzantine_quorums, is_assumed
 from pyspec.prove.encoding.reading import reads
 
 #: The evidence when only the solver has any.
@@ -34,12 +38,30 @@ def check(spec: core.Spec, flaws: tuple[str, ...], instance: Instance | None, st
         bare = replace(bare, vars=(), init_where=(), functions=_pure(spec))
     if instance is not None:
         return _witness([("this model", replace(instance, spec=bare))], any_size=False) or _ask(bare, flaws, True)
+    _check_quorums(bare, flaws)
     return _witness(instances(bare, flaws), any_size=True) or _ask(bare, flaws, False)
 
 
 def _pure(spec: core.Spec) -> tuple[core.Function, ...]:
     functions = {function.name: function for function in spec.functions}
     return tuple(function for function in spec.functions if not reads(function.body, functions))
+
+
+def _check_quorums(spec: core.Spec, flaws: tuple[str, ...]) -> None:
+    """Raises SpecError if the definition of a quorum system has disjoint quorums in a small instance."""
+    defined = [decl for decl in spec.consts if decl.quorum == "custom" and not is_assumed(spec, decl.name)]
+    for text, made in instances(spec, flaws) if defined else ():
+        listed = {setting.name for setting in made.model.settings if setting.kind == "const"}
+        for decl in (decl for decl in defined if decl.name not in listed):
+            system: Any = made.constants[decl.name]
+            quorums: tuple[Any, ...] = elements(system)
+            for a, b in combinations_with_replacement(quorums, 2):
+                if not a & b:
+                    message = (
+                        f"a proof assumes that the quorums of {decl.name} intersect; {show(a)} and {show(b)} do not"
+                    )
+                    hint = f"this is at {text}; correct the definition, or say in an `assume` what holds of {decl.name}"
+                    raise error("E0884", message, decl.span, hint)
 
 
 def _witness(candidates: Iterable[tuple[str, Instance]], any_size: bool) -> str:

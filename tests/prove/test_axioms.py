@@ -38,14 +38,12 @@ def test_the_axiom_is_used_and_named(kind: str) -> None:
     assert any("have an element in common" in axiom for axiom in result.axioms)
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "quorum Q of Node = {{n} for n in Node}\nmodel ci: Node = 2",
-        "quorum Q of Node\nmodel ci: Node = {a, b}  Q = {{a}, {b}}",
-    ],
-)
-def test_listed_quorums_must_intersect_unless_an_assumption_is_about_them(text: str) -> None:
-    with pytest.raises(SpecError, match="of Q do not intersect"):
-        instantiate(load_text(f"protocol q\nsort Node\n{text}"))
-    assert instantiate(load_text(f"protocol q\nsort Node\n{text}\nassume some: Q != {{}}")).constants["Q"]
+def test_a_defined_quorum_system_must_intersect() -> None:
+    def system(comparison: str) -> str:
+        return SPEC.replace(": {kind}", " = {{q in subsets(Node) where 2 * len(q) {kind} len(Node)}}").format(
+            kind=comparison
+        )
+
+    assert prove(load_text(system(">")), options=Options(threads=1)).verdict == "proved"
+    with pytest.raises(SpecError, match=r"\{Node1\} and \{Node2\} do not"):
+        prove(load_text(system(">=") + "model ci: Node = 3\n"), options=Options(threads=1))

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
-import itertools
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core
@@ -15,7 +13,6 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
 from pyspec.model.data.domains import LISTABLE, cardinality, describe
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
-from pyspec.model.data.operators import elements
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, is_lit, spent_from_the_start
 from pyspec.model.instances.evaluate import Scope, evaluate
@@ -114,7 +111,6 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     limits = tuple(make.expr(one.value) for one in block.settings if one.kind == "limit" and one.value is not None)
     view = next((make.expr(one.value) for one in block.settings if one.kind == "view" and one.value is not None), None)
     _check_assumptions(folded)
-    _check_quorums(make, constants)
     symmetric, notes = _symmetry(folded, block, limits)
     if view is not None and symmetric:
         symmetric, notes = (), ("no reduction by symmetry: the model has a view",)
@@ -231,20 +227,6 @@ def _check_assumptions(spec: core.Spec) -> None:
             raise error(code, f"in assumption {prop.name}: {problem.message}", problem.span) from None
         if not holds:
             raise error("E0711", f"the model does not satisfy the assumption {prop.name}", prop.span)
-
-
-def _check_quorums(make: Concretizer, constants: Mapping[str, Value]) -> None:
-    """Any two quorums of a system that is listed must intersect, as proofs assume, unless an assumption is about it."""
-    assumptions = (prop for prop in make.spec.properties if prop.kind == "assume")
-    named = {node.name for prop in assumptions for node in nodes(prop) if isinstance(node, core.Const)}
-    for decl in make.spec.consts:
-        listed = decl.quorum is not None and (decl.default is not None or make.given.constant(decl) is not None)
-        system: Any = constants[decl.name] if listed and decl.name not in named else frozenset()
-        quorums: tuple[Any, ...] = elements(system)
-        for a, b in itertools.combinations_with_replacement(quorums, 2):
-            if not a & b:
-                message = f"the quorums {show(a)} and {show(b)} of {decl.name} do not intersect"
-                raise error("E0711", message, decl.span, f"to allow this, say in an `assume` what holds of {decl.name}")
 
 
 def _symmetry(

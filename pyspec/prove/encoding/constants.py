@@ -40,10 +40,10 @@ def constant(e: Encoder, name: str) -> Val:
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     """A quorum system: any that satisfies the assumptions about it; without such, what its kind says."""
     sort = e.spec.types[decl.quorum_of or ""]
-    if decl.quorum == "majority" and not _assumed(e.spec, decl.name) and not _listed(e.spec, decl.name):
+    if decl.quorum == "majority" and not is_assumed(e.spec, decl.name) and not _listed(e.spec, decl.name):
         return majorities(e, sort)
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), decl.name)
-    if not _assumed(e.spec, decl.name):
+    if not is_assumed(e.spec, decl.name):
         e.u.axiom(
             f"quorums {decl.name}",
             f"any two quorums of {decl.name} have an element in common",
@@ -52,7 +52,7 @@ def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     return system
 
 
-def _assumed(spec: core.Spec, name: str) -> bool:
+def is_assumed(spec: core.Spec, name: str) -> bool:
     """Whether an assumption speaks of a constant."""
     bodies = [prop.body for prop in spec.properties if prop.kind == "assume"]
     return any(isinstance(node, core.Const) and node.name == name for body in bodies for node in expressions(body))
