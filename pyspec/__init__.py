@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pyspec.base import moved
 
-__all__ = ["SpecError", "__version__", "explore", "load", "stateful"]
+__all__ = ["SpecError", "__version__", "explore", "load", "run", "stateful"]
 
 TYPE_CHECKING = False  # not from typing: what is loaded first loads little, so that Ctrl-C soon is a message
 if TYPE_CHECKING:
@@ -12,11 +12,12 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import Any
 
+    from pyspec import run
     from pyspec.base.diagnostics import SpecError
     from pyspec.check.statemodel import StateModel
     from pyspec.explorer.notebook import Exploration
     from pyspec.model.data.values import Value
-    from pyspec.model.traces.result import CheckResult
+    from pyspec.model.traces.result import Assessment, CheckResult
 
 __version__ = "0.2.0"
 moved.install()
@@ -31,11 +32,12 @@ def load(
     flaws: tuple[str, ...] | list[str] | str = (),
     **overrides: Value,
 ) -> StateModel:
-    """A specification, from a file or a text, with one of its models, as a Python object.
+    """Loads one model of a specification: from a file, from the library by name ("raft"), or from a text.
 
-    `overrides` are sizes, constants and budgets by name: `load("specs/raft.pspec", Server=5, crashes=1)`. Raises
-    SpecError with everything that is wrong.
+    `overrides` are sizes, constants and budgets by name: `load("raft", Server=5, crashes=1)`. Raises SpecError with
+    every error that was found.
     """
+    from functools import partial
     from pathlib import Path
 
     from pyspec.base.source import Source
@@ -45,18 +47,21 @@ def load(
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import instantiate
     from pyspec.native.search import engine
+    from pyspec.run.search.discovery import locate
 
     if (path is None) == (text is None):
         raise TypeError("load takes either a path or text=")
+    path = None if path is None else locate(path, folders=False)
     spec = load_spec(path) if path is not None else load_text(text or "")
     chosen = (flaws,) if isinstance(flaws, str) else tuple(flaws)
     instance = instantiate(spec, model, overrides, chosen)
     source = read(Path(path)) if path is not None else Source("<text>", text or "")
     asker = Asker(source, model, overrides, chosen)
-    return StateModel(instance, _native if engine.available() else None, asker)
+    loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
+    return StateModel(instance, _native if engine.available() else None, asker, partial(_assess, spec, loaded))
 
 
-def stateful(path: str, /, **options: Any) -> Callable[[type], Any]:
+def stateful(path: str | Path, /, **options: Any) -> Callable[[type], Any]:
     """A model as a Hypothesis state machine that drives the decorated class: see `pyspec.statemachine`."""
     from pyspec.statemachine import stateful as decorator
 
@@ -66,8 +71,9 @@ def stateful(path: str, /, **options: Any) -> Callable[[type], Any]:
 def explore(
     model: str | Path | StateModel, /, *, flaws: tuple[str, ...] | list[str] | str = (), **options: Any
 ) -> Exploration:
-    """A session of exploring a specification, or a model that `load` has made: walk, ask for the way to a state, open
-    traces, unfold the state graph. It shows itself in a notebook. The options are those of `load`. Raises SpecError."""
+    """Starts an interactive session on a specification or a loaded model: take steps, find a path to a state, open
+    traces, unfold the state graph. A notebook displays it. The options are those of `load`. Raises SpecError.
+    """
     from pyspec.check.statemodel import StateModel
     from pyspec.explorer.notebook import explore as begin
 
@@ -90,6 +96,10 @@ def __getattr__(name: str) -> Any:
         from pyspec.base.diagnostics import SpecError
 
         return SpecError
+    if name == "run":
+        from importlib import import_module
+
+        return import_module("pyspec.run")
     raise AttributeError(f"module 'pyspec' has no attribute {name!r}")
 
 
@@ -101,3 +111,9 @@ def _native(*arguments: object, **options: object) -> CheckResult:
     from pyspec.native.search import engine
 
     return engine.check(*arguments, **options)  # type: ignore[arg-type]
+
+
+def _assess(*arguments: Any) -> Assessment:
+    from pyspec.run.search.assessment import assess
+
+    return assess(*arguments)

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from typing import NoReturn
 
 INTERRUPTED = "interrupted before there was an answer"
-BUDGET = 3  # as in pyspec.cli.output.exits, which may not be loaded yet
+BUDGET = 3  # as in pyspec.run.reports.exits, which may not be loaded yet
 
 
 def main() -> None:

@@ -16,9 +16,11 @@ from typing import Any
 
 import pytest
 
+from pyspec import run
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.cli.output.outcomes import Outcome, of_flaws, of_search
-from pyspec.cli.output.paths import shown
+from pyspec.base.library import library
+from pyspec.run.reports.outcomes import Outcome, of_search
+from pyspec.run.reports.paths import shown
 
 Report = dict[str, Any]
 #: The models of the specifications collected; None once one of them could not be read.
@@ -72,7 +74,7 @@ class SpecFile(pytest.File):
 
     def collect(self) -> Iterable[pytest.Item | pytest.Collector]:
         """Its models, and its flaws."""
-        from pyspec.cli.running.sources import is_module
+        from pyspec.run.search.sources import is_module
 
         if is_module(self.path):
             return
@@ -90,7 +92,7 @@ class SpecFile(pytest.File):
 
 
 def _load(path: Path) -> Any:
-    from pyspec.cli.running.runner import load
+    from pyspec.run.search.runner import load
 
     return load(str(path))
 
@@ -157,12 +159,14 @@ class ModelNode(pytest.Collector):
     def report(self) -> Report:
         """The outcome of the search (from the cache if nothing changed)."""
         if self._report is None:
-            from pyspec.cli.running.runner import Request, run
-
-            seconds = self.config.getoption("--pspec-max-seconds")
+            seconds = self.config.getoption("--pspec-max-seconds") or None
             go_on = not self.expected()  # a search need not end beyond a violation that the model expects
-            request = Request(str(self.path), model=self.model, keep_going=go_on, max_seconds=seconds)
-            self._report = run(request, None, self.spec)
+            result = run.check(self.path, model=self.model, keep_going=go_on, max_seconds=seconds)
+            if result.error is not None:
+                raise result.error
+            (self._report,) = result.reports
+        if self._report["verdict"] == "error":
+            raise SpecError(self._report["diagnostics"])
         return self._report
 
     def properties(self) -> list[Any]:
@@ -282,20 +286,17 @@ class FlawItem(SpecItem):
 
     def runtest(self) -> None:
         """Fail if the flaw is not caught."""
-        from pyspec.cli.commands.flaws import run_flaws
-        from pyspec.cli.running.runner import Request
-
-        seconds = self.config.getoption("--pspec-max-seconds")
-        group = run_flaws(str(self.path), Request("", flaws=(self.name,), max_seconds=seconds), True)
-        _conclude(of_flaws(group))
+        seconds = self.config.getoption("--pspec-max-seconds") or None
+        _conclude(run.flaws(self.path, flaws=self.name, max_seconds=seconds).outcomes)
 
 
 @pytest.fixture
 def pspec(request: pytest.FixtureRequest) -> Callable[..., Any]:
-    """Loads a model: `pspec("specs/raft.pspec", model="ci", Server=3)`; relative paths are from the root directory."""
+    """Loads a model: `pspec("raft", model="ci", Server=3)`. A relative path starts at pytest's root directory."""
     import pyspec
 
     def load(path: str, **options: Any) -> Any:
-        return pyspec.load(str(request.config.rootpath / path), **options)
+        file = request.config.rootpath / path
+        return pyspec.load(file if file.is_file() else library().get(str(path), file), **options)
 
     return load

@@ -22,6 +22,7 @@ import keyword
 import math
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from hypothesis import note
@@ -57,7 +58,7 @@ class Plan:
 
 
 def stateful(
-    path: str,
+    path: str | Path,
     /,
     *,
     model: str | None = None,

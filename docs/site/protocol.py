@@ -14,14 +14,14 @@ from typing import Any
 
 from pyspec import draw
 from pyspec.base.diagnostics import SpecError
-from pyspec.cli.commands.flaws import run_flaws
-from pyspec.cli.output.report import exit_code
-from pyspec.cli.running.runner import Request, bounds, run
 from pyspec.draw.measures.theme import Theme
 from pyspec.draw.output.svg import svg
 from pyspec.draw.saved import trace_of
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.run.reports.report import exit_code
+from pyspec.run.search.flaws import run_flaws
+from pyspec.run.search.runner import Request, bounds, run
 
 Pages = dict[str, str]
 GUARANTEES = {

@@ -5,7 +5,8 @@ from __future__ import annotations
 import difflib
 import html
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Protocol
 
 from pyspec.check.ask import Asker
@@ -20,10 +21,12 @@ from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.replay import replay, step_of
-from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.result import Assessment, CheckResult
 from pyspec.model.traces.trace import Step, Trace
 
 Engine = Callable[..., CheckResult]
+#: Applies the rules of `pyspec check` to a result, given the engine and the options of its search.
+Assessor = Callable[[CheckResult, str, Mapping[str, object]], Assessment]
 
 
 class Printer(Protocol):
@@ -59,10 +62,16 @@ class StateModel:
     (`state.Server[s].term`), those of the network by message (`state.network.Vote`).
     """
 
-    def __init__(self, instance: Instance, native: Engine | None = None, asker: Asker | None = None) -> None:
+    def __init__(
+        self,
+        instance: Instance,
+        native: Engine | None = None,
+        asker: Asker | None = None,
+        assessor: Assessor | None = None,
+    ) -> None:
         self.instance, self.asker = instance, asker
         self.machine = Machine(instance)
-        self._native = native
+        self._native, self._assessor = native, assessor
         self._runners = {runner.name: runner for runner in self.machine.runners}
 
     def __repr__(self) -> str:
@@ -168,14 +177,17 @@ class StateModel:
         Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
         """
         if engine == "python" or (engine == "auto" and self._native is None):
-            return check(self.instance, **options)  # type: ignore[arg-type]
-        if self._native is None:
+            engine, result = "python", check(self.instance, **options)  # type: ignore[arg-type]
+        elif self._native is None:
             raise ValueError("there is no C compiler on this machine: use engine='python'")
-        return self._native(self.instance, **options)
+        else:
+            result = self._native(self.instance, **options)
+        return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
-        """Random walks of at most `depth` steps."""
-        return simulate(self.instance, runs=runs, steps=depth, seed=seed)
+        """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
+        result = simulate(self.instance, runs=runs, steps=depth, seed=seed)
+        return replace(result, assess=partial(Assessment, result.verdict != "violated" and not result.stopped_by))
 
     # --------------------------------------------------------------------------------------------- names
 

@@ -19,7 +19,7 @@ import pyspec
 from pyspec.base.cache import size_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 #: command -> its module in pyspec.cli.commands (imported only when it runs) and its help in the list of commands
 COMMANDS: Final[dict[str, tuple[str, str]]] = {
@@ -28,7 +28,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "merge": ("merge", "Join the reports of a check that ran as several jobs."),
     "prove": ("prove", "Prove invariants for any number of nodes."),
     "simulate": ("simulate", "Follow random runs."),
-    "trace": ("trace", "Hold logs of running programs against a specification."),
+    "trace": ("trace", "Validate logs against a specification."),
     "observe": ("observe", "Read what real servers left behind: what happened, and was it allowed?"),
     "mutate": ("mutate", "Change one small thing at a time: does some property notice?"),
     "diagram": ("diagram", "Draw state machines, state graphs, message charts, maps."),
@@ -43,7 +43,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "new": ("new", "Write a first specification, or copy one to edit."),
     "explain": ("explain", "Explain the code of an error or warning."),
     "cluster": ("cluster", "Run a cluster of an implemented protocol."),
-    "refine": ("refine", "Hold an implementation against its specification."),
+    "refine": ("refine", "Check an implementation against its specification."),
 }
 
 
@@ -135,13 +135,13 @@ def guarded(arguments: list[str]) -> int:
 def report_errors(found: list[Diagnostic], as_json: bool, code: int = exits.WRONG) -> int:
     """Prints the mistakes of a specification or a request."""
     if as_json:
-        from pyspec.cli.output.report import of_errors
+        from pyspec.run.reports.report import of_errors
 
         file = next((d.span.file for d in found if d.span.file != "<none>"), None)
         print(json.dumps(of_errors(found, file, code)))
     else:
-        from pyspec.cli.output import diagnostics
         from pyspec.cli.output.console import make_console
+        from pyspec.run.reports import diagnostics
 
         diagnostics.show(make_console(stderr=True), found)
     return code

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.running import cache, runner
-from pyspec.cli.running.warm import Warm
 from pyspec.native.search.build import CannotBuild
+from pyspec.run.background.warm import Warm
+from pyspec.run.search import cache, runner
 
 REQUEST: dict[str, object] = {"model": "ci"}
 

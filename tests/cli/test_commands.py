@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from pyspec.cli import main
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 LIGHTS = '''protocol lights
 """Two lights at a crossing."""

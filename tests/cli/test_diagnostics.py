@@ -8,7 +8,7 @@ import pytest
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
-from pyspec.cli.output.diagnostics import SourceLines, excerpt, from_json, lines_of, to_json
+from pyspec.run.reports.diagnostics import SourceLines, excerpt, from_json, lines_of, to_json
 
 
 def at(file: str, line: int, column: int, width: int = 1) -> Span:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 from tests.cli.interrupts import heed_interrupts
 
 ROOT = Path(__file__).resolve().parents[2]

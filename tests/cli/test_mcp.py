@@ -16,8 +16,8 @@ pytest.importorskip("mcp", reason="needs the extra mcp: pip install 'mcp>=2'")
 from mcp import Client, StdioServerParameters
 from mcp.server.mcpserver.exceptions import ToolError
 
-from pyspec.cli.mcp.places import Places
-from pyspec.cli.mcp.server import Tools
+from pyspec.mcp.places import Places
+from pyspec.mcp.server import Tools
 
 GATE = """protocol gate
 \"\"\"One at a time.\"\"\"

@@ -67,8 +67,8 @@ def test_what_the_first_model_lets_pass_another_may_notice(tmp_path: Path) -> No
 
 
 def test_what_goes_on_too_long_is_unfinished_unless_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pyspec.cli.commands.mutate.FEW", 0)
-    monkeypatch.setattr("pyspec.cli.commands.mutate.GROWTH", 1)
+    monkeypatch.setattr("pyspec.run.search.mutation.FEW", 0)
+    monkeypatch.setattr("pyspec.run.search.mutation.GROWTH", 1)
     text = SPEC.replace("when x <= 2", "when false  # survives: so it is").replace("seen = seen", "x = 9")
     found = mutate(tmp_path, text=text.replace("x < 4", "true").replace("0..9", "0..99"))
     unfinished = [m for m in found["mutants"] if m["fate"] == "unfinished"]

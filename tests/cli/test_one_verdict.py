@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.commands import check
+from pyspec.run.search import files
 
 BASE = "protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 2\n    n += 1\n"
 HOLDS = BASE + "invariant small: n <= 2\n"
@@ -226,7 +226,7 @@ def test_an_interrupt_or_a_crash(agree: Any, monkeypatch: pytest.MonkeyPatch, wr
         assert ET.parse("j.xml").find(".//failure") is not None, "what a killed process leaves"
         raise wrong
 
-    monkeypatch.setattr(check, "run", fail)
+    monkeypatch.setattr(files, "run", fail)
     monkeypatch.setattr("tempfile.tempdir", str(Path.cwd()))
     CASES["holds"].write(Path())
     assert "AssertionError" not in agree("check p.pspec", code)
@@ -240,11 +240,11 @@ def test_a_report_does_not_overwrite_a_specification(pyspec_command: Any) -> Non
 #: Compiling forty models would take longer than all other tests here.
 WITHOUT_COMPILING = """
 import dataclasses
-from pyspec.cli.running import runner
+from pyspec.run.search import runner
 runner.execute_native = lambda request, instance, *_: runner.execute_python(
     dataclasses.replace(request, max_states=50), instance, None
 )
-from pyspec.cli.running.together import Together
+from pyspec.run.search.together import Together
 Together.of = lambda *_: None
 """
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pyspec.cli.output.progress import Growth, ProgressLine
+from pyspec.run.reports.progress import Growth, ProgressLine
 
 
 def grow(sizes: list[int]) -> Growth:

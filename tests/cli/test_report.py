@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.output import exits
-from pyspec.cli.output.report import exit_code, expectations, is_complete, never_fired
 from pyspec.lang.core import Expect
+from pyspec.run.reports import exits
+from pyspec.run.reports.report import exit_code, expectations, is_complete, never_fired
 
 
 def report(**changes: Any) -> dict[str, Any]:

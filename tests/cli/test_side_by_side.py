@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.commands import check
-from pyspec.cli.output import exits
-from pyspec.cli.running import side_by_side
+from pyspec.run.reports import exits
+from pyspec.run.search import files
+from pyspec.run.workers import side_by_side
 
 GOOD = """protocol {name}
 var x: 0..{top} = 0
@@ -25,7 +25,7 @@ model ci:
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    for module in (check, side_by_side):
+    for module in (files, side_by_side):
         monkeypatch.setattr(module, "processors", lambda: 2)
     (tmp_path / "specs").mkdir()
     for name, top in (("one", 3), ("three", 9), ("two", 5)):
@@ -69,7 +69,7 @@ def dies_elsewhere(path: str) -> list[dict[str, object]]:
 
 
 def test_a_process_that_dies_takes_nothing_along(monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (check, side_by_side):
+    for module in (files, side_by_side):
         monkeypatch.setattr(module, "processors", lambda: 2)
     found = dict(side_by_side.each(["a", "b", "c"], dies_elsewhere))
     assert found == {path: [{"file": path}] for path in "abc"}

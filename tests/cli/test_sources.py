@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.cli.running import discovery, sources
 from pyspec.lang.modules.link import link, read
+from pyspec.run.search import discovery, sources
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("", "lib", "a", "a/lib", "a/b", "a/b/lib")

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 ROOT = Path(__file__).resolve().parents[2]
 TEXT = """protocol steps

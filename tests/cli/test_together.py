@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.commands.flaws import Campaign
-from pyspec.cli.running.runner import Request, found, load, prepared
-from pyspec.cli.running.together import Together
+from pyspec.run.search.flaws import Campaign
+from pyspec.run.search.runner import Request, found, load, prepared
+from pyspec.run.search.together import Together
 
 pytestmark = pytest.mark.usefixtures("unoptimized")
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 CHAIN = """protocol chain
 var x: 0..9 = 0

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.running.warm import Warm
+from pyspec.run.background.warm import Warm
 
 STEPS = """protocol steps
 var x: 0..5 = 0

@@ -15,7 +15,7 @@ import pytest
 from click.testing import CliRunner
 
 from pyspec.cli.commands import watch
-from pyspec.cli.running.runner import Request
+from pyspec.run.search.runner import Request
 from tests.cli.interrupts import heed_interrupts
 
 ROOT = Path(__file__).resolve().parent.parent.parent

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
+from pyspec.cli.running.calling import usage_errors
+from pyspec.run.reports import exits
 
 if TYPE_CHECKING:
-    from pyspec.cli.reports.pictures import Wanted
+    from pyspec.run.verbs.pictures import Wanted
 
 FORMS = ("svg", "png", "dot", "mermaid", "plantuml")
 
@@ -50,11 +51,12 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
     flaws, goals and properties give message charts. SPEC may be a folder: then --chain is drawn for all of it.
     """
     from pyspec.base.diagnostics import SpecError
-    from pyspec.cli.output import diagnostics
-    from pyspec.cli.reports.pictures import BudgetSpent, Wanted, draw
     from pyspec.lang.queries.projection import PLACE
+    from pyspec.run.reports import diagnostics
+    from pyspec.run.verbs.pictures import BudgetSpent, Wanted, draw
 
-    wanted = Wanted.of(spec, asked)
+    with usage_errors():
+        wanted = Wanted.of(spec, asked)
     try:
         drawn = draw(wanted)
     except BudgetSpent as spent:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import click
 
-from pyspec.base.codes import codes
-from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
+from pyspec.cli.running.calling import usage_errors
+from pyspec.run.reference import explain_code
+from pyspec.run.reports import exits
 
 
 @click.command("explain")
@@ -16,21 +17,6 @@ def command(code: str) -> int:
 
     Without a CODE: a line for each.
     """
-    from difflib import get_close_matches
-
-    if not code:
-        make_console().out("\n".join(f"{one.code}  {one.title}" for one in codes().values()))
-        return exits.OK
-    found = codes().get(code.upper())
-    if found is None:
-        near = get_close_matches(code.upper(), codes(), 1)
-        raise click.UsageError(f"there is no code {code[:20]!r}" + (f"; did you mean {near[0]}?" if near else ""))
-    parts = [f"{found.code}: {found.title}", found.explanation]
-    parts += [f"wrong:\n{_indented(found.wrong)}"] if found.wrong else []
-    parts += [f"right:\n{_indented(found.fixed)}"] if found.fixed else []
-    make_console().out("\n\n".join(filter(None, parts)))
+    with usage_errors():
+        make_console().out(explain_code(code))
     return exits.OK
-
-
-def _indented(text: str) -> str:
-    return "\n".join(f"    {line}" for line in text.splitlines())

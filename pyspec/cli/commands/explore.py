@@ -9,9 +9,9 @@ from pathlib import Path
 
 import click
 
-from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
+from pyspec.run.reports import exits
 
 
 @click.command("explore")

@@ -11,9 +11,11 @@ import click
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
-from pyspec.cli.output import diagnostics, exits
-from pyspec.cli.output.console import make_console, plural
-from pyspec.cli.running import discovery, options
+from pyspec.cli.output.console import make_console
+from pyspec.cli.running import options
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.text import plural
+from pyspec.run.search import discovery
 
 
 @click.command("fmt")

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pyspec.cli.output import exits
-from pyspec.cli.output.console import count, duration, make_console, plain, plural
+from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
+from pyspec.run.reports import exits
+from pyspec.run.reports.text import count, duration, plain, plural
 
 if TYPE_CHECKING:
     from pyspec.conform.linear import History, Verdict
@@ -94,9 +95,9 @@ def _verdicts(
 ) -> Iterator[tuple[str, History | None, Verdict | None, dict[str, Any]]]:
     """Each file with its history, its verdict, and its report; a file that cannot be read does not stop the others."""
     from pyspec.base.diagnostics import SpecError
-    from pyspec.cli.output import diagnostics
-    from pyspec.cli.output.report import of_errors
     from pyspec.conform.linear import check_history, read_history
+    from pyspec.run.reports import diagnostics
+    from pyspec.run.reports.report import of_errors
 
     for name in files:
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from pyspec.base.diagnostics import error
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 
 @click.command("lsp")
@@ -15,7 +15,7 @@ def command() -> int:
     Editors start this by themselves: docs/editors.md says how. It needs the package pygls (the extra `editor`).
     """
     try:
-        from pyspec.cli.lsp.server import start
+        from pyspec.lsp.server import start
     except ModuleNotFoundError as missing:
         if missing.name not in ("lsprotocol", "pygls"):
             raise

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from pyspec.base.diagnostics import error
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 
 @click.command("mcp")
@@ -17,7 +17,7 @@ def command() -> int:
     needs `pip install mcp`.
     """
     try:
-        from pyspec.cli.mcp.server import start
+        from pyspec.mcp.server import start
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("anyio", "mcp", "mcp_types", "pydantic"):
             raise

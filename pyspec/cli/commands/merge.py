@@ -11,13 +11,15 @@ import click
 
 from pyspec.base.text import read_text
 from pyspec.cli.commands import flaws, mutate, prove
-from pyspec.cli.commands.check import COLUMNS, summary_rows, tell, to_json
-from pyspec.cli.output import diagnostics, exits, outcomes, story, table
-from pyspec.cli.output.console import make_console, plain
-from pyspec.cli.output.outcomes import Outcome, RunResult
-from pyspec.cli.output.report import Report
 from pyspec.cli.running import options, shards
+from pyspec.cli.running.calling import terminal
 from pyspec.cli.running.reporting import ReportingCommand, Reports
+from pyspec.run.reports import diagnostics, exits, outcomes, story, table
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.summary import COLUMNS, summary_rows, tell
+from pyspec.run.reports.text import Transcript, plain
+from pyspec.run.verbs.check import to_json
 
 
 @click.command("merge", cls=ReportingCommand)
@@ -52,7 +54,7 @@ def _of_check(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
     if as_json:
         print(json.dumps(to_json(reports, flawed, result, strict)))
         return result.exit_code
-    console = make_console()
+    console = Transcript(terminal())
     for report in (one for one in reports if one["exit_code"]):
         tell(console, {**report, "diagnostics": [*map(diagnostics.from_json, report["errors"])]}, strict)
     story.list_failures(console, result)

@@ -9,9 +9,10 @@ import click
 
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
-from pyspec.cli.output import exits
-from pyspec.cli.output.console import make_console, plain
-from pyspec.cli.running import bundled
+from pyspec.cli.output.console import make_console
+from pyspec.run.reports import exits
+from pyspec.run.reports.text import plain
+from pyspec.run.search.discovery import locate
 
 _FIRST = '''protocol {name}
 """Two workers share one lock: at most one of them holds it."""
@@ -46,7 +47,7 @@ def command(name: str, source: str | None) -> int:
     name = name.removesuffix(".pspec")
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name):
         raise click.UsageError(f"{name!r} is no name of a protocol: letters, digits and _")
-    files = {f"{name}.pspec": _FIRST.format(name=name)} if source is None else _copy(name, bundled.typed(source))
+    files = {f"{name}.pspec": _FIRST.format(name=name)} if source is None else _copy(name, locate(source))
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
         raise click.UsageError(f"{', '.join(taken)} is there already; nothing was written")

@@ -15,10 +15,11 @@ from rich.console import Console
 from rich.text import Text
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.cli.output import diagnostics, exits
-from pyspec.cli.output.console import make_console, plain, plural
-from pyspec.cli.output.progress import progress_line
+from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.text import plain, plural
 
 if TYPE_CHECKING:
     from pyspec.check.walker import Move, Walk
@@ -74,10 +75,10 @@ def load_walk(spec: str, model: str | None, consts: tuple[tuple[str, str], ...],
     """The model as a walk that can search and evaluate."""
     from pyspec.check.ask import Asker
     from pyspec.check.walker import Walk
-    from pyspec.cli.running.runner import Request, execute, load
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import Instance, instantiate
     from pyspec.model.traces.result import CheckResult
+    from pyspec.run.search.runner import Request, execute, load
 
     def search(instance: Instance, name: str) -> CheckResult:
         progress = progress_line(quiet=False)

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pyspec.cli.output import exits
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
-from pyspec.cli.running.runner import load
+from pyspec.run.reports import exits
+from pyspec.run.search.runner import load
 
 if TYPE_CHECKING:
     from pyspec.lang import core

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pyspec.cli.output import exits
-from pyspec.cli.output.console import duration, make_console, plain, plural
+from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
+from pyspec.run.reports import exits
+from pyspec.run.reports.text import duration, plain, plural
 
 if TYPE_CHECKING:
     from pyspec.conform.transactions import Anomaly, Checker, Verdict
@@ -46,11 +47,11 @@ def transactions(histories: tuple[str, ...], level: str, initial: str | None, ma
     ["w", KEY, VALUE] and ["r", KEY, VALUE], as Jepsen's tests record them. See docs/transactions.md.
     """
     from pyspec.base.diagnostics import SpecError
-    from pyspec.cli.output import diagnostics
-    from pyspec.cli.output.report import of_errors
     from pyspec.conform.operations import read_calls
     from pyspec.conform.transactions import NAMES, Checker
     from pyspec.conform.transactions import transactions as read
+    from pyspec.run.reports import diagnostics
+    from pyspec.run.reports.report import of_errors
 
     if level not in NAMES:
         raise click.UsageError(f"there is no isolation level {level!r}, only {', '.join(NAMES)}")

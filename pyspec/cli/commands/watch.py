@@ -17,12 +17,16 @@ import click
 from rich.console import Console
 from rich.text import Text
 
-from pyspec.cli.output import diagnostics, exits
-from pyspec.cli.output.console import count, duration, make_console, plain, plural
-from pyspec.cli.output.report import Report, violated_runs
-from pyspec.cli.running import discovery, options, sources
-from pyspec.cli.running.cache import digest
-from pyspec.cli.running.warm import Job, Warm
+from pyspec.cli.output.console import make_console
+from pyspec.cli.running import options
+from pyspec.cli.running.calling import usage_errors
+from pyspec.run.background.warm import Job, Warm
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.report import Report, violated_runs
+from pyspec.run.reports.text import count, duration, plain, plural
+from pyspec.run.search import discovery, sources
+from pyspec.run.search.cache import digest
+from pyspec.run.verbs.arguments import spec_files
 
 INTERVAL = 0.05  # seconds between two looks at the files
 LISTING = 20  # looks between two searches of the folders for new files
@@ -43,9 +47,9 @@ def command(specs: tuple[str, ...], **asked: object) -> int:
     What is printed is the result and what is different from the one before. A SPEC may be a folder: then every
     protocol in it and in its subfolders.
     """
-    from pyspec.cli.commands.check import spec_files
-
-    for path in spec_files(specs):  # a folder without a specification is a mistake, too
+    with usage_errors():
+        paths = spec_files(specs)
+    for path in paths:
         if stamp(path) is None:
             raise click.UsageError(f"there is no file {path}")
     if "*" in str(asked.get("model")):

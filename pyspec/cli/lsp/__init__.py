@@ -1,1 +1,1 @@
-"""The language server: carries the answers of `pyspec.editor` and the verdicts of the engines to an editor."""
+"""The former place of `pyspec.lsp`. The package stays so that its modules import by their old names."""

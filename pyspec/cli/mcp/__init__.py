@@ -1,1 +1,1 @@
-"""`pyspec mcp`: what pyspec can do, as tools for an assistant."""
+"""The former place of `pyspec.mcp`. The package stays so that its modules import by their old names."""

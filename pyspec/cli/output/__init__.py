@@ -1,1 +1,1 @@
-"""Tables, files, progress and exit codes."""
+"""The terminal, and report files for continuous integration."""

@@ -7,16 +7,17 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from pyspec.base.files import write_whole
-from pyspec.cli.output.github import summary, workflow_commands
+from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, summary, workflow_commands
 from pyspec.cli.output.junit import junit
-from pyspec.cli.output.outcomes import Outcome
-from pyspec.cli.output.outcomes import of_check as outcomes
-from pyspec.cli.output.outcomes import of_snapshot as of_drift
-from pyspec.cli.output.paths import shown as here
-from pyspec.cli.output.report import Report
 from pyspec.cli.output.sarif import sarif
+from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.outcomes import of_check as outcomes
+from pyspec.run.reports.outcomes import of_snapshot as of_drift
+from pyspec.run.reports.paths import shown as here
+from pyspec.run.reports.report import Report
 
 __all__ = ["Outcome", "github", "here", "junit", "of_drift", "outcomes", "sarif", "summary", "workflow_commands"]
+__all__ += ["CHART_LIMIT", "MOST_CHARTS", "SUMMARY_LIMIT"]
 
 
 def write_files(found: Sequence[Outcome], junit_file: str | None, sarif_file: str | None) -> None:

@@ -1,14 +1,27 @@
-"""Where text for people is written: colour on a terminal only, plain text elsewhere; numbers and sizes in words."""
+"""The console: colour on a terminal, plain text elsewhere."""
 
 from __future__ import annotations
 
 import os
 import shutil
 import sys
+from typing import Any
 
 from rich.console import Console
+from rich.text import Text
+
+from pyspec.run.reports.text import Line, count, duration, plain, plural, size
+
+__all__ = ["PLAIN_WIDTH", "count", "duration", "make_console", "plain", "plural", "size"]
 
 PLAIN_WIDTH = 140
+
+
+class _Terminal(Console):
+    """A console that shows the styles of a `Line`."""
+
+    def print(self, *objects: Any, **options: Any) -> None:
+        super().print(*(Text.assemble(*one.parts) if isinstance(one, Line) else one for one in objects), **options)
 
 
 def make_console(*, stderr: bool = False) -> Console:
@@ -16,7 +29,7 @@ def make_console(*, stderr: bool = False) -> Console:
     stream = sys.stderr if stderr else sys.stdout
     terminal = stream.isatty() and os.environ.get("TERM") != "dumb"
     width = max(60, shutil.get_terminal_size((PLAIN_WIDTH, 24)).columns) if terminal else PLAIN_WIDTH
-    return Console(
+    return _Terminal(
         file=stream,
         width=width,
         force_terminal=terminal,
@@ -26,40 +39,3 @@ def make_console(*, stderr: bool = False) -> Console:
         emoji=False,
         soft_wrap=True,
     )
-
-
-def plain(text: str) -> str:
-    """Text that cannot disturb a terminal: control characters and lone surrogates become visible signs."""
-    if text.isprintable():
-        return text
-    return "".join(c if c.isprintable() or c == "\t" else "\N{REPLACEMENT CHARACTER}" for c in text)
-
-
-def count(number: float) -> str:
-    """A number with thousands separators: 1,745,408."""
-    return f"{number:,.0f}"
-
-
-def duration(seconds: float) -> str:
-    """Seconds for people: 0.02 s, 4.1 s, 3 min 20 s, 2 h 5 min."""
-    if seconds < 10:
-        return f"{seconds:.2f} s"
-    if seconds < 60:
-        return f"{seconds:.1f} s"
-    if seconds < 3600:
-        return f"{int(seconds) // 60} min {int(seconds) % 60} s"
-    return f"{int(seconds) // 3600} h {int(seconds) % 3600 // 60} min"
-
-
-def size(octets: float) -> str:
-    """Bytes for people: 512 B, 1.5 MB, 2.0 GB."""
-    for unit in ("B", "kB", "MB", "GB"):
-        if octets < 1000:
-            return f"{octets:.0f} {unit}" if unit == "B" else f"{octets:.1f} {unit}"
-        octets /= 1000
-    return f"{octets:.1f} TB"
-
-
-def plural(number: int, singular: str, many: str | None = None) -> str:
-    """`1 step`, `3 steps`."""
-    return f"{count(number)} {singular if number == 1 else many or singular + 's'}"

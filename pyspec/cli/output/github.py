@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from pyspec.cli.output.console import plain
-from pyspec.cli.output.outcomes import Outcome, RunResult, label, suite_of
-from pyspec.cli.output.paths import in_repository
-from pyspec.cli.output.report import Report
+from pyspec.run.reports.outcomes import Outcome, RunResult, label, suite_of
+from pyspec.run.reports.paths import in_repository
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import plain
 
 SUMMARY_LIMIT = 900_000  # bytes; GitHub refuses a summary of more than a mebibyte
 CHART_LIMIT = 40_000  # characters; Mermaid refuses a diagram of more than 50,000

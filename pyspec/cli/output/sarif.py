@@ -11,9 +11,9 @@ from typing import Any
 
 import pyspec
 from pyspec.base.codes import codes
-from pyspec.cli.output import exits
-from pyspec.cli.output.outcomes import Outcome, RunResult
-from pyspec.cli.output.paths import in_repository
+from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.paths import in_repository
 
 DESCRIPTION_LIMIT = 1024  # characters of a rule's description that GitHub accepts
 

@@ -1,1 +1,1 @@
-"""What the commands print about proofs, counterexamples and pictures."""
+"""The former place of modules of `pyspec.run`. The package stays so that they import by their old names."""

@@ -1,1 +1,1 @@
-"""Runs searches for the commands: budgets, options, processes and saved results."""
+"""Options that several commands share, and MPI."""

@@ -15,7 +15,7 @@ import click
 
 from pyspec.base.diagnostics import error
 from pyspec.check.options import Ranks
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 #: Where launchers say how many processes they have started.
 STARTED = ("SLURM_STEP_NUM_TASKS", "PMI_SIZE", "OMPI_COMM_WORLD_SIZE")

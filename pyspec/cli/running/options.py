@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from pyspec.cli.running import bundled
+from pyspec.run.search.discovery import locate
 
 UNITS = {
     "": 1,
@@ -79,14 +79,18 @@ def _options(*decorators: Decorate) -> Decorate:
     return apply
 
 
+def _located(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+    return tuple(map(locate, value)) if isinstance(value, tuple) else locate(value)
+
+
 def spec_argument() -> Decorate:
     """The SPEC argument: one file, or a name of the library."""
-    return click.argument("spec", metavar="SPEC", callback=bundled.find_all)
+    return click.argument("spec", metavar="SPEC", callback=_located)
 
 
 def specs_argument(library: bool = True, required: bool = True) -> Decorate:
     """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
-    callback = bundled.find_all if library else None
+    callback = _located if library else None
     return click.argument("specs", nargs=-1, required=required, metavar="SPEC...", callback=callback)
 
 

@@ -11,9 +11,9 @@ import click
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.cli.output import exits, outcomes
-from pyspec.cli.output.outcomes import Outcome, RunResult
-from pyspec.cli.output.report import Report, of_errors
+from pyspec.run.reports import exits, outcomes
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.report import Report, of_errors
 
 
 @dataclass(frozen=True)

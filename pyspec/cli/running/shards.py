@@ -1,54 +1,15 @@
-"""`--shard K/N`: the specifications or mutants of one command, shared out among N jobs that run apart."""
+"""The option `--shard K/N`."""
 
 from __future__ import annotations
 
-import hashlib
-import json
 import re
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from pathlib import Path
+from collections.abc import Callable
 
 import click
 
-from pyspec.cli.output.paths import renamed, shown
-from pyspec.cli.output.report import Report
-from pyspec.cli.running.sources import resolve
+from pyspec.run.search.shards import FORM, Shard
 
-FORM = 1  #: of the report of a shard
-
-
-@dataclass(frozen=True)
-class Shard:
-    """One of several jobs, from 1."""
-
-    number: int
-    of: int
-
-    def share(self, paths: Sequence[str]) -> list[str]:
-        """Every N-th by name: specifications of one family, which cost alike, go to different jobs."""
-        return _in_order(paths)[self.number - 1 :: self.of]
-
-    def label(self, paths: Sequence[str], asked: object) -> dict[str, object]:
-        """What `pyspec merge` recognises the shards of one command by: its options, and the fingerprints of its
-        specifications in the order in which they are shared out."""
-        texts = [resolve(path).fingerprint for path in _in_order(paths)]
-        job = hashlib.sha256(repr((texts, asked)).encode()).hexdigest()[:16]
-        return {"form": FORM, "number": self.number, "of": self.of, "job": job}
-
-    def report(self, command: str, paths: Sequence[str], asked: object, **found: object) -> str:
-        """The JSON of this job."""
-        label = {**self.label(paths, (command, asked)), "command": command}
-        return json.dumps({**portable(found, paths), "shard": label})
-
-
-def _in_order(paths: Sequence[str]) -> list[str]:
-    return sorted(paths, key=lambda path: (Path(path).name, shown(path)))
-
-
-def portable(report: Report, paths: Sequence[str]) -> Report:
-    """A report on these specifications with paths from the working directory: it is merged in another checkout."""
-    return renamed(report, {file: shown(file) for path in paths for file in resolve(path).files})
+__all__ = ["FORM", "Shard", "option", "parse"]
 
 
 def option(what: str = "specification") -> Callable[[Callable[..., int]], Callable[..., int]]:

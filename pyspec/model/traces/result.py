@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import html
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.expectation import Expectation
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.model.traces.trace import Trace
@@ -36,6 +38,14 @@ class ActionCount:
     name: str
     fired: int
     span: Span = field(default=NOWHERE, compare=False)
+
+
+@dataclass(frozen=True)
+class Assessment:
+    """Whether the command would pass a search, and the model's `expect` lines compared with it."""
+
+    ok: bool
+    expectations: tuple[Expectation, ...] = ()
 
 
 @dataclass(frozen=True, repr=False)
@@ -73,6 +83,25 @@ class CheckResult:
     partial: bool = False  # all that was asked for was decided before every state was seen
     beyond: int = 0  # states met by a second search, for properties that matter more than those violated first
     notes: tuple[str, ...] = ()  # what a reduction did, and how sure the answer is
+    assess: Callable[[], Assessment] | None = field(default=None, compare=False)  # set by `StateModel`
+
+    @property
+    def ok(self) -> bool:
+        """Whether `pyspec check` with the same options exits with 0: `verdict` is only about the properties.
+
+        The first use may take further searches: for counts pinned without symmetry, or to see that a flaw changes
+        something. For a result that an engine returned directly, this is `verdict == "holds"`.
+        """
+        return self._assessment.ok
+
+    @property
+    def expectations(self) -> tuple[Expectation, ...]:
+        """The model's `expect` lines, compared with what was found. There are none with overrides, flaws or `only`."""
+        return self._assessment.expectations
+
+    @cached_property
+    def _assessment(self) -> Assessment:
+        return self.assess() if self.assess else Assessment(self.verdict == "holds")
 
     def __repr__(self) -> str:
         return f"<{self.protocol}, model {self.model}: {self.verdict}, {self.distinct:,} distinct states>"

@@ -1,0 +1,27 @@
+"""The library of specifications that comes with pyspec, and lookup by name."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+_PACKAGE = Path(__file__).resolve().parents[1]
+
+
+def home() -> Path:
+    """The folder that holds `specs`: inside an installed package, beside the package in a checkout."""
+    inside = _PACKAGE / "bundled"
+    return inside if inside.is_dir() else _PACKAGE.parent
+
+
+def library() -> dict[str, Path]:
+    """The file of each specification in the library, by name."""
+    return {path.stem: path for path in sorted((home() / "specs").glob("*.pspec"))}
+
+
+def find(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
+    """The path for a path or a library name. An existing file wins over the library; so does a folder, if `folders`."""
+    name = os.fspath(spec)
+    if not name.isidentifier() or (os.path.exists(name) and (folders or not os.path.isdir(name))):
+        return name
+    return str(library().get(name, name))

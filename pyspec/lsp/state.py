@@ -1,0 +1,268 @@
+"""The state of the language server: the open texts, their diagnostics and their checks.
+
+The event loop never computes. One thread answers requests in order, each on the texts as they were when it arrived;
+positions are converted there, since the loop may have newer texts by then. A new text cancels the diagnosis of the
+previous one. Searches run in child processes (`pyspec.run.background`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+from lsprotocol import types as lsp
+from pygls.lsp.server import LanguageServer
+
+import pyspec
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.text import with_line_feeds
+from pyspec.editor.answers import Answers
+from pyspec.editor.session import Session, Superseded
+from pyspec.lsp.current import CurrentAnswers
+from pyspec.lsp.places import Places, line_end
+from pyspec.lsp.runs import SUFFIX, Scratch
+from pyspec.lsp.verdicts import Verdicts, default_model
+from pyspec.run.background.warm import Job, Warm
+from pyspec.run.reports.diagnostics import from_json
+
+T = TypeVar("T")
+
+PAUSE: Final = 0.3  # seconds without a keystroke before what takes longer is begun
+SECONDS: Final = 5.0  # for a check that nobody asked for
+LONG: Final = 1.0  # seconds: a check that takes longer is not begun after each keystroke
+
+
+@dataclass(frozen=True)
+class Wishes:
+    """What an editor may set: `check` is "typing", "saved" or "asked"."""
+
+    check: str = "typing"
+
+    @staticmethod
+    def of(options: Any) -> Wishes:
+        """The options of an editor; what is not understood is left as usual."""
+        given = options.get("check") if isinstance(options, dict) else getattr(options, "check", None)
+        return Wishes(given) if given in ("typing", "saved", "asked") else Wishes()
+
+
+class Server(LanguageServer):
+    """One editor and its texts."""
+
+    def __init__(self) -> None:
+        super().__init__("pyspec", pyspec.__version__, lsp.TextDocumentSyncKind.Full)
+        self.session = Session()
+        self.answers = CurrentAnswers(self.session)
+        self.lenient = Answers(self.session, self.answers.kept)  # for completion, which is asked in broken text
+        self.places = Places(names={})
+        self.verdicts = Verdicts(self.session)
+        self.warm = Warm()
+        self.wishes = Wishes()
+        self.desk = ThreadPoolExecutor(1, "questions")
+        self.texts: dict[Path, str] = {}  # of the open files, as the loop last heard of them
+        self.line_ends: dict[Path, str] = {}  # of the open files
+        self.published: dict[Path, tuple[str, list[lsp.Diagnostic]]] = {}  # a text, and what was reported for it
+        self.scratch = Scratch()
+        self.looking: dict[Path, asyncio.Task[None]] = {}
+        self.runs: dict[Path, str] = {}  # open counterexamples
+        self.slow: set[Path] = set()  # specifications whose check takes long
+
+    # --------------------------------------------------------------------------------------------------- the thread
+
+    async def ask(self, question: Callable[..., T], *given: Any, still: Callable[[], bool] | None = None) -> T | None:
+        """The answer to a question about the texts as they are now; None if there is none."""
+        work = partial(self._answer, dict(self.texts), partial(question, *given), still)
+        try:
+            return await asyncio.get_running_loop().run_in_executor(self.desk, work)
+        except Exception:  # noqa: BLE001 - a fault in one answer must not end the session; the editor's log has it
+            self.window_log_message(lsp.LogMessageParams(lsp.MessageType.Error, traceback.format_exc()))
+            return None
+
+    def _answer(self, texts: dict[Path, str], question: Callable[[], T], still: Callable[[], bool] | None) -> T | None:
+        for path in self.session.opened.keys() - texts.keys():
+            self.session.close(path)
+        for path, text in texts.items():
+            self.session.change(path, text)
+        self.session.still = still
+        try:
+            return question()
+        except (SpecError, RecursionError, Superseded, OSError):
+            return None  # there is no such file, it cannot be read, or nobody waits any more
+        finally:
+            self.session.still = None
+
+    # ---------------------------------------------------------------------------------------------------- the texts
+
+    def change(self, uri: str, text: str, pause: float = PAUSE) -> None:
+        """A file was opened, typed in or saved."""
+        path = self.places.path(uri)
+        assert self.places.names is not None
+        self.places.names[path] = uri
+        if path.suffix == SUFFIX:
+            self.runs[path] = text
+            return
+        self.texts[path] = with_line_feeds(text)
+        self.line_ends[path] = line_end(text)
+        self._look(path, pause)
+
+    def _look(self, path: Path, pause: float) -> None:
+        if (old := self.looking.get(path)) is not None:
+            old.cancel()
+        self.looking[path] = asyncio.get_running_loop().create_task(self._looked(path, pause))
+
+    async def _looked(self, path: Path, pause: float) -> None:
+        """At once what a keystroke can wait for; after a pause all that is known of the mistakes, and the verdict."""
+        me = asyncio.current_task()
+        found = await self._publish(
+            path, partial(self.session.diagnose, path, False), still=lambda: self.looking.get(path) is me
+        )
+        if found is None:
+            return
+        verdict = self._verdict(path) if not found and self.wishes.check == "typing" else None
+        try:
+            await asyncio.sleep(pause)
+            await self._thoroughly(path)
+            for other in list(self.texts):
+                if other != path and other.stem and await self.ask(self._names, other, path):
+                    await self._publish(other, partial(self.session.diagnose, other))
+            if verdict is not None:
+                await verdict
+        finally:
+            if verdict is not None:
+                verdict.cancel()
+
+    def _names(self, other: Path, path: Path) -> bool:
+        """Whether an open file is made of another one, too."""
+        return str(path) in self.session.linked(other).files
+
+    async def _thoroughly(self, path: Path) -> None:
+        """The mistakes in the words of the command line, and what is odd."""
+        texts = {str(file): text for file, text in self.texts.items()}
+        answer = None
+        with contextlib.suppress(TimeoutError):  # of a long text with many mistakes the first messages are enough
+            async with asyncio.timeout(SECONDS):
+                answer = await self.wait(self.warm.mistakes(str(path), texts, list(map(str, self.session.folders))))
+        if answer is not None:
+            await self._publish(path, partial(self.session.here, [from_json(e) for e in answer["errors"]], path))
+
+    async def wait(self, job: Job) -> dict[str, Any] | None:
+        """The answer of a job; it is stopped when nobody waits for it any more."""
+        try:
+            return await asyncio.wrap_future(job.answer)
+        except asyncio.CancelledError:
+            job.stop()
+            raise
+
+    async def busy(self, title: str, job: Job) -> dict[str, Any] | None:
+        """The same for what somebody asked for: the editor shows that it goes on, and can end it."""
+        window = self.client_capabilities.window
+        if window is None or not window.work_done_progress:
+            return await self.wait(job)
+        token, shown = f"pyspec-{job.number}", self.work_done_progress
+        await shown.create_async(token)
+        shown.begin(token, lsp.WorkDoneProgressBegin(title, cancellable=True))
+        shown.tokens[token].add_done_callback(lambda ended: job.stop() if ended.cancelled() else None)
+        try:
+            return await self.wait(job)
+        finally:
+            shown.end(token, lsp.WorkDoneProgressEnd())
+
+    async def _publish(
+        self, path: Path, diagnose: Callable[[], list[Diagnostic]], still: Callable[[], bool] | None = None
+    ) -> list[lsp.Diagnostic] | None:
+        """Sends the diagnostics of an open file, unless it has changed or was closed meanwhile."""
+        text = self.texts.get(path)
+        shown = await self.ask(lambda: self.shown(path, diagnose()), still=still)
+        if shown is not None and text is not None and self.texts.get(path) == text:
+            self.published[path] = (text, shown)
+            self.text_document_publish_diagnostics(lsp.PublishDiagnosticsParams(self.places.uri(path), shown))
+        return shown
+
+    def shown(self, path: Path, found: list[Diagnostic]) -> list[lsp.Diagnostic]:
+        """Diagnostics of a file in the protocol's form. Call it within a question."""
+        lines = self.lines(path)
+        return [self._shown(one, lines) for one in found]
+
+    def _shown(self, one: Diagnostic, lines: list[str]) -> lsp.Diagnostic:
+        notes = [
+            lsp.DiagnosticRelatedInformation(
+                lsp.Location(self.places.uri(span.file), self.places.range(span, self.lines(Path(span.file)))), message
+            )
+            for message, span in one.notes
+            if span.line
+        ]
+        severity = lsp.DiagnosticSeverity.Warning if one.severity == "warning" else lsp.DiagnosticSeverity.Error
+        text = one.message + (f"\n{one.hint}" if one.hint else "")
+        return lsp.Diagnostic(
+            self.places.range(one.span, lines),
+            text,
+            severity,
+            one.code,
+            source="pyspec",
+            related_information=notes or None,
+        )
+
+    def lines(self, path: Path) -> list[str]:
+        """The lines of a file. Call it within a question."""
+        return self.session.raw(path).split("\n")
+
+    # ------------------------------------------------------------------------------------------------- the verdicts
+
+    def _verdict(self, path: Path) -> asyncio.Task[None]:
+        """Checks the usual model of a specification in the background."""
+        return asyncio.get_running_loop().create_task(self._checked(path))
+
+    async def _checked(self, path: Path) -> None:
+        """One that takes long waits for the end of a sentence: each keystroke would begin it anew."""
+        if path in self.slow:
+            await asyncio.sleep(LONG)
+        began = time.monotonic()
+        try:
+            await self.check(path, None, SECONDS)
+        finally:
+            (self.slow.add if time.monotonic() - began > LONG else self.slow.discard)(path)
+
+    async def check(self, path: Path, model: str | None, seconds: float | None = None) -> dict[str, Any] | None:
+        """The report on a model of the text as it is now; the lines above what it speaks of say the new verdict.
+        `seconds`: it was not asked for, and may take so long, on one processor."""
+        about = await self.ask(self._about, path, model)
+        name, stamp, unsaved = about or (None, (), {})
+        if name is None:
+            return None
+        asked = {"model": name, **({"max_seconds": seconds, "threads": 1} if seconds else {})}
+        job = self.warm.check(str(path), asked, unsaved)
+        report = await (self.wait(job) if seconds else self.busy(f"checking {path.stem}, model {name}", job))
+        if report is not None and report["verdict"] != "error":
+            self.verdicts.note(path, name, stamp, report)
+            self.refresh()
+        return report
+
+    def _about(self, path: Path, model: str | None) -> tuple[str | None, tuple[int, ...], dict[str, str]]:
+        """The model that is meant, what its verdict depends on, and the texts of that which are not saved."""
+        linked = self.session.linked(path)
+        unsaved = {}
+        for file in map(Path, linked.files):
+            text = self.session.opened.get(file)
+            if text is not None and not self.session.is_saved(file):
+                unsaved[str(file)] = text
+        return model or default_model(self.session, path), self.session.stamp(linked), unsaved
+
+    def refresh(self) -> None:
+        """The editor asks again for the lines above the declarations."""
+        workspace = self.client_capabilities.workspace
+        if workspace is not None and workspace.code_lens is not None and workspace.code_lens.refresh_support:
+            self.workspace_code_lens_refresh(None)
+
+    def shutdown(self) -> None:
+        """Ends what is still at work."""
+        self.warm.close()
+        self.scratch.remove()
+        self.desk.shutdown(wait=False, cancel_futures=True)
+        super().shutdown()  # type: ignore[no-untyped-call]

@@ -1,0 +1,111 @@
+"""What the last check said of each model, property, flaw and law: of this session, else from the cache of verdicts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from pyspec.editor.session import Session
+from pyspec.lang import syntax as s
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import count, plural
+from pyspec.run.search import cache
+from pyspec.run.search.runner import Request
+
+Stamp = tuple[int, ...]
+UNKNOWN: Final = "not checked"
+
+
+@dataclass
+class Verdicts:
+    """Reports by file and model; that on the flaws of a file has no model."""
+
+    session: Session
+    said: dict[tuple[Path, str], tuple[Stamp, Report]] = field(default_factory=dict)
+
+    def note(self, path: Path, what: str, stamp: Stamp, report: Report) -> None:
+        """Keeps a report on a model, or on "flaws"."""
+        self.said[path, what] = (stamp, report)
+
+    def stamp(self, path: Path) -> Stamp:
+        """What a verdict on a file depends on."""
+        return self.session.stamp(self.session.linked(path))
+
+    def of(self, path: Path, what: str) -> tuple[Report | None, bool]:
+        """The last report on a model or on "flaws", and whether it is about the text as it is now."""
+        now = self.stamp(path)
+        stamp, report = self.said.get((path, what), ((), None))
+        if report is None or stamp != now:
+            stored = self._stored(path, what) if self.session.is_saved(path) else None
+            if stored is not None:
+                self.said[path, what] = (now, stored)
+                return stored, True
+        return report, stamp == now
+
+    def _stored(self, path: Path, what: str) -> Report | None:
+        """What an earlier run has found."""
+        for model in (what, None) if what == default_model(self.session, path) else (what,):
+            asked = Request(path=str(path), model=None if what == "flaws" else model).decides()
+            found = cache.load(cache.key(str(path), {"campaign": "flaws", **asked} if what == "flaws" else asked))
+            if found is not None:
+                return found
+        return None
+
+
+def models_of(session: Session, path: Path) -> list[str]:
+    """The models of a file."""
+    return [d.name for d in session.version(path).decls if isinstance(d, s.ModelDecl)]
+
+
+def default_model(session: Session, path: Path) -> str | None:
+    """The model that is used when none is named."""
+    names = models_of(session, path)
+    return "ci" if "ci" in names else names[0] if names else None
+
+
+def on_model(report: Report | None, fresh: bool) -> str:
+    """What a report says of its model, in a few words."""
+    if report is None:
+        return UNKNOWN
+    if report["verdict"] == "error":
+        return "has a mistake"
+    states = plural(report["distinct"], "state")
+    violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
+    text = f"violated: {', '.join(violated)}" if violated else str(report["verdict"])
+    if report["errors"]:
+        text = f"{report['errors'][0]['code']}: {report['errors'][0]['message']}"
+    if report["stopped_by"]:
+        text = f"incomplete after {plural(report['distinct'], 'state')}"
+        states = ""
+    unmet = [e for e in report["expectations"] if not e["met"]]
+    if unmet and not report["stopped_by"]:
+        states += f", expected {unmet[0]['expected']} {unmet[0]['what']}"
+    return _dated(", ".join(filter(None, (text, states, f"depth {count(report['depth'])}"))), fresh)
+
+
+def on_property(report: Report | None, fresh: bool, name: str) -> str:
+    """What a report says of one property."""
+    found = next((p for p in (report or {}).get("properties", ()) if p["name"] == name), None)
+    if report is None or found is None:
+        return UNKNOWN
+    reached = {"holds": "reached", "violated": "never reached"} if found["kind"] == "reachable" else {}
+    text = reached.get(found["verdict"], found["verdict"])
+    if found["trace"] and found["trace"].get("length", -1) >= 0:
+        text += f" after {plural(found['trace']['length'], 'step')}"
+    elif found["evidence"] and found["evidence"] != found["verdict"]:
+        text += f" ({found['evidence']})"
+    return _dated(f"{text}, model {report['model']}", fresh)
+
+
+def on_flaw(report: Report | None, fresh: bool, name: str) -> str:
+    """How a flaw was caught."""
+    found = next((f for f in (report or {}).get("flaws", ()) if f["name"] == name), None)
+    if found is None:
+        return UNKNOWN
+    steps = f" after {plural(found['steps'], 'step')}" if found["steps"] is not None else ""
+    return _dated(f"{found['verdict']}{steps}", fresh)
+
+
+def _dated(text: str, fresh: bool) -> str:
+    return text if fresh else f"{text} (before the last change)"

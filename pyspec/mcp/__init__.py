@@ -1,0 +1,1 @@
+"""The Model Context Protocol server: offers `pyspec.run` and `pyspec.editor` as tools."""

@@ -1,0 +1,104 @@
+"""What a client may name: a file where the server was started or below, a specification of the library, or a text."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from pyspec.base.diagnostics import error
+from pyspec.base.library import find, home
+from pyspec.base.source import NOWHERE, Span
+from pyspec.base.text import with_line_feeds
+from pyspec.editor.session import Session, Version
+
+#: What a text is called that is in no file.
+TEXT: Final = "text.pspec"
+OUTSIDE: Final = "is outside of the folder where the server was started: only files in it and below are read"
+
+
+class Refused(Exception):
+    """What was asked for cannot be done; says why."""
+
+
+@dataclass
+class Confined(Session):
+    """Texts that reads nothing outside of some folders, whatever a specification imports."""
+
+    within: tuple[Path, ...] = ()
+
+    def version(self, path: Path, span: Span | None = None) -> Version:
+        """A file as it is now.
+
+        Raises SpecError if there is none, or if it is outside.
+        """
+        if path not in self.opened and not any(path.resolve().is_relative_to(folder) for folder in self.within):
+            hint = "start the server in a folder that has all files of the specification"
+            raise error("E0002", f"cannot read {path.name}: it {OUTSIDE}", span or NOWHERE, hint)
+        return super().version(path, span)
+
+
+@dataclass
+class Places:
+    """The folder of the server, and that of the library."""
+
+    root: Path
+    library: Path = field(default_factory=lambda: (home() / "specs").resolve())
+
+    def session(self) -> Confined:
+        """The texts that may be read."""
+        return Confined(within=(self.root, self.library))
+
+    def named(self, session: Session, file: str, text: str) -> Path:
+        """The specification that is meant: a file, or a text as if it were one in the folder of the server."""
+        if bool(file) == bool(text):
+            raise Refused("give either `file` or `text`")
+        path = self.root / TEXT
+        session.close(path)
+        if text:
+            session.change(path, with_line_feeds(text))
+            return path
+        if "\0" in file:
+            raise Refused("a file name has no zero byte")
+        path = (self.root / find(file)).resolve()
+        if not any(path.is_relative_to(folder) for folder in (self.root, self.library)):
+            raise Refused(f"{file} {OUTSIDE}")
+        if not path.is_file():
+            raise Refused(
+                f"there is no file {file} where the server was started, and the library has nothing of that name"
+            )
+        return path
+
+    def shown(self, text: str) -> str:
+        """A text with the names of files as seen from the folder of the server, or from that of the library."""
+        return text.replace(f"{self.root}/", "").replace(f"{self.library}/", "")
+
+    def copied(self, session: Session, path: Path) -> dict[str, str]:
+        """The files to copy before a command may read a specification, itself first, by their places among each other;
+        none if the command can read it where it is.
+
+        Raises SpecError if it names a file that cannot be read.
+        """
+        version = session.version(path)
+        if version.wrong:  # no command gets as far as to its imports
+            return {path.name: version.text}
+        files = [Path(file) for file in session.linked(path).files]
+        if path not in session.opened:
+            return {}
+        above = os.path.commonpath([file.parent for file in files])  # imports are looked for in folders above, too
+        return {str(file.relative_to(above)): session.version(file).text for file in files}
+
+
+@contextlib.contextmanager
+def written(files: dict[str, str]) -> Iterator[Path]:
+    """A folder with these files, for as long as it is needed."""
+    with tempfile.TemporaryDirectory(prefix="pyspec-mcp-", ignore_cleanup_errors=True) as name:
+        folder = Path(name).resolve()
+        for file, text in files.items():
+            (folder / file).parent.mkdir(parents=True, exist_ok=True)
+            (folder / file).write_text(text, encoding="utf-8")
+        yield folder

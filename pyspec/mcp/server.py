@@ -1,0 +1,261 @@
+"""The MCP server. A tool either answers from the text of a specification, or calls `pyspec.run` in a child process.
+
+The child is killed when its time is up, or when the client cancels the call or disconnects.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any, Final, TypeVar
+
+from mcp.server.mcpserver import Context, MCPServer
+from mcp.server.mcpserver.exceptions import ToolError
+from mcp.types import ToolAnnotations
+from pydantic import Field, ValidationError
+
+import pyspec
+from pyspec.base.diagnostics import SpecError
+from pyspec.editor.answers import Answers
+from pyspec.editor.session import Session, Superseded
+from pyspec.mcp import answers
+from pyspec.mcp.places import Places, Refused, written
+from pyspec.run.background.warm import Job, Warm
+from pyspec.run.reference import explain_code, list_library
+from pyspec.run.reports import exits
+from pyspec.run.reports.diagnostics import from_json
+from pyspec.run.verbs.arguments import UsageError
+
+T = TypeVar("T")
+
+QUESTION: Final = 20.0  # seconds for an answer that needs no search
+MORE: Final = (
+    60.0  # seconds that a command has besides those of its search: to compile, to look for a run that is short
+)
+LONGEST: Final = 100_000  # characters of an answer
+
+File = Annotated[
+    str, Field(description="A .pspec file in the folder of the server or below, or a name of the library, such as raft")
+]
+Text = Annotated[
+    str, Field(description="A specification as text, instead of a file; it can import files of the folder")
+]
+Seconds = Annotated[
+    float, Field(gt=0, le=600, description="How long it may take (--max-seconds); it says what is undecided then")
+]
+Model = Annotated[str, Field(description="The name of a `model` block; without one: `ci`, else the first")]
+Constants = Annotated[
+    dict[str, str | int] | None, Field(description="Other values of constants and sizes of sorts: {'Node': 3}")
+]
+Flaws = Annotated[
+    list[str] | None, Field(description="Declared flaws to switch on; one that says `in MODEL` shows in that model")
+]
+Properties = Annotated[
+    list[str] | None, Field(description="Check these alone; each violation comes with its counterexample")
+]
+
+INSTRUCTIONS: Final = """\
+pyspec checks specifications of distributed protocols, written in a small language (.pspec files).
+Before you write one, read the sections of the `language` you need and an example of the `library`. Then look at its
+`mistakes`, and `check` it. `check` searches every state of a small model; `prove` is about any number of nodes.
+`incomplete` and `undecided` are no success: a property of which they are said may be false."""
+
+
+@dataclass
+class Tools:
+    """What the server offers; the docstrings and arguments are what an assistant sees."""
+
+    places: Places
+    session: Session
+    warm: Warm = field(default_factory=Warm)
+    desk: ThreadPoolExecutor = field(default_factory=lambda: ThreadPoolExecutor(1, "questions"))
+
+    async def check(
+        self,
+        file: File = "",
+        text: Text = "",
+        model: Model = "",
+        constants: Constants = None,
+        flaws: Flaws = None,
+        properties: Properties = None,
+        seconds: Seconds = 30,
+    ) -> str:
+        """Search every reachable state of a model for a violated property. Reports the verdict of each property, and a
+        counterexample step by step."""
+        options = {**_instance(model, constants, flaws), "only": properties or [], "max_seconds": seconds}
+        return await self._run("check", options, file, text, seconds)
+
+    async def prove(
+        self,
+        file: File = "",
+        text: Text = "",
+        model: Model = "",
+        constants: Constants = None,
+        flaws: Flaws = None,
+        seconds: Seconds = 60,
+    ) -> str:
+        """Prove invariants, lemmas and step properties by induction: for any number of nodes, or for the sizes of a
+        model if one is named. What is not proved comes with a counterexample to induction."""
+        limits = {"max_seconds": max(1.0, seconds), "seconds": min(20.0, max(0.1, seconds))}
+        return await self._run("prove", _instance(model, constants, flaws) | limits, file, text, seconds)
+
+    async def mistakes(self, file: File = "", text: Text = "") -> str:
+        """Everything that is wrong or looks odd in a specification, without a search: places, hints, codes."""
+        path, copies = await self._ask(self._prepared, file, text)
+        with written(copies) as folder:
+            at = folder / next(iter(copies)) if copies else path
+            found = await self._wait(self.warm.mistakes(str(at), {}), QUESTION)
+            told = answers.mistakes(map(from_json, found["errors"]), {})
+        return self._shown(told, folder).rstrip() or "no mistakes"
+
+    async def outline(self, file: File = "", text: Text = "") -> str:
+        """What a specification declares, with lines: types, variables, actions, properties, flaws, models."""
+        return await self._ask(lambda: answers.declared(self.session, self.places.named(self.session, file, text)))
+
+    async def find(
+        self,
+        name: Annotated[str, Field(description="A name in the specification, or of a built-in function")],
+        file: File = "",
+        text: Text = "",
+    ) -> str:
+        """What a name of a specification is: its declaration and description, where that is, and where it is used."""
+
+        def found() -> str:
+            path = self.places.named(self.session, file, text)
+            return answers.about(Answers(self.session), path, name)
+
+        return self.places.shown(await self._ask(found))
+
+    async def explain(
+        self, code: Annotated[str, Field(description="Such as E0203; without one: the list of all")] = ""
+    ) -> str:
+        """What the code of an error or warning means, with a mistake that leads to it and how to put it right."""
+        return await self._ask(explain_code, code)
+
+    async def language(
+        self, section: Annotated[str, Field(description="The title of a section; without one: the list of all")] = ""
+    ) -> str:
+        """The reference of the specification language, by section."""
+        return await self._ask(answers.chapter, section)
+
+    async def library(
+        self, name: Annotated[str, Field(description="Such as raft or lib.logs; without one: the list of all")] = ""
+    ) -> str:
+        """The specifications that come with pyspec: the list of them, or the text of one."""
+        if name:
+            return await self._ask(answers.library, name)
+        return await self._ask(list_library)
+
+    # ------------------------------------------------------------------------------------------------- how it is done
+
+    async def _run(self, verb: str, options: dict[str, Any], file: str, text: str, seconds: float) -> str:
+        """The text that a function of `pyspec.run` gives for a specification."""
+        path, copies = await self._ask(self._prepared, file, text)
+        with written(copies) as folder:
+            at = folder / next(iter(copies)) if copies else path
+            here = at.relative_to(self.places.root) if at.is_relative_to(self.places.root) else at  # as users name it
+            answer = await self._wait(self.warm.call(verb, str(here), **options), seconds + MORE)
+            return self._shown(_text_of(answer, folder), folder)
+
+    def _prepared(self, file: str, text: str) -> tuple[Path, dict[str, str]]:
+        path = self.places.named(self.session, file, text)
+        return path, self.places.copied(self.session, path)
+
+    def _shown(self, text: str, folder: Path) -> str:
+        return self.places.shown(text.replace(f"{folder}/", ""))
+
+    async def _ask(self, question: Callable[..., T], *given: Any) -> T:
+        """The answer to a question about texts. One thread gives them, in order."""
+        try:
+            return await asyncio.get_running_loop().run_in_executor(self.desk, partial(self._answer, question, *given))
+        except RecursionError:
+            raise ToolError("something here is nested too deep") from None
+        except (Refused, UsageError, OSError) as wrong:
+            raise ToolError(str(wrong)) from None
+        except Superseded:
+            raise ToolError(f"there was no answer within {QUESTION:.0f} seconds") from None
+
+    def _answer(self, question: Callable[..., T], *given: Any) -> T:
+        end = time.monotonic() + QUESTION
+        self.session.still = lambda: time.monotonic() < end
+        try:
+            return question(*given)
+        except SpecError as wrong:
+            texts = {str(path): text for path, text in self.session.opened.items()}
+            raise Refused(self.places.shown(answers.mistakes(wrong.diagnostics, texts))) from None
+
+    async def _wait(self, job: Job, seconds: float) -> dict[str, Any]:
+        """The answer of a process, which is ended when the time is up or nobody waits any more."""
+        try:
+            async with asyncio.timeout(seconds):
+                answer = await asyncio.wrap_future(job.answer)
+        except TimeoutError:
+            raise ToolError(f"stopped after {seconds:.0f} seconds without an answer: nothing is known") from None
+        finally:
+            job.stop()  # which does nothing to one that has ended
+        if answer is None:
+            raise ToolError("the process ended without an answer (is the memory too small?): nothing is known")
+        return answer
+
+    def close(self) -> None:
+        """Ends what is still at work."""
+        self.warm.close()
+        self.desk.shutdown(wait=False, cancel_futures=True)
+
+
+def _instance(model: str, constants: dict[str, str | int] | None, flaws: list[str] | None) -> dict[str, Any]:
+    """The arguments of `pyspec.run` that choose an instance."""
+    return {"model": model or None, "consts": constants or {}, "flaws": flaws or []}
+
+
+def _text_of(answer: dict[str, Any], folder: Path | None = None) -> str:
+    """The text of an answer, without the middle of a very long one.
+
+    Raises ToolError if the specification or the request is invalid.
+    """
+    errors = answer["errors"].strip()
+    if answer["code"] in (exits.WRONG, exits.FAULT):
+        raise ToolError((errors or answer["out"]).replace(f"{folder}/", ""))
+    text = "\n".join(filter(None, (answer["out"].rstrip(), errors)))
+    if len(text) <= LONGEST:
+        return text
+    half = LONGEST // 2
+    return f"{text[:half]}\n\n[{len(text) - 2 * half:,} characters are left out here]\n\n{text[-half:]}"
+
+
+class Server(MCPServer[Any]):
+    """Tells an assistant what is wrong with its arguments; one that no tool has would otherwise be ignored."""
+
+    async def call_tool(self, name: str, arguments: dict[str, Any], context: Context[Any, Any] | None = None) -> Any:
+        """Calls a tool."""
+        known = {tool.name: list(tool.input_schema["properties"]) for tool in await self.list_tools()}
+        wrong = [one for one in arguments if name in known and one not in known[name]]
+        if wrong:
+            raise ToolError(f"{name} has no argument {wrong[0][:40]!r}; it has {', '.join(known[name])}")
+        try:
+            return await super().call_tool(name, arguments, context)
+        except ToolError as refused:
+            if not isinstance(refused.__cause__, ValidationError):
+                raise
+            found = [f"{'.'.join(map(str, one['loc']))}: {one['msg']}" for one in refused.__cause__.errors()]
+            raise ToolError(f"{name}: {'; '.join(found)}") from None
+
+
+def start() -> None:
+    """Serves a client over standard input and output until it ends the session."""
+    places = Places(Path.cwd().resolve())
+    tools = Tools(places, places.session())
+    server = Server("pyspec", instructions=INSTRUCTIONS, version=pyspec.__version__, log_level="ERROR")
+    offered = (tools.check, tools.prove, tools.mistakes, tools.outline, tools.find)
+    for tool in (*offered, tools.explain, tools.language, tools.library):
+        server.add_tool(tool, annotations=ToolAnnotations(read_only_hint=True), structured_output=False)
+    tools.warm.begin()
+    try:
+        server.run("stdio")
+    finally:
+        tools.close()

@@ -1,0 +1,61 @@
+"""The commands of pyspec as functions: `check`, `flaws`, `prove`, `mutate`, `simulate`, `validate` and `observe`.
+
+Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
+its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
+printed, unless `on_line=print` asks for the text as it comes or `progress=True` for a progress line on a terminal.
+"""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from pyspec.run.search.shards import Shard as Shard
+    from pyspec.run.verbs.arguments import UsageError as UsageError
+    from pyspec.run.verbs.check import CheckRun as CheckRun
+    from pyspec.run.verbs.check import check as check
+    from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
+    from pyspec.run.verbs.flaws import flaws as flaws
+    from pyspec.run.verbs.mutate import MutateRun as MutateRun
+    from pyspec.run.verbs.mutate import mutate as mutate
+    from pyspec.run.verbs.observe import ObservedTrace as ObservedTrace
+    from pyspec.run.verbs.observe import ObserveRun as ObserveRun
+    from pyspec.run.verbs.observe import observe as observe
+    from pyspec.run.verbs.prove import Proof as Proof
+    from pyspec.run.verbs.prove import ProveRun as ProveRun
+    from pyspec.run.verbs.prove import prove as prove
+    from pyspec.run.verbs.results import FlawVerdict as FlawVerdict
+    from pyspec.run.verbs.results import PropertyVerdict as PropertyVerdict
+    from pyspec.run.verbs.results import Result as Result
+    from pyspec.run.verbs.results import Search as Search
+    from pyspec.run.verbs.simulate import SimulateRun as SimulateRun
+    from pyspec.run.verbs.simulate import simulate as simulate
+    from pyspec.run.verbs.validate import ValidateRun as ValidateRun
+    from pyspec.run.verbs.validate import validate as validate
+
+#: The public names of each module. A module is imported on first use, so that a command loads only its own.
+_EXPORTS = {
+    "verbs.check": ("check", "CheckRun"),
+    "verbs.flaws": ("flaws", "FlawsRun"),
+    "verbs.prove": ("prove", "ProveRun", "Proof"),
+    "verbs.mutate": ("mutate", "MutateRun"),
+    "verbs.simulate": ("simulate", "SimulateRun"),
+    "verbs.validate": ("validate", "ValidateRun"),
+    "verbs.observe": ("observe", "ObserveRun", "ObservedTrace"),
+    "verbs.results": ("Result", "Search", "PropertyVerdict", "FlawVerdict"),
+    "verbs.arguments": ("UsageError",),
+    "search.shards": ("Shard",),
+}
+__all__ = [name for names in _EXPORTS.values() for name in names]
+
+
+def __dir__() -> list[str]:
+    return __all__
+
+
+def __getattr__(name: str) -> Any:
+    for module, names in _EXPORTS.items():
+        if name in names:
+            return getattr(import_module(f"{__name__}.{module}"), name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

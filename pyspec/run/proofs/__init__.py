@@ -1,0 +1,1 @@
+"""Proofs, lemma suggestions and decidability reports for specification files."""

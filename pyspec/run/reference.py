@@ -1,0 +1,47 @@
+"""Reference texts: the explanation of an error code, and the list of the library's specifications."""
+
+from __future__ import annotations
+
+from difflib import get_close_matches
+from pathlib import Path
+
+from pyspec.base.codes import codes
+from pyspec.base.library import library
+from pyspec.run.reports.text import plain
+from pyspec.run.verbs.arguments import UsageError
+
+
+def explain_code(code: str) -> str:
+    """The explanation of an error or warning, with an example; for "" the list of all codes. Raises UsageError."""
+    if not code:
+        return "\n".join(f"{one.code}  {one.title}" for one in codes().values())
+    found = codes().get(code.upper())
+    if found is None:
+        near = get_close_matches(code.upper(), codes(), 1)
+        raise UsageError(f"there is no code {code[:20]!r}" + (f"; did you mean {near[0]}?" if near else ""))
+    parts = [f"{found.code}: {found.title}", found.explanation]
+    parts += [f"wrong:\n{_indented(found.wrong)}"] if found.wrong else []
+    parts += [f"right:\n{_indented(found.fixed)}"] if found.fixed else []
+    return "\n\n".join(filter(None, parts))
+
+
+def _indented(text: str) -> str:
+    return "\n".join(f"    {line}" for line in text.splitlines())
+
+
+def list_library() -> str:
+    """One line for each specification of the library: its name and what it is about."""
+    found = library()
+    width = max(map(len, found), default=0)
+    return "\n".join(plain(f"{name:{width}}  {about(path)}") for name, path in found.items())
+
+
+def about(path: Path) -> str:
+    """The first sentence of a specification's description."""
+    from pyspec.lang import syntax
+    from pyspec.lang.modules.link import read
+    from pyspec.lang.text.parser import parse
+
+    texts = [d.text for d in parse(read(path)).decls if isinstance(d, syntax.DocDecl)]
+    first = " ".join(texts[0].split()) if texts else ""
+    return first.partition(". ")[0].rstrip(".")

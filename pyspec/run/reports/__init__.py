@@ -1,0 +1,1 @@
+"""Reports as data and as text, and the exit code that follows from them."""

@@ -1,0 +1,148 @@
+"""Diagnostics for people (place, source line, caret, fix, code) and for programs (JSON)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import islice
+
+from pyspec.base.diagnostics import Diagnostic, Severity
+from pyspec.base.source import Span
+from pyspec.base.text import lines_in
+from pyspec.base.text import lines_of as split_lines
+from pyspec.run.reports.text import Line, Printer, display_width, plain
+
+MARGIN = 60  # characters shown either side of the place in a very long line
+MOST_SHOWN = 20  # diagnostics printed for people
+JsonObject = dict[str, object]
+
+
+class SourceLines:
+    """Lines of source files, each read once; a file that cannot be read has none."""
+
+    def __init__(self, given: Mapping[str, str] | None = None) -> None:
+        self._given = {name: split_lines(text) for name, text in (given or {}).items()}
+        self._read: dict[tuple[str, int], str | None] = {}
+
+    def line(self, span: Span) -> str | None:
+        """The first line of the span, if there is such a line."""
+        if span.line < 1:
+            return None
+        if span.file in self._given:
+            lines = self._given[span.file]
+            return lines[span.line - 1] if span.line <= len(lines) else None
+        place = (span.file, span.line)
+        if place not in self._read:
+            try:
+                self._read[place] = next(islice(lines_in(span.file), span.line - 1, None), None)
+            except (OSError, ValueError):
+                self._read[place] = None
+        found = self._read[place]
+        return None if found is None else found.rstrip("\n")
+
+
+def to_json(diagnostic: Diagnostic) -> JsonObject:
+    """One diagnostic as JSON; lines and columns count from 1 and are null where there is no place."""
+    span = diagnostic.span
+    placed = span.line > 0
+    found: JsonObject = {
+        "code": diagnostic.code,
+        "severity": diagnostic.severity,
+        "message": diagnostic.message,
+        "file": span.file if span.file != "<none>" else None,
+        "line": span.line if placed else None,
+        "column": span.column if placed else None,
+        "end_line": span.end_line if placed else None,
+        "end_column": span.end_column if placed else None,
+        "hint": diagnostic.hint,
+    }
+    if diagnostic.notes:
+        found["notes"] = [
+            {"message": m, "file": s.file, "line": s.line, "column": s.column} for m, s in diagnostic.notes
+        ]
+    return found
+
+
+def from_json(found: JsonObject) -> Diagnostic:
+    """The inverse of `to_json` (for cached reports)."""
+
+    def number(name: str) -> int:
+        value = found.get(name)
+        return value if isinstance(value, int) else 0
+
+    span = Span(
+        str(found["file"] or "<none>"), number("line"), number("column"), number("end_line"), number("end_column")
+    )
+    hint = found["hint"]
+    severity: Severity = "warning" if found["severity"] == "warning" else "error"
+    notes = found.get("notes", [])
+    assert isinstance(notes, list)
+    placed = tuple((str(n["message"]), Span(n["file"], n["line"], n["column"])) for n in notes)
+    return Diagnostic(
+        str(found["code"]), str(found["message"]), span, None if hint is None else str(hint), severity, placed
+    )
+
+
+def excerpt(line: str, span: Span) -> tuple[str, int, int]:
+    """(what to show of a line, cells before the caret, carets): a window of a very long line, tabs as one space."""
+    start = min(max(span.column - 1, 0), len(line))
+    end = span.end_column - 1 if span.end_line == span.line else len(line)
+    end = min(max(end, start + 1), max(len(line), start + 1))
+    left, right = max(0, start - MARGIN), max(start, min(end, start + MARGIN)) + MARGIN
+    if len(line) <= 2 * MARGIN:
+        left, right = 0, len(line)
+    shown = plain(line[left:right]).replace("\t", " ")
+    prefix, suffix = ("..." if left else ""), ("..." if right < len(line) else "")
+    before = display_width(prefix + shown[: start - left])
+    carets = max(1, display_width(shown[start - left : min(end, right) - left]))
+    return prefix + shown + suffix, before, carets
+
+
+def pointed(span: Span, lines: SourceLines, style: str) -> list[Line]:
+    """The source line with carets under the span; nothing if the line cannot be read."""
+    line = lines.line(span)
+    if line is None:
+        return []
+    shown, before, carets = excerpt(line, span)
+    number = str(span.line)
+    return [
+        Line.assemble((f"{number:>5} | ", "blue"), shown),
+        Line.assemble((f"{'':>5} | ", "blue"), " " * before, ("^" * carets, f"bold {style}")),
+    ]
+
+
+def lines_of(diagnostic: Diagnostic, lines: SourceLines) -> list[Line]:
+    """One diagnostic as lines of styled text."""
+    style = "red" if diagnostic.severity == "error" else "yellow"
+    place = f"{diagnostic.span}: " if diagnostic.span.line else _file_only(diagnostic.span)
+    head = Line.assemble(
+        (plain(place), "bold"),
+        (f"{diagnostic.severity} {diagnostic.code}: ", f"bold {style}"),
+        plain(diagnostic.message),
+    )
+    out = [head, *pointed(diagnostic.span, lines, style)]
+    for message, span in diagnostic.notes:
+        out.append(Line(f"  note: {plain(message)}" + (f" ({plain(str(span))})" if span.line else "")))
+        out += pointed(span, lines, "blue")
+    if diagnostic.hint:
+        out.append(Line.assemble(("  hint: ", "bold green"), plain(diagnostic.hint)))
+    return out
+
+
+def _file_only(span: Span) -> str:
+    return f"{span.file}: " if span.file != "<none>" else ""
+
+
+def rendered(diagnostics: Iterable[Diagnostic], given: Mapping[str, str] | None = None) -> Iterator[Line]:
+    """The first `MOST_SHOWN` diagnostics in source order. `given` maps file names to texts that are not on disk."""
+    lines = SourceLines(given)
+    found = sorted(diagnostics, key=lambda d: (d.span.file, d.span.line, d.span.column))
+    for diagnostic in found[:MOST_SHOWN]:
+        yield from lines_of(diagnostic, lines)
+    if len(found) > MOST_SHOWN:
+        yield Line(f"... and {len(found) - MOST_SHOWN:,} more", "bold")
+
+
+def show(out: Printer, diagnostics: Iterable[Diagnostic], given: Mapping[str, str] | None = None) -> None:
+    """Writes the lines of `rendered`."""
+    for line in rendered(diagnostics, given):
+        out.print(line)

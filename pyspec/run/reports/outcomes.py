@@ -1,0 +1,342 @@
+"""The result of a run: what was checked, and what failed.
+
+This is the one place that decides whether a run passes. The exit code, the terminal, JSON, JUnit, SARIF, annotations,
+the job summary, the pytest plugin and `merge` all show a `RunResult`. Nothing here prints or reads a file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from pyspec.run.reports import exits
+
+Json = Mapping[str, Any]
+
+EXCERPT = 100_000  # characters
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """One check: a property, an expectation, a flaw, an error, or a search as a whole."""
+
+    file: str  # where it is declared; empty if it has no place
+    suite: str
+    name: str
+    problem: str = ""  # empty unless it failed
+    story: str = ""  # the counterexample, a hint or a diff
+    code: str = ""  # an error code, a kind of property, or another key of `sarif.RULES`
+    line: int = 1
+    column: int = 1
+    seconds: float = 0.0
+    chart: str = ""  # the counterexample as a Mermaid diagram
+    skipped: str = ""  # why it neither passed nor failed
+    severity: int = exits.FAILED  # the exit code if it failed
+    spec: str = ""  # the file that was checked; `file` may be one of its modules
+    end_line: int = 0
+    end_column: int = 0
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of a run with this check alone."""
+        return self.severity if self.problem else exits.OK
+
+    @property
+    def excerpt(self) -> str:
+        """The story for formats with a size limit: of a long one, its beginning and its end."""
+        if len(self.story) <= EXCERPT:
+            return self.story
+        return f"{self.story[: EXCERPT // 2]}\n[... shortened: see the log ...]\n{self.story[-EXCERPT // 2 :]}"
+
+
+@dataclass(frozen=True)
+class RunResult:
+    """All checks of one command."""
+
+    outcomes: tuple[Outcome, ...]
+
+    @property
+    def failures(self) -> tuple[Outcome, ...]:
+        """The checks that failed or did not finish."""
+        return tuple(one for one in self.outcomes if one.problem)
+
+    @property
+    def exit_code(self) -> int:
+        """That of the worst check."""
+        return exits.worst(one.exit_code for one in self.outcomes)
+
+    @property
+    def ok(self) -> bool:
+        """Whether the run passes."""
+        return not self.failures
+
+    @property
+    def headline(self) -> str:
+        """The result in a few words."""
+        total = len(self.outcomes)
+        if not self.ok:
+            ending = "did not finish" if self.exit_code == exits.BUDGET else "failed"
+            return f"{len(self.failures)} of {total} check{'s' * (total != 1)} {ending}"
+        skipped = sum(bool(one.skipped) for one in self.outcomes)
+        passed = total - skipped
+        return f"{passed} check{'s' * (passed != 1)} passed" + (f", {skipped} skipped" if skipped else "")
+
+    def at_least(self, code: int, suite: str) -> RunResult:
+        """The result with one more failure, if a stored report has a worse exit code than its checks explain."""
+        if exits.worst([self.exit_code, code]) == self.exit_code:
+            return self
+        problem = f"{suite} ended with exit code {code}"
+        return RunResult((*self.outcomes, Outcome("", suite, "exit code", problem, code="run", severity=code)))
+
+    def to_json(self) -> dict[str, Any]:
+        """The fields that `--json` has at its top level."""
+        failures = [
+            {
+                "suite": one.suite,
+                "name": one.name,
+                "rule": one.code,
+                "message": one.problem,
+                "file": one.file or None,
+                "line": one.line if one.file else None,
+                "exit_code": one.exit_code,
+            }
+            for one in self.failures
+        ]
+        return {"ok": self.ok, "failures": failures, "exit_code": self.exit_code}
+
+
+def suite_of(report: Json, part: str = "") -> str:
+    """The name that groups the checks of a report: `raft.ci`, `raft.flaws`."""
+    return f"{report.get('protocol', '')}.{part or report.get('model', '')}".strip(".")
+
+
+def _at(report: Json, suite: str, name: str, place: Json) -> Outcome:
+    """A check that passed, at a place of a report. Shard reports of earlier versions lack most places."""
+    spec = report.get("file") or ""
+    line, column = place.get("line") or 1, place.get("column") or 1
+    end_line, end_column = place.get("end_line") or 0, place.get("end_column") or 0
+    file = place.get("file") or spec
+    return Outcome(file, suite, name, line=line, column=column, end_line=end_line, end_column=end_column, spec=spec)
+
+
+def _with_trace(outcome: Outcome, trace: Json | None) -> Outcome:
+    story = "\n".join(filter(None, (outcome.story, (trace or {}).get("text"))))
+    return replace(outcome, story=story, chart=(trace or {}).get("mermaid", ""))
+
+
+def _of_diagnostic(report: Json, suite: str, found: Json, severity: int) -> Outcome:
+    hint = f"hint: {found['hint']}" if found.get("hint") else ""
+    at = _at(report, suite, found["code"], found)
+    return replace(at, problem=found["message"], story=hint, code=found["code"], severity=severity)
+
+
+def of_errors(report: Json, suite: str) -> list[Outcome]:
+    """The errors that kept a specification from being checked."""
+    found = tuple(_of_diagnostic(report, suite, one, report["exit_code"]) for one in report["errors"])
+    return list(RunResult(found).at_least(report["exit_code"], suite).outcomes)
+
+
+# ------------------------------------------------------------------------------------------------------ check
+
+
+def of_check(reports: Sequence[Json], flawed: Sequence[Json] = (), *, strict: bool = False) -> list[Outcome]:
+    """The checks of some searches, then those of their flaws."""
+    searched = [one for report in reports for one in of_search(report, strict=strict)]
+    return searched + [one for group in flawed for one in of_flaws(group)]
+
+
+def of_search(report: Json, *, strict: bool = False) -> list[Outcome]:
+    """The checks of the search of one model."""
+    suite = suite_of(report)
+    if report["verdict"] == "error":
+        return of_errors(report, suite)
+    errors = [_of_diagnostic(report, suite, one, exits.FAILED) for one in report["errors"]]
+    found = [_with_trace(one, report.get("error_trace")) for one in errors]
+    found += [_of_property(report, one) for one in report["properties"]]
+    found += [_of_expectation(report, one) for one in report["expectations"]]
+    found += _of_whole_search(report, found)
+    if strict and not _is_unfinished(report):
+        found += _of_strict(report)
+    return [replace(found[0], seconds=report["seconds"]), *found[1:]]
+
+
+def expected_violations(report: Json) -> set[str]:
+    """The properties that the model expects to be violated."""
+    return {e["what"].removeprefix("violated ") for e in report["expectations"] if e["expected"] == "violated"}
+
+
+def unexpected_violations(report: Json) -> list[str]:
+    """The violated properties that fail the run."""
+    expected = expected_violations(report)
+    return [p["name"] for p in report["properties"] if p["verdict"] == "violated" and p["name"] not in expected]
+
+
+def never_fired(report: Json) -> list[str]:
+    """Actions without a single step in a search that went all the way."""
+    if report["verdict"] != "holds" or report["stopped_by"] or report.get("partial"):
+        return []
+    return [a["name"] for a in report["actions"] if not a["fired"]]
+
+
+def label(report: Json, code: int) -> str:
+    """One word for a search that has this exit code. It is `holds` only if the search passes."""
+    if report["verdict"] == "error" or code == exits.OK:
+        return str(report["verdict"])
+    if code == exits.BUDGET:
+        return "unknown" if report["verdict"] == "unknown" else "incomplete"
+    return "violated" if unexpected_violations(report) else "failed"
+
+
+def _is_unfinished(report: Json) -> bool:
+    return bool(report["stopped_by"]) or report["verdict"] in ("incomplete", "unknown")
+
+
+def _of_property(report: Json, found: Json) -> Outcome:
+    passed = replace(_at(report, suite_of(report), found["name"], found), code=found["kind"])
+    verdict = found["verdict"]
+    if verdict == "holds" or (verdict == "violated" and found["name"] in expected_violations(report)):
+        return passed
+    problem = f"{found['kind']} {found['name']} is {verdict}"
+    if verdict == "violated":
+        return _with_trace(replace(passed, problem=problem), found["trace"])
+    if _is_unfinished(report):
+        return replace(passed, problem=problem, severity=exits.BUDGET)
+    why = "an error" if report["errors"] else "a violation of another property"
+    return replace(passed, skipped=f"not decided: the search ended at {why}")
+
+
+def _of_expectation(report: Json, found: Json) -> Outcome:
+    what = found["what"] if found["expected"] == "violated" else f"{found['expected']} {found['what']}"
+    problem = "" if found["met"] else f"expected {what}, found {found['found']}"
+    at = _at(report, suite_of(report), f"expect {found['what']}", found)
+    return replace(
+        at, problem=problem, code="expectation", severity=exits.BUDGET if report["stopped_by"] else exits.FAILED
+    )
+
+
+def _of_whole_search(report: Json, found: Sequence[Outcome]) -> list[Outcome]:
+    """The search itself, where no other check shows how it ended."""
+    search = replace(_at(report, suite_of(report), "search", {}), code="search")
+    codes = {one.exit_code for one in found}
+    violated = any(p["verdict"] == "violated" for p in report["properties"])
+    if report["verdict"] == "violated" and not violated and exits.FAILED not in codes:
+        return [replace(search, problem="the search found a violation")]
+    if _is_unfinished(report) and not report["errors"] and exits.BUDGET not in codes:
+        problem = "the search did not finish" + (f": stopped by {report['stopped_by']}" if report["stopped_by"] else "")
+        return [replace(search, problem=problem, code="incomplete", severity=exits.BUDGET)]
+    if not report["properties"] and not report["errors"]:
+        return [replace(search, skipped="there is no property to check")]
+    return []
+
+
+def _of_strict(report: Json) -> Iterator[Outcome]:
+    suite, idle = suite_of(report), never_fired(report)
+    for action in report["actions"]:
+        if action["name"] in idle:
+            at = _at(report, suite, f"action {action['name']}", action)
+            yield replace(at, problem=f"action {action['name']} never fires (--strict)", code="never_fired")
+    for warning in report["warnings"]:
+        message = f"{warning.get('message', 'a warning')} (--strict)"
+        yield _of_diagnostic(report, suite, {**warning, "message": message}, exits.FAILED)
+
+
+def of_snapshot(path: str | None, drift: Sequence[str], *, update: bool) -> list[Outcome]:
+    """The comparison with the snapshot, if there is one."""
+    if path is None:
+        return []
+    problem = f"counts or verdicts differ from the snapshot {path}" if drift and not update else ""
+    return [Outcome(path, "snapshot", path, problem, "\n".join(drift) if problem else "", code="snapshot")]
+
+
+# --------------------------------------------------------------------------------------------- other commands
+
+
+def of_simulation(report: Json) -> list[Outcome]:
+    """The checks of random walks. A property that they leave undecided is no failure, unless a budget ran out."""
+    undecided = () if report["stopped_by"] else (exits.BUDGET,)
+    return [
+        replace(one, problem="", skipped="no violation in the random walks") if one.exit_code in undecided else one
+        for one in of_search(report)
+    ]
+
+
+def of_flaws(group: Json) -> list[Outcome]:
+    """The checks of the flaws of one specification."""
+    suite = suite_of(group, "flaws")
+    if group.get("verdict") == "error":
+        return of_errors(group, suite)
+    return [_of_flaw(group, suite, one) for one in group["flaws"]]
+
+
+def _of_flaw(group: Json, suite: str, found: Json) -> Outcome:
+    passed = replace(_at(group, suite, found["name"], found), code="flaw", seconds=found["seconds"])
+    if found["verdict"] == "caught":
+        return passed
+    problem = f"flaw {found['name']} should violate {', '.join(found['violates'])}: {found['verdict']}"
+    severity = exits.BUDGET if found["verdict"] == "incomplete" else exits.FAILED
+    return replace(passed, problem=problem, story=flaw_note(found), severity=severity)
+
+
+def flaw_note(found: Json) -> str:
+    """How a flaw was caught, or why it was not."""
+    names = ", ".join(found["violates"])
+    if found["verdict"] == "caught":
+        return f"violates {names}" + (
+            "" if found["steps"] is None else f" in {found['steps']:,} step{'s' * (found['steps'] != 1)}"
+        )
+    if found["verdict"] == "error":
+        return f"{found['errors'][0]['code']} {found['errors'][0]['message']}"
+    if found["verdict"] == "not clean" and found["errors"]:
+        return f"without the flaw, too: {found['errors'][0]['code']} {found['errors'][0]['message']}"
+    if found["verdict"] == "not clean":
+        return f"{', '.join(found['clean']['violated'])}: violated without the flaw, too"
+    if found["verdict"] == "missed" and found["changes_nothing"]:
+        return f"does not violate {names}: it changes nothing, as many states as without it"
+    return f"does not violate {names}" if found["verdict"] == "missed" else "a budget ran out"
+
+
+def of_proof(report: Json) -> list[Outcome]:
+    """The checks of a report of `prove`. With `--suggest` and `--explain` it has only an exit code."""
+    suite = suite_of(report, "proof")
+    if report.get("verdict") == "error":
+        return of_errors(report, suite)
+    found = [_of_claim(report, suite, one) for one in report.get("properties", ())]
+    if report.get("verdict") == "undecided" and report.get("satisfiable", True) is None:
+        problem = "it is not known whether the assumptions and the initial condition can be satisfied"
+        found.append(Outcome("", suite, "assumptions", problem, code="proof", severity=exits.BUDGET))
+    whole = RunResult(tuple(found)).at_least(report["exit_code"], suite)
+    return [replace(one, file=one.file or report["file"], spec=report["file"]) for one in whole.outcomes]
+
+
+def _of_claim(report: Json, suite: str, found: Json) -> Outcome:
+    error = found.get("error")
+    passed = replace(_at(report, suite, found["name"], error or found), code="proof")
+    if found["verdict"] == "proved":
+        return passed
+    severity = exits.FAILED if found["verdict"] in ("false", "not inductive") else exits.BUDGET
+    problem = f"{found['kind']} {found['name']} is not proved: {found['verdict']}"
+    problem += f" ({error['code']} {error['message']})" if error else ""
+    return _with_trace(replace(passed, problem=problem, severity=severity), found["trace"])
+
+
+def of_mutants(spec: str, score: float | None, threshold: float, survivors: Sequence[str]) -> list[Outcome]:
+    """The mutation score against its threshold. Without a score, only a threshold of 0 is met."""
+    passed = Outcome(spec, "mutants", "score", code="mutation", spec=spec)
+    if (score or 0.0) >= threshold:
+        return [passed]
+    found = "without a score" if score is None else f"with a score of {score} %"
+    return [replace(passed, problem=f"{found}, --threshold {threshold:g} is not met", story="\n".join(survivors))]
+
+
+def of_log(spec: str, name: str, verdict: str, code: int) -> Outcome:
+    """The validation of one trace, which has this exit code."""
+    problem = f"{name or 'the trace'}: {verdict}" if code else ""
+    return Outcome("", "traces", name, problem, code="trace", severity=code, spec=spec)
+
+
+def of_campaign(report: Json, code: int) -> list[Outcome]:
+    """One shard of `refine campaign`, which ended with this exit code."""
+    name = f"seed {report['seed']}"
+    problem = f"the campaign with {name} failed" if code else ""
+    return [Outcome("", "campaign", name, problem, report["text"] if code else "", "campaign", severity=code)]

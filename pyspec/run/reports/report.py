@@ -1,0 +1,161 @@
+"""Reports: the result of a search as plain data. `--json` prints it, and the text is made from it.
+
+A report can be cached, and shown later without loading the specification or an engine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, Any
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.expectation import Expectation
+from pyspec.base.source import Span
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.outcomes import RunResult, of_search
+from pyspec.run.reports.outcomes import never_fired as never_fired
+
+if TYPE_CHECKING:  # a cached report is shown without loading any of these
+    from pyspec.lang.core import Expect
+    from pyspec.model.traces.result import CheckResult, PropertyResult
+    from pyspec.model.traces.trace import Trace
+
+Report = dict[str, Any]
+
+
+def place(span: Span) -> Report:
+    """Where something is declared; that may be in a module."""
+    return {
+        "file": span.file if span.line else None,
+        "line": span.line,
+        "column": span.column,
+        "end_line": span.end_line,
+        "end_column": span.end_column,
+    }
+
+
+def of_trace(trace: Trace | None) -> Report | None:
+    """A trace as JSON, with the text a person reads under "text"."""
+    if trace is None:
+        return None
+    chart = trace.to_mermaid() if trace.instance is not None else ""
+    return {"length": len(trace.steps) - 1, **trace.to_json(), "text": trace.text(), "mermaid": chart}
+
+
+def of_property(result: PropertyResult) -> Report:
+    """One property's verdict."""
+    return {
+        "name": result.name,
+        "kind": result.kind,
+        "verdict": result.verdict,
+        "evidence": result.evidence,
+        **place(result.span),
+        "trace": of_trace(result.trace),
+    }
+
+
+def of_result(result: CheckResult, file: str) -> Report:
+    """Everything a search found, as plain data. "told" names what is violated, what matters most first."""
+    from pyspec.check.growth import bounded
+    from pyspec.model.traces.result import by_weight
+
+    return {
+        "file": file,
+        "protocol": result.protocol,
+        "model": result.model,
+        "engine": result.engine,
+        "verdict": result.verdict,
+        "distinct": result.distinct,
+        "generated": result.generated,
+        "depth": result.depth,
+        "seconds": round(result.seconds, 3),
+        "compile_seconds": round(result.compile_seconds, 3),
+        "properties": [of_property(p) for p in result.properties],
+        "actions": [{"name": a.name, "fired": a.fired, **place(a.span)} for a in result.actions],
+        "told": [p.name for p in by_weight(result.properties) if p.verdict == "violated" and p.trace],
+        "warnings": [diagnostics.to_json(w) for w in result.warnings],
+        "errors": [diagnostics.to_json(bounded(result.error, result.error_trace))] if result.error else [],
+        "error_trace": of_trace(result.error_trace),
+        "stopped_by": result.stopped_by,
+        "limited": result.limited,
+        "viewed": result.viewed,
+        "partial": result.partial,
+        "beyond": result.beyond,
+        "symmetry": list(result.symmetry),
+        "collision_probability": result.collision_probability,
+        "threads": result.threads,
+        "peak_bytes": result.peak_bytes,
+        "cached": False,
+        "flaws": list(result.flaws),
+        "expectations": [],
+    }
+
+
+def of_errors(found: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> Report:
+    """The report of a run that could not be carried out: its errors."""
+    errors = [diagnostics.to_json(d) for d in found]
+    shown = errors[:MOST_ERRORS]
+    report = {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
+    return {**report, **RunResult(tuple(of_search(report))).to_json()}
+
+
+def of_spec_error(wrong: SpecError, file: str) -> Report:
+    """The report of a search that raised an error. A full disk is a budget that ran out."""
+    full_disk = {d.code for d in wrong.diagnostics} == {"E0907"}
+    return of_errors(wrong.diagnostics, file, exits.BUDGET if full_disk else exits.WRONG)
+
+
+MOST_ERRORS = 200  # errors listed in one report
+
+
+def violated_runs(report: Report) -> list[Report]:
+    """The violated properties that have a trace, the most important first."""
+    found = [p for p in report["properties"] if p["verdict"] == "violated" and p["trace"]]
+    order = {name: number for number, name in enumerate(report["told"])}
+    return sorted(found, key=lambda p: order.get(p["name"], len(order)))
+
+
+def is_complete(report: Report) -> bool:
+    """Whether another run with other budgets would say the same."""
+    return report["verdict"] in ("holds", "violated") and not report["stopped_by"]
+
+
+COUNTED = {"states": "distinct", "symmetric states": "distinct", "generated": "generated", "depth": "depth"}
+
+
+def needs_symmetry(expect: Expect) -> bool | None:
+    """Whether an expectation is about a search with symmetry (True), without (False), or any (None)."""
+    return {"states": False, "generated": False, "symmetric states": True}.get(expect.kind)
+
+
+def expectations(expects: Sequence[Expect], report: Report, *, symmetric: bool | None) -> list[Report]:
+    """What the model expected of a search, what was found, and whether they agree.
+
+    Counts of a search that ended early, at a violation, are compared too: they do not depend on threads. Expectations
+    about the other symmetry setting are left out; None: there is no symmetry, so both settings are the same.
+    """
+    out = []
+    for expect in expects:
+        if expect.kind == "violated":
+            found = next((p["verdict"] for p in report["properties"] if p["name"] == expect.name), "unknown")
+            out.append(of_expectation(expect, f"violated {expect.name}", "violated", found, met=found == "violated"))
+        elif (symmetric is None or needs_symmetry(expect) in (None, symmetric)) and expect.kind in COUNTED:
+            number = report[COUNTED[expect.kind]]
+            met = number == expect.number and not report["stopped_by"]
+            out.append(of_expectation(expect, expect.kind, expect.number, number, met=met))
+    return out
+
+
+def of_expectation(expect: Expect, what: str, expected: int | str, found: int | str, *, met: bool) -> Report:
+    """One `expect` of a model, compared with a search."""
+    return {"what": what, "expected": expected, "found": found, "met": met, **place(expect.span)}
+
+
+def expectations_in(report: Report) -> tuple[Expectation, ...]:
+    """The expectations of a search's report, typed."""
+    return tuple(Expectation(e["what"], e["expected"], e["found"], e["met"]) for e in report["expectations"])
+
+
+def exit_code(report: Report, *, strict: bool = False) -> int:
+    """The exit code of one search. A violation that the model expects is no failure."""
+    return RunResult(tuple(of_search(report, strict=strict))).exit_code

@@ -1,0 +1,239 @@
+"""The text of a search: its counts, the verdict of each property, counterexamples and warnings."""
+
+from __future__ import annotations
+
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.outcomes import RunResult, unexpected_violations
+from pyspec.run.reports.paths import shown
+from pyspec.run.reports.report import Report, exit_code, never_fired, violated_runs
+from pyspec.run.reports.text import Line, Printer, count, duration, plain, plural, size
+
+STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
+KIND_WORDS = {
+    "deadlock_free": "deadlock",
+    "always_eventually": "always eventually",
+    "eventually_always": "eventually always",
+    "eventually_always_steps": "eventually always",
+    "leads_to": "leads to",
+}
+STOPS = {
+    "time": "the time budget (--max-seconds) ran out",
+    "states": "the state budget (--max-states) ran out",
+    "memory": "the memory budget (--memory) ran out",
+    "interrupt": "it was interrupted",
+    "disk": "the disk is full",
+}
+
+
+def heading(report: Report) -> Line:
+    """Protocol, model, flaws."""
+    text = Line.assemble((plain(report["protocol"]), "bold"), f", model {plain(report['model'])}")
+    if report.get("constants"):
+        text = Line.assemble(text, f" ({plain(report['constants'])})")
+    if report["flaws"]:
+        text = Line.assemble(text, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
+    return text
+
+
+def numbers(report: Report) -> str:
+    """Counts, time, engine, reductions, in one or two sentences."""
+    seconds, compiling = report["seconds"], report["compile_seconds"]
+    text = f"{plural(report['distinct'], 'state')}, {count(report['generated'])} generated, depth {report['depth']}"
+    text += f" in {duration(seconds)}"
+    if compiling >= 0.005:
+        text += f" ({duration(compiling)} of it compiling)"
+    engine = {"native": "native engine", "python": "Python search"}[report["engine"]]
+    text += f"; {engine}"
+    if report["threads"] > 1:
+        text += f", {report['threads']} threads"
+    if seconds - compiling >= 1:
+        text += f", {count(report['generated'] / (seconds - compiling))} generated/s"
+    if report["peak_bytes"] >= 50_000_000:
+        text += f", {size(report['peak_bytes'])}"
+    return text
+
+
+def reductions(report: Report) -> list[str]:
+    """Notes on the reductions that were used, and on how reliable the answer is."""
+    out = []
+    if report["symmetry"]:
+        out.append(
+            f"states that differ by a permutation of {', '.join(report['symmetry'])} count once (--no-symmetry: each)"
+        )
+    if report["limited"]:
+        out.append("states beyond the model's limit were checked but not expanded")
+    if report.get("viewed"):
+        from pyspec.check.graph import LIVENESS
+
+        out.append("states with the same view count as one: behaviours may be missed")
+        if any(p["kind"] in LIVENESS for p in report["properties"]):
+            out.append("liveness was decided on all states, without the view")
+    if report.get("beyond"):
+        out.append(f"the search went on, up to {plural(report['beyond'], 'state')}, for what matters more")
+    if report["collision_probability"] > 1e-9:
+        out.append(f"chance that two states were taken for one: {report['collision_probability']:.1e}")
+    return out
+
+
+def property_line(found: Report, width: int, spec: str | None = None) -> Line:
+    """One property: its name, verdict and evidence; if it is violated and not declared in `spec`, its place."""
+    verdict, evidence = found["verdict"], found["evidence"]
+    kind = KIND_WORDS.get(found["kind"], found["kind"])
+    name = found["name"] if found["kind"] != "deadlock_free" else "deadlock free"
+    label = name if kind == "deadlock" else f"{kind} {name}"
+    if found["kind"] == "reachable":
+        word = {"holds": "reached", "violated": "NEVER REACHED"}.get(verdict, str(verdict))
+        steps = found["trace"]["length"] if found["trace"] and "length" in found["trace"] else None
+        detail = f"in {plural(steps, 'step')}" if steps is not None and verdict == "holds" else evidence
+    else:
+        word = str(verdict).upper() if verdict == "violated" else str(verdict)
+        detail = evidence if verdict != "violated" else ""
+    text = Line.assemble("  ", f"{plain(label):<{width}}  ", (word, f"bold {STYLES.get(verdict, 'yellow')}"))
+    if detail and detail != verdict:
+        text = Line.assemble(text, f" ({detail})")
+    if verdict == "violated" and spec:
+        text = Line.assemble(text, _if_imported(found, spec))
+    return text
+
+
+def _if_imported(found: Report, spec: str) -> str:
+    """The place of a property or an action, if that is not in the file that was checked."""
+    file = shown(found.get("file") or spec)
+    return f" at {plain(file)}:{found['line']}" if file != shown(spec) else ""
+
+
+def label_width(report: Report) -> int:
+    """The width of the longest property label, within reason."""
+    labels = [f"{KIND_WORDS.get(p['kind'], p['kind'])} {p['name']}" for p in report["properties"]]
+    return min(60, max(map(len, labels), default=0))
+
+
+def traces(out: Printer, report: Report) -> None:
+    """Writes the counterexamples and the trace to an evaluation error.
+
+    Unless all properties were asked for, only the first counterexample is shown in full.
+    """
+    runs = violated_runs(report)
+    whole = runs if report.get("each") else runs[:1]
+    for found in whole:
+        out.print()
+        out.print(Line(f"Counterexample to {plain(found['name'])}", "bold"))
+        out.print(Line(found["trace"]["text"].rstrip("\n")))
+    if len(whole) < len(runs):
+        out.print()
+    for found in runs[len(whole) :]:
+        steps = f"after {plural(found['trace']['length'], 'step')}" if found["trace"]["length"] >= 0 else "in one case"
+        out.print(f"{plain(found['name'])} is violated, too, {steps}: --property {plain(found['name'])} shows it")
+    if report["errors"]:
+        out.print()
+        diagnostics.show(out, [diagnostics.from_json(e) for e in report["errors"]])
+        if report["error_trace"]:
+            out.print(Line("The run that leads to it", "bold"))
+            out.print(Line(report["error_trace"]["text"].rstrip("\n")))
+
+
+def oddities(out: Printer, report: Report) -> None:
+    """Writes the warnings, and the actions that never fire."""
+    names = never_fired(report)
+    if names:
+        placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
+        out.print(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed)))
+    if report["warnings"]:
+        out.print()
+        diagnostics.show(out, [diagnostics.from_json(w) for w in report["warnings"]])
+
+
+def expectation_lines(report: Report) -> list[Line]:
+    """What the model's `expect` lines say, met or not."""
+    out = []
+    for found in report["expectations"]:
+        numeric = isinstance(found["expected"], int)
+        expected = f"{count(found['expected'])} {found['what']}" if numeric else found["what"]
+        if found["met"]:
+            out.append(Line.assemble("  ", f"expect {expected}", ("  as expected", "green")))
+        else:
+            actual = count(found["found"]) if isinstance(found["found"], int) else str(found["found"])
+            out.append(Line.assemble("  ", f"expect {expected}", (f"  NOT MET: found {actual}", "bold red")))
+    return out
+
+
+def conclusion(report: Report, *, strict: bool) -> Line:
+    """The last line: the verdict in a sentence."""
+    code = exit_code(report, strict=strict)
+    cached = " (cached)" if report["cached"] else ""
+    violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
+    if report["errors"] and report["verdict"] == "unknown":
+        return Line(f"failed: a flaw changes nothing{cached}", "bold red")
+    if report["errors"]:
+        return Line(f"error: the specification fails while it runs{cached}", "bold red")
+    if code == exits.BUDGET and "runs" in report and not report["stopped_by"]:
+        return Line(f"no violation in {plural(report['runs'], 'random run')} (seed {report['seed']}); no proof", "bold")
+    if code == exits.BUDGET and report["verdict"] == "unknown" and not report["stopped_by"]:
+        return Line(f"sampled: no violation in {plural(report['distinct'], 'state')}; no proof", "bold")
+    if code == exits.BUDGET:
+        why = STOPS.get(str(report["stopped_by"]), "the search did not finish")
+        return Line(f"incomplete: {why}; what is said above is about the states seen so far{cached}", "bold yellow")
+    if code == exits.FAILED and (unexpected := unexpected_violations(report)):
+        return Line(f"violated: {', '.join(map(plain, unexpected))}{cached}", "bold red")
+    if code == exits.FAILED:
+        why = "an expectation is not met" if exit_code(report) else f"strict: {_strict_reason(report)}"
+        return Line(f"failed: {why}{cached}", "bold red")
+    if violated:
+        open_ones = ", ".join(plain(p["name"]) for p in report["properties"] if p["verdict"] == "incomplete")
+        rest = f"; not decided: {open_ones}" if open_ones else ""
+        return Line(f"as expected, violated: {', '.join(map(plain, violated))}{rest}{cached}", "bold green")
+    bounds = [name for name, given in (("limit", report["limited"]), ("view", report.get("viewed"))) if given]
+    scope = f" within the {' and the '.join(bounds)}" if bounds else ""
+    what = f"all {plural(report['distinct'], 'state')}" if report["distinct"] != 1 else "the only state"
+    if report.get("partial"):
+        found = ", ".join(map(plain, report.get("asked", ()))) or "every property"
+        seen = plural(report["distinct"], "state")
+        return Line(f"holds: {found}, decided in the first {seen}; the search ended there{cached}", "bold green")
+    if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
+        scope += " after its reduction"
+    if not report["properties"]:
+        return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
+    which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
+    return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
+
+
+def _samples(report: Report) -> str:
+    """The laws that have too many cases to try all."""
+    names = [plain(p["name"]) for p in report["properties"] if p["evidence"].startswith("sampled")]
+    return f"; tried on samples: {', '.join(names)}" if names else ""
+
+
+def _strict_reason(report: Report) -> str:
+    return "an action never fires" if never_fired(report) else "there are warnings"
+
+
+def list_failures(out: Printer, result: RunResult) -> None:
+    """Writes each failure of a run with its location, then their number."""
+    if result.ok:
+        return
+    out.print()
+    for one in result.failures[: diagnostics.MOST_SHOWN]:
+        place = f"{shown(one.file)}:{one.line}: " if one.file else ""
+        out.print(Line(plain(f"{place}{one.suite}: {one.problem}")))
+    if len(result.failures) > diagnostics.MOST_SHOWN:
+        out.print(f"... and {len(result.failures) - diagnostics.MOST_SHOWN:,} more")
+    out.print(Line(result.headline, "bold yellow" if result.exit_code == exits.BUDGET else "bold red"))
+
+
+def tell(out: Printer, report: Report, *, strict: bool = False) -> None:
+    """Writes the whole report."""
+    out.print(heading(report))
+    out.print(f"  {numbers(report)}")
+    for note in [*reductions(report), *report.get("notes", [])]:
+        out.print(Line(f"  {note}", "dim"))
+    width = label_width(report)
+    for found in report["properties"]:
+        out.print(property_line(found, width, report["file"]))
+    for line in expectation_lines(report):
+        out.print(line)
+    oddities(out, report)
+    traces(out, report)
+    for known in report.get("known_mistakes", ()):
+        out.print(Line(f"{plain(known['property'])} allows this run with a known mistake (a hint, not a proof):"))
+        out.print(Line(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))
+    out.print(conclusion(report, strict=strict))

@@ -1,0 +1,139 @@
+"""The text of a run over several searches: one line for each specification, and the closing tables."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from pyspec.run.reports import diagnostics, exits, outcomes, story, table
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.report import Report, exit_code, never_fired
+from pyspec.run.reports.text import Line, Printer, Transcript, count, duration, plain, plural
+
+COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
+
+
+def show_table(
+    out: Printer, reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool
+) -> None:
+    """Writes the failures and the closing table, unless there is only one search."""
+    if not reports:
+        out.print("no specification to check")
+    elif len(reports) > 1 or flawed:
+        story.list_failures(out, result)
+        out.print()
+        table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
+
+
+def in_short(reports: Sequence[Report], group: Report | None, strict: bool) -> Line | None:
+    """One line for a specification that passes without warnings; None for any other."""
+    codes = [*(exit_code(report, strict=strict) for report in reports), group["exit_code"] if group else exits.OK]
+    if any(codes) or any(report["warnings"] or never_fired(report) for report in reports):
+        return None
+    models = f" in {len(reports)} models" if len(reports) > 1 else ""
+    flaws = f", {plural(len(group['flaws']), 'flaw')} caught" if group and group["flaws"] else ""
+    states = plural(sum(report["distinct"] for report in reports), "state")
+    return Line(f"{plain(reports[0]['protocol'])}: {states}{models}{flaws}")
+
+
+def tell_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence[Report], *, update: bool) -> None:
+    """Writes the differences from the snapshot, and what could not be compared."""
+    from pyspec.run.reports.snapshot import left_out
+
+    early = left_out(reports)
+    if early:
+        names = ", ".join(map(plain, early))
+        out.print(Line(f"snapshot {plain(path)}: the search ended too early to compare {names}", "yellow"))
+    if not drift:
+        if len(early) < len(reports):
+            out.print(Line(f"snapshot {plain(path)}: no difference", "green"))
+        return
+    styles = {"+": "green", "-": "red"}
+    for line in drift:
+        out.print(Line(plain(line), styles.get(line[:1], "")))
+    said = "written" if update else "differs (--update-snapshot writes it, if this is meant)"
+    out.print(Line(f"snapshot {plain(path)}: {said}", "bold" if update else "bold red"))
+
+
+def tell(out: Transcript, report: Report, strict: bool) -> None:
+    """Writes one report: the errors of an invalid specification, or the result of its search."""
+    if report["verdict"] == "error":
+        for line in diagnostics.rendered(report["diagnostics"]):
+            out.error(line)
+    else:
+        story.tell(out, report, strict=strict)
+
+
+def summary_rows(reports: Sequence[Report], flawed: Sequence[Report], strict: bool) -> list[table.Row]:
+    """The closing table: a line for each specification, and below it one for each of its flaws."""
+    rows: list[table.Row] = []
+    for number, report in enumerate(reports):
+        rows.append(summary_row(report, strict))
+        last_model = [other["file"] for other in reports[number : number + 2]] != [report["file"]] * 2
+        for group in flawed:
+            if last_model and group["file"] == report["file"]:
+                below = flaw_rows(group)
+                caught = sum(row.cells[2] == "caught" for row in below)
+                if len(reports) > 1 and caught:  # only what asks for attention
+                    below = [row for row in below if row.cells[2] != "caught"]
+                    *cells, last = rows[-1].cells
+                    text = "  ".join(filter(None, (f"{plural(caught, 'flaw')} caught", last)))
+                    rows[-1] = replace(rows[-1], cells=(*cells, text))
+                rows += below
+    return rows
+
+
+def summary_row(report: Report, strict: bool) -> table.Row:
+    """One specification in the closing table."""
+    if report["verdict"] == "error":
+        number = len(report["errors"])
+        what = "1 error" if number == 1 else f"{number} errors"
+        return table.Row((report["protocol"], "", "error", "", "", "", what), "bold red")
+    code = exit_code(report, strict=strict)
+    violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
+    note = "--strict" if code != exit_code(report) else ", ".join(violated)
+    unmet = [e for e in report["expectations"] if not e["met"]]
+    if unmet and not report["stopped_by"]:
+        note = "; ".join(f"expected {e['what']} {e['expected']}, found {e['found']}" for e in unmet)
+    if report["errors"]:
+        note = f"{report['errors'][0]['code']} {report['errors'][0]['message']}"
+    result = outcomes.label(report, code)
+    style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(code, "bold red")
+    cells = (report["protocol"], report["model"], result, count(report["distinct"]), str(report["depth"]))
+    notes = [
+        note,
+        f"stopped by {report['stopped_by']}" if report["stopped_by"] else "",
+        "(cached)" if report["cached"] else "",
+    ]
+    return table.Row((*cells, duration(report["seconds"]), "  ".join(n for n in notes if n)), style)
+
+
+def flaw_rows(group: Report, *, alone: bool = False) -> list[table.Row]:
+    """The table rows for the flaws of one specification; `alone` if it has no row of its own above them."""
+    rows = []
+    if group.get("verdict") == "error":
+        return [table.Row((group["protocol"], "", "error", "", "", "", group["errors"][0]["message"]), "bold red")]
+    for found in group["flaws"]:
+        style = {"caught": "green", "incomplete": "yellow"}.get(found["verdict"], "bold red")
+        steps = "" if found["steps"] is None else str(found["steps"])
+        name = f"{group['protocol']}: {found['name']}" if alone else f"flaw {found['name']}"
+        cells = (name, found["model"], found["verdict"], count(found["distinct"]), steps, duration(found["seconds"]))
+        rows.append(table.Row((*cells, outcomes.flaw_note(found)), style, indent=not alone))
+    return rows
+
+
+def show_flaws(out: Printer, groups: Sequence[Report], trace: bool = False) -> None:
+    """One table of the flaws of all specifications."""
+    if trace:
+        for found in (f for g in groups for f in g["flaws"] if f["trace"]):
+            out.print(Line(f"{found['name']}: counterexample to {', '.join(found['violates'])}", "bold"))
+            out.print(found["trace"]["text"])
+    result = RunResult(tuple(outcomes.of_check((), groups)))
+    if not result.ok:
+        story.list_failures(out, result)
+        out.print()
+    rows = [row for g in groups for row in flaw_rows(g, alone=True)]
+    if rows:
+        table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
+    else:
+        out.print("no flaw is declared")

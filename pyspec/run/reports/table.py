@@ -1,0 +1,42 @@
+"""The table at the end of a run over several specifications or flaws."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from pyspec.run.reports.text import Line, Printer, display_width, plain
+
+
+@dataclass(frozen=True)
+class Row:
+    """One line: the texts of its cells, and whether it is good, bad or open (decides the colour of the third cell)."""
+
+    cells: tuple[str, ...]
+    style: str = ""
+    indent: bool = False
+
+
+COLUMNS = ("protocol", "model", "result", "states", "depth", "time")
+RIGHT = {"states", "depth", "steps", "time"}
+
+
+def show(out: Printer, rows: Sequence[Row], columns: Sequence[str] = COLUMNS, styled: int = 2) -> None:
+    """Prints rows under their headings; columns as wide as their widest cell."""
+    table = [tuple(plain(("  " if r.indent and i == 0 else "") + c) for i, c in enumerate(r.cells)) for r in rows]
+    widths = [max(display_width(line[i]) for line in [tuple(columns), *table]) for i in range(len(columns))]
+
+    def line(cells: Sequence[str], styles: Sequence[str]) -> Line:
+        pieces: list[str | tuple[str, str]] = []
+        for i, (cell, width, style) in enumerate(zip(cells, widths, styles, strict=True)):
+            pad = " " * (width - display_width(cell))
+            pieces.append("  " if i else "")
+            pieces += [pad, (cell, style)] if columns[i] in RIGHT else [(cell, style), pad]
+        while pieces and not Line.assemble(pieces[-1]).strip():
+            pieces.pop()
+        return Line.assemble(*pieces)
+
+    out.print(line(columns, ["bold"] * len(columns)))
+    out.print(Line("-" * (sum(widths) + 2 * (len(widths) - 1)), "dim"))
+    for row, cells in zip(rows, table, strict=True):
+        out.print(line(cells, [row.style if i == styled else "" for i in range(len(columns))]))

@@ -1,0 +1,1 @@
+"""Model checking of specification files: discovery, the verdict cache, the choice of engine, expectations."""

@@ -1,0 +1,31 @@
+"""Applies the rules of `pyspec check` to a search that `pyspec.load(...).check()` has made."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from typing import Any
+
+from pyspec.check.options import SearchOptions
+from pyspec.lang import core
+from pyspec.model.traces.result import Assessment, CheckResult
+from pyspec.run.reports import exits
+from pyspec.run.reports.report import exit_code, expectations, expectations_in, of_result
+from pyspec.run.search import runner
+
+
+def assess(
+    spec: core.Spec, loaded: Mapping[str, Any], result: CheckResult, engine: str, options: Mapping[str, Any]
+) -> Assessment:
+    """Whether the command passes this search. `loaded` has the fields of a request that choose the instance."""
+    # Further searches must not use the folder in which the first one is saved.
+    names = {one.name for one in fields(SearchOptions)} - {"checkpoint", "resume", "progress"}
+    asked = {name: value for name, value in options.items() if name in names}
+    request = replace(runner.Request(**loaded), engine=engine, use_cache=False, **asked)
+    if result.stopped_by:
+        report = of_result(result, request.path)
+        expects = runner.prepared(request, spec)[2]
+        report["expectations"] = expectations(expects, report, symmetric=True if result.symmetry else None)
+    else:
+        report = runner.without_idle_flaws(request, runner.search(request, spec, None, done=result), spec)
+    return Assessment(exit_code(report) == exits.OK, expectations_in(report))

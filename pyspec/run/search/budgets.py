@@ -1,0 +1,77 @@
+"""Time budgets for single properties: each such property gets its own search, and the others share one."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.run.reports.progress import ProgressLine
+from pyspec.run.reports.report import Report
+from pyspec.run.search.runner import Request, load, run
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+
+
+def run_within(request: Request, budgets: Mapping[str, float], progress: ProgressLine | None) -> Report:
+    """The report of a request in which some properties have their own limit in seconds.
+
+    A property that runs out of time is incomplete, and so is the report; the other verdicts stand. If every property
+    has a budget, the states are counted within the largest one.
+    """
+    spec = load(request.path)
+    named = request.only
+    asked = [p for p in spec.properties if p.kind not in NOT_SEARCHED and (named is None or p.name in named)]
+    apart = tuple(p.name for p in asked if p.name in budgets)
+    if not apart:
+        return run(request, progress, spec)
+    shared = replace(request, without=apart)
+    if len(apart) == len(asked):
+        report = _counts(shared, max(budgets[name] for name in apart), progress, spec)
+    else:
+        report = run(shared, progress, spec)
+    for name in apart:
+        part = run(replace(request, only=(name,), max_seconds=budgets[name]), progress, spec)
+        report = _with_part(report, part, name)
+    return {**report, "properties": _in_order(report, spec)}
+
+
+def _counts(request: Request, seconds: float, progress: ProgressLine | None, spec: core.Spec) -> Report:
+    """The search that only counts states. A timeout matters only if the model pins counts."""
+    limit = min(seconds, request.max_seconds or seconds)
+    report = run(replace(request, max_seconds=limit), progress, spec)
+    if report["stopped_by"] != "time" or report["expectations"]:
+        return report
+    return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
+
+
+NOT_SEARCHED = frozenset({"assume", "hint", "terminal"})
+
+
+def _with_part(report: Report, part: Report, name: str) -> Report:
+    found = [
+        {**p, "seconds": part["seconds"], "stopped_by": part["stopped_by"]}
+        for p in part["properties"]
+        if p["name"] == name
+    ]
+    note = f"{name}: searched apart, {part['seconds']:.2f} s, {part['distinct']:,} states"
+    return {
+        **report,
+        "properties": [*report["properties"], *found],
+        "told": [*report["told"], *part["told"]],
+        "verdict": min(report["verdict"], part["verdict"], key=_WORST.index),
+        "stopped_by": report["stopped_by"] or part["stopped_by"],
+        "errors": report["errors"] or part["errors"],
+        "error_trace": report["error_trace"] or part["error_trace"],
+        "cached": report["cached"] and part["cached"],
+        "notes": [*report["notes"], note],
+    }
+
+
+_WORST = ("violated", "incomplete", "unknown", "holds")
+
+
+def _in_order(report: Report, spec: core.Spec) -> list[Report]:
+    order = {p.name: number for number, p in enumerate(spec.properties)}
+    return sorted(report["properties"], key=lambda p: order.get(p["name"], len(order)))

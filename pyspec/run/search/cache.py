@@ -1,0 +1,93 @@
+"""Verdicts of complete searches, kept by content: an unchanged specification is answered without a search.
+
+A record is found by the fingerprint of the specification with all its imports, the name of its main file, and all else
+that decides the answer (model, overrides, flaws, symmetry, the code of this program). Neither key nor record has a
+path, so another checkout finds it. Threads, budgets and output format do not change a complete answer and are no part
+of the key.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import tempfile
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.program import digest, identity
+from pyspec.run.reports.paths import renamed
+from pyspec.run.search.sources import Sources, resolve
+
+__all__ = ["Key", "digest", "key", "load", "store"]
+
+
+@dataclass(frozen=True)
+class Key:
+    """The name of a cache record, and the sources at the time it was computed."""
+
+    name: str
+    sources: Sources
+
+    def __str__(self) -> str:
+        return self.name
+
+    def placeholders(self) -> dict[str, str]:
+        """What stands for each file in the record. No path has a zero byte."""
+        return {file: f"\0{number}" for number, file in enumerate(self.sources.files)}
+
+
+def key(path: str, request: dict[str, object]) -> Key:
+    """The key of the record for a specification file and a request about it."""
+    sources = resolve(path)
+    text = json.dumps([identity(), Path(path).name, sources.fingerprint, request], sort_keys=True)
+    return Key(_checksum(text), sources)
+
+
+def _checksum(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def _folder() -> Path:
+    return cache_dir() / "verdicts"
+
+
+def load(name: Key) -> dict[str, object] | None:
+    """The report of an earlier run with the paths of this one, or None."""
+    try:
+        record = _folder() / f"{name}.json"
+        checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
+        if checksum == _checksum(text):
+            used(record)
+            return renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
+    except (OSError, RuntimeError, ValueError, AttributeError):
+        pass  # absent, half-deleted or foreign: as if there were none
+    return None
+
+
+def store(name: Key, report: dict[str, object], files: Iterable[str]) -> None:
+    """Stores a report that was made from these files, if they are among the sources of the key and are unchanged.
+
+    If the cache cannot be written, nothing is stored and no error is raised.
+    """
+    main = name.sources.files[0]
+    covered = set(map(Path, files)) <= set(map(Path, name.sources.files))
+    if not covered or not os.path.isfile(main) or resolve(main) != name.sources:
+        return
+    marks = name.placeholders()
+    marks.setdefault(str(Path(main)), marks[main])  # places in the text name `./a.pspec` as `a.pspec`
+    temporary = None
+    try:
+        folder = _folder()
+        folder.mkdir(parents=True, exist_ok=True)
+        handle, temporary = tempfile.mkstemp(dir=folder, suffix=".part")
+        with os.fdopen(handle, "w", encoding="utf-8") as stream:
+            text = json.dumps(renamed(report, marks))
+            stream.write(f"{_checksum(text)}\n{text}")
+        os.replace(temporary, folder / f"{name}.json")
+        added(len(text))
+    except (OSError, RuntimeError):
+        if temporary:
+            Path(temporary).unlink(missing_ok=True)

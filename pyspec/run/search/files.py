@@ -1,0 +1,85 @@
+"""The searches of several files: each file's models and flaws, in parallel where that is possible."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.resources import processors
+from pyspec.base.source import Span
+from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.report import Report, of_errors, of_spec_error
+from pyspec.run.search.flaws import run_flaws
+from pyspec.run.search.runner import Request, models, run
+from pyspec.run.workers import side_by_side
+
+
+def searched(
+    paths: Sequence[str], base: Request, quiet: bool, budgets: dict[str, float], with_flaws: bool
+) -> Iterator[tuple[list[Report], Report | None]]:
+    """Yields, for each file, the reports of its models and, if asked for, the report on its flaws.
+
+    Unless `threads` is given, several files are searched in parallel and come in the order in which they finish.
+    """
+    if len(paths) > 1 and base.threads is None and processors() > 1:
+        work = partial(
+            check_flaws_first if with_flaws else check_models, base=replace(base, threads=1), budgets=budgets
+        )
+        for _, reports in side_by_side.each(paths, work):
+            group = reports.pop(0) if with_flaws else None
+            yield reports, None if misread(reports) else group
+        return
+    for path in paths:
+        reports = check_models(path, base, budgets, quiet=quiet)
+        yield reports, check_flaws(path, base, quiet)[0] if with_flaws and not misread(reports) else None
+
+
+def misread(reports: Sequence[Report]) -> bool:
+    """Whether a specification could not be searched because of an error."""
+    return any(report["verdict"] == "error" for report in reports)
+
+
+def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> list[Report]:
+    """The report on the flaws of one file, then the reports of its models.
+
+    In this order one compiled library serves all searches, and the model's search is the control for the flaws.
+    """
+    along: list[Request] = []
+    plain = replace(base, path=path, named_only=False)
+    if plain == Request(path, model=base.model, threads=base.threads) and not budgets:  # complete, and then cached
+        with suppress(SpecError, OSError):  # check_models reports these
+            along = [replace(plain, model=model) for model in models(path, base)]
+    flaws, *_ = check_flaws(path, base, True, along)
+    reports = check_models(path, base, budgets)
+    return [flaws, *(r if flaws.get("cached") or r["verdict"] == "error" else {**r, "cached": False} for r in reports)]
+
+
+def check_models(path: str, base: Request, budgets: dict[str, float], quiet: bool = True) -> list[Report]:
+    """The reports for the models of one file. An invalid file gives a report too, so that other files are checked."""
+    progress = progress_line(quiet=quiet)
+    try:
+        requests = [replace(base, path=path, model=model, named_only=False) for model in models(path, base)]
+        if budgets:
+            from pyspec.run.search.budgets import run_within
+
+            return [run_within(request, budgets, progress) for request in requests]
+        return [run(request, progress) for request in requests]
+    except SpecError as wrong:
+        return [{**of_spec_error(wrong, path), "protocol": Path(path).stem, "diagnostics": wrong.diagnostics}]
+    except OSError as wrong:
+        if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
+            raise
+        problem = Diagnostic("E0001", f"cannot read the file: {wrong.strerror}", Span(path))
+        return [{**of_errors([problem], path), "protocol": Path(path).stem, "diagnostics": (problem,)}]
+    finally:
+        if progress:
+            progress.close()
+
+
+def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] = ()) -> list[Report]:
+    """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
+    return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]

@@ -1,0 +1,167 @@
+"""The searches that decide whether each declared flaw is caught by the properties that it names."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.run.reports import outcomes
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.report import Report, of_spec_error, place
+from pyspec.run.search import cache, runner
+from pyspec.run.search.idle import same_behaviour
+from pyspec.run.search.runner import Request
+
+if TYPE_CHECKING:
+    from pyspec.lang.core import Flaw, Spec
+    from pyspec.run.search.together import Together
+
+
+def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] = ()) -> Report:
+    """The report on the flaws of one specification, which is cached as a whole.
+
+    The searches of `models` share the compiled code and are cached too.
+    """
+    name = cache.key(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
+    if name and (known := cache.load(name)):
+        return {**known, "cached": True}
+    try:
+        spec = runner.load(path)
+        chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
+        found = Campaign(spec, replace(base, path=path), quiet, models).run(chosen)
+    except SpecError as wrong:
+        return {**of_spec_error(wrong, path), "protocol": path, "flaws": []}
+    report: Report = {"file": path, "protocol": spec.name, "flaws": found, "cached": False}
+    report |= RunResult(tuple(outcomes.of_flaws(report))).to_json()
+    if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in found):
+        runner.remember(name, report, spec)
+    return report
+
+
+class Campaign:
+    """The searches for the flaws of one specification. Flaws with the same bounds share one control search."""
+
+    def __init__(self, spec: Spec, base: Request, quiet: bool, models: Sequence[Request] = ()) -> None:
+        self.spec, self.base, self.quiet = spec, replace(base, named_only=False), quiet
+        self._named_only, self._models = base.named_only, models
+        self._clean: dict[object, Report] = {}
+        self._together: Together | None = None
+
+    def run(self, flaws: Sequence[Flaw]) -> list[Report]:
+        """The outcome of each flaw."""
+        from pyspec.model.instances.instance import instantiate
+
+        instantiate(self.spec, self.base.model, dict(self.base.consts), self.base.flaws)  # raises on unknown names
+        if self.base.engine != "python":
+            self._together = self._compiled_together(flaws)
+        for request in self._models:
+            self._clean[request.model, (), (), None] = self._search(request)
+        return [self.outcome(flaw) for flaw in flaws]
+
+    def _compiled_together(self, flaws: Sequence[Flaw]) -> Together:
+        """Groups the searches so that instances which differ only in some actions are compiled once."""
+        from pyspec.run.search.together import Together
+
+        together = Together()
+        pairs = [self._requests(flaw) for flaw in flaws]
+        controls = {_key(pair[1], flaw): pair[1] for flaw, pair in reversed(list(zip(flaws, pairs, strict=True)))}
+        for request in dict.fromkeys([*self._models, *controls.values(), *(pair[0] for pair in pairs)]):
+            instance, first, _ = together.prepared[request] = runner.prepared(request, self.spec)
+            together.add(instance, first)
+        return together
+
+    def _requests(self, flaw: Flaw) -> tuple[Request, Request]:
+        """The search with a flaw, and the control search without it.
+
+        The control leaves out expected violations, and goals that the bounds may put out of reach. With overrides it
+        also leaves out liveness, unless the flaw names it: liveness rules out symmetry reduction.
+        """
+        from pyspec.check.graph import LIVENESS
+
+        model = self.base.model or flaw.model
+        request = replace(self.base, model=model, bounds_of=flaw.name if flaw.overrides else None)
+        kinds = {*(LIVENESS if flaw.overrides else ()), *(("reachable",) if self._bounded(flaw) else ())}
+        left_out = self._expected(model) | {p.name for p in self.spec.properties if p.kind in kinds}
+        without = tuple(sorted(left_out - set(flaw.violates)))
+        flawed = replace(request, flaws=(flaw.name,), only=flaw.violates, keep_going=len(flaw.violates) > 1)
+        control = replace(request, flaws=(), only=None)
+        if control in self._models and not self._expected(model):
+            return flawed, control
+        if not self._named_only:
+            return flawed, replace(control, without=without)
+        alike = (f for f in self.spec.flaws if (self.base.model or f.model, f.overrides) == (model, flaw.overrides))
+        return flawed, replace(control, only=tuple(sorted({name for f in alike for name in f.violates} - set(without))))
+
+    def _bounded(self, flaw: Flaw) -> bool:
+        """Whether the flaw's model, its overrides or the given constants may put goals out of reach."""
+        return bool(flaw.model or flaw.overrides or self.base.consts)
+
+    def outcome(self, flaw: Flaw) -> Report:
+        """The report on one flaw, from its search and the control search."""
+        with_flaw, without = self._requests(flaw)
+        flawed, clean = self._search(with_flaw), self._without(without, flaw)
+        goals = {p.name for p in self.spec.properties if p.kind == "reachable" and self._bounded(flaw)}
+        excused = goals - set(flaw.violates)
+        already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated" and p["name"] not in excused]
+        violated = {p["name"]: p["trace"] for p in flawed["properties"] if p["verdict"] == "violated"}
+        traces = [t for name in flaw.violates if (t := violated.get(name))]
+        return {
+            "name": flaw.name,
+            "doc": flaw.doc,
+            **place(flaw.span),
+            "violates": list(flaw.violates),
+            "verdict": verdict(flaw, flawed, set(violated), clean, already),
+            "model": flawed["model"],
+            "steps": max((t["length"] for t in traces), default=None),
+            "distinct": flawed["distinct"],
+            "seconds": flawed["seconds"],
+            "stopped_by": flawed["stopped_by"],
+            "errors": flawed["errors"] or clean["errors"],
+            "clean": {
+                "verdict": clean["verdict"],
+                "distinct": clean["distinct"],
+                "seconds": clean["seconds"],
+                "violated": already,
+            },
+            "changes_nothing": same_behaviour(flawed, clean),
+            "trace": traces[0] if traces else None,
+        }
+
+    def _search(self, request: Request) -> Report:
+        progress = progress_line(quiet=self.quiet)
+        try:
+            return runner.found(request, progress, self.spec, self._together)
+        finally:
+            if progress:
+                progress.close()
+
+    def _without(self, request: Request, flaw: Flaw) -> Report:
+        """The control search, shared by flaws with the same bounds."""
+        asked = _key(request, flaw)
+        if asked not in self._clean:
+            self._clean[asked] = self._search(request)
+        return self._clean[asked]
+
+    def _expected(self, model: str | None) -> set[str]:
+        """What the model itself expects to be violated."""
+        from pyspec.model.instances.instance import choose_model
+
+        return {one.name for one in choose_model(self.spec, model).expects if one.kind == "violated"}
+
+
+def _key(control: Request, flaw: Flaw) -> object:
+    return control.model, flaw.overrides, control.without, control.only
+
+
+def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, already: Sequence[str]) -> str:
+    """`caught`, or why not: `missed`, `not clean` (something is violated without the flaw), `error`, `incomplete`."""
+    if already or clean["errors"]:
+        return "not clean"
+    if flawed["errors"]:
+        return "error"
+    if not set(flaw.violates) <= violated:
+        return "incomplete" if flawed["stopped_by"] or flawed["verdict"] == "unknown" else "missed"
+    return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" else "caught"

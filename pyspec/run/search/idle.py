@@ -1,0 +1,36 @@
+"""Detects flaws that change nothing. With such a flaw on, a passing search says nothing about the flaw."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.report import Report
+
+if TYPE_CHECKING:
+    from pyspec.lang.core import Flaw, Spec
+
+
+def same_behaviour(flawed: Report, plain: Report) -> bool:
+    """Whether two complete searches have the same number of states and the same depth."""
+    if any(report["stopped_by"] or report["errors"] or report.get("partial") for report in (flawed, plain)):
+        return False
+    return all(flawed[name] == plain[name] for name in ("distinct", "depth", "symmetry"))
+
+
+def of_idle(report: Report, spec: Spec, names: list[str]) -> Report:
+    """The report with an error for each of these flaws, and the verdict "unknown"."""
+    if not names:
+        return report
+    found = [_problem(flaw, report) for flaw in spec.flaws if flaw.name in names]
+    return {**report, "verdict": "unknown", "errors": [to_json(one) for one in found]}
+
+
+def _problem(flaw: Flaw, report: Report) -> Diagnostic:
+    where = f"model {report['model']}" + (f" ({report['constants']})" if report.get("constants") else "")
+    message = f"flaw {flaw.name} changes nothing in {where}: as many states as without it"
+    own = f" in model {flaw.model}" if flaw.model else ""
+    own += " with bounds of its own" if flaw.overrides else ""
+    hint = f"`pyspec flaws {report['file']} --flaw {flaw.name} --trace` shows it{own}" if own else None
+    return Diagnostic("E0719", message, flaw.span, hint or "no property sees a difference")

@@ -1,0 +1,220 @@
+"""Mutation testing: search each mutant of a specification for a violated property.
+
+Compiling costs more than searching, so mutants are compiled in batches, as variants of one model. Each batch is a job
+for one processor.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+import time
+from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.resources import processors
+from pyspec.base.text import lines_of, read_text
+from pyspec.run.search.runner import Request, execute, execute_native, load
+from pyspec.run.search.shards import Shard
+from pyspec.run.workers.pool import worker_pool
+
+if TYPE_CHECKING:
+    from pyspec.check.mutants import Mutant
+    from pyspec.lang.core import Spec
+    from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.result import CheckResult
+    from pyspec.native.search.engine import Compiled
+
+#: A comment that says why mutants of its line survive.
+EXPLAINED = re.compile(r"#\s*survives:\s*(\S.*)")
+#: A mutant may have this many times the states of the specification itself, and never less than FEW.
+GROWTH, FEW = 20, 100_000
+#: It may take this much longer, and never less than LEAST seconds.
+PATIENCE, LEAST = 20.0, 30.0
+#: An unfinished search is followed by so many random walks of so many steps.
+WALKS, STEPS = 2000, 200
+#: Optimized code pays where a search takes more seconds of a processor than this.
+SHORT = 0.5
+#: Mutants compiled together.
+TOGETHER = 24
+WORKERS = processors()
+#: The outcomes of a mutant. Over several models, the earliest in this list counts.
+FATES = ("killed", "survived", "unfinished", "same counts")
+
+
+@dataclass(frozen=True)
+class Fate:
+    """The outcome of one mutant. `by` names the property that killed it, or the limit that stopped its search.
+
+    `fate` is "killed", "survived", "unfinished" or "same counts" (as many states, and steps of each action, as the
+    original).
+    """
+
+    file: str
+    line: int
+    owner: str
+    what: str
+    fate: str
+    by: str = ""
+    model: str = ""
+    explained: str = ""
+
+
+@dataclass(frozen=True)
+class Plain:
+    """The result of searching the unchanged specification."""
+
+    counts: object
+    distinct: int
+    seconds: float
+    draft: bool
+
+
+def search_mutants(request: Request, more: tuple[str, ...], shard: Shard) -> list[Fate]:
+    """The outcome of each mutant, in source order. A mutant is searched in further models until it is killed."""
+    from pyspec.check.mutants import mutants
+    from pyspec.model.instances.instance import choose_model
+
+    spec = load(request.path)
+    models = [choose_model(spec, name).name for name in (request.model, *more)]
+    every = list(mutants(spec))[shard.number - 1 :: shard.of]
+    fates: dict[int, Fate] = {}
+    with worker_pool(WORKERS) as pool:
+        for name in models:
+            left = [i for i in range(len(every)) if i not in fates or fates[i].fate != "killed"]
+            if left:
+                found = _in_model(
+                    pool, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
+                )
+                fates |= {i: _worse(fates.get(i), fate) for i, fate in zip(left, found, strict=True)}
+    return [_explain(fates[i]) for i in range(len(every))]
+
+
+def _worse(one: Fate | None, other: Fate) -> Fate:
+    """The outcome that comes first in `FATES`."""
+    return other if one is None or FATES.index(other.fate) < FATES.index(one.fate) else one
+
+
+def _in_model(pool: ProcessPoolExecutor, request: Request, spec: Spec, mutants: Sequence[Mutant]) -> list[Fate]:
+    plain = _plain(request, spec)
+    each = replace(
+        request,
+        max_states=max(FEW, GROWTH * plain.distinct),
+        max_seconds=max(LEAST, PATIENCE * plain.seconds),
+        draft=plain.draft,
+    )
+    parts = max(math.ceil(len(mutants) / TOGETHER), min(WORKERS, len(mutants)))
+    jobs = [(each, plain, mutants[i::parts]) for i in range(parts)]
+    found: list[Fate | None] = [None] * len(mutants)
+    for i, fates in enumerate(pool.map(_try, jobs)):
+        found[i::parts] = fates
+    return [fate for fate in found if fate is not None]
+
+
+def _plain(request: Request, spec: Spec) -> Plain:
+    from pyspec.model.instances.instance import instantiate
+
+    instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
+    began = time.process_time()
+    result = execute(request, instance, None)
+    if result.verdict != "holds":
+        raise error("E0710", f"{spec.name} itself does not hold ({result.verdict}); mutants would say nothing")
+    return Plain(_counts(result), result.distinct, result.seconds, draft=time.process_time() - began < SHORT)
+
+
+def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[Fate]:
+    """Search each of some mutants until something is violated."""
+    request, plain, mutants = job
+    made = [_instance(request, mutant) for mutant in mutants]
+    shared = _together(plain, [one for one in made if not isinstance(one, Fate)])
+    return [
+        one if isinstance(one, Fate) else _fate(request, plain, mutant, one, shared.get(id(one)))
+        for mutant, one in zip(mutants, made, strict=True)
+    ]
+
+
+def _instance(request: Request, mutant: Mutant) -> Instance | Fate:
+    from pyspec.model.instances.instance import instantiate
+
+    try:
+        return instantiate(mutant.spec, request.model, dict(request.consts), request.flaws)
+    except SpecError as wrong:
+        return _named(request, mutant, "killed", wrong.diagnostics[0].code)
+
+
+def _together(plain: Plain, instances: list[Instance]) -> dict[int, tuple[Compiled, int]]:
+    """Compiles mutants together. Returns the library and the variant's number, by the id of each instance."""
+    from pyspec.model.instances.variants import alike
+    from pyspec.native.search.build import CannotBuild
+    from pyspec.native.search.engine import CannotEmit, compile_variants
+
+    variants = [one for one in instances if alike(one, instances[0])]
+    try:
+        compiled = compile_variants(variants, plain.draft) if len(variants) > 1 else None
+    except (CannotBuild, CannotEmit):
+        compiled = None
+    return {id(one): (compiled, i) for i, one in enumerate(variants)} if compiled else {}
+
+
+def _fate(
+    request: Request, plain: Plain, mutant: Mutant, instance: Instance, shared: tuple[Compiled, int] | None
+) -> Fate:
+    try:
+        result = _search(request, instance, shared)
+    except SpecError as wrong:
+        code = wrong.diagnostics[0].code  # E09 is an engine's failure, such as a full disk, not the mutant's
+        return _named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code)
+    if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
+        result = _deeper(instance) or result
+    if result.verdict == "violated":
+        return _named(request, mutant, "killed", _killer(result))
+    if result.verdict != "holds":
+        return _named(request, mutant, "unfinished", result.stopped_by or result.verdict)
+    return _named(request, mutant, "same counts" if _counts(result) == plain.counts else "survived")
+
+
+def _search(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
+    from pyspec.native.search.engine import CannotEmit
+
+    try:
+        return execute_native(request, instance, None, shared) if shared else execute(request, instance, None)
+    except CannotEmit:
+        return execute(request, instance, None)
+
+
+def _deeper(instance: Instance) -> CheckResult | None:
+    """A violation that random walks find beyond the depth of an unfinished search."""
+    from pyspec.native.search import walks
+    from pyspec.native.search.engine import CannotEmit
+
+    try:
+        result = walks.simulate(instance, runs=WALKS, steps=STEPS, max_seconds=LEAST, threads=1)
+    except CannotEmit:
+        return None
+    return result if result.verdict == "violated" else None
+
+
+def _named(request: Request, mutant: Mutant, fate: str, by: str = "") -> Fate:
+    return Fate(mutant.span.file, mutant.span.line, mutant.owner, mutant.what, fate, by, request.model or "")
+
+
+def _counts(result: CheckResult) -> object:
+    return result.distinct, result.depth, [(a.name, a.fired) for a in result.actions]
+
+
+def _killer(result: CheckResult) -> str:
+    broken = [p.name for p in result.properties if p.verdict == "violated"]
+    return ", ".join(broken) or (result.error.code if result.error else "")
+
+
+def _explain(fate: Fate) -> Fate:
+    """Adds the reason that a `# survives:` comment on the mutant's line gives."""
+    if fate.fate not in ("survived", "unfinished") or not Path(fate.file).is_file():
+        return fate
+    lines = lines_of(read_text(fate.file))
+    found = EXPLAINED.search(lines[fate.line - 1]) if 0 < fate.line <= len(lines) else None
+    return replace(fate, explained=found.group(1)) if found else fate

@@ -1,0 +1,390 @@
+"""Runs one search request: looks in the cache, loads the specification, picks the engine, compares expectations."""
+
+from __future__ import annotations
+
+import fnmatch
+import os
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.source import Span
+from pyspec.check.options import SearchOptions
+from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.progress import ProgressLine
+from pyspec.run.reports.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
+from pyspec.run.search import cache, sources
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+    from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.result import CheckResult
+    from pyspec.native.search.engine import Compiled
+    from pyspec.run.search.together import Together
+
+
+#: The limits of the Python search that an interactive request tries first: compiling would take longer.
+SOON_STATES, SOON_SECONDS = 1000, 1.0
+
+
+@dataclass(frozen=True)
+class Request(SearchOptions):
+    """One search: a specification, which instance of it, and how to search."""
+
+    path: str
+    model: str | None = None
+    consts: tuple[tuple[str, str], ...] = ()
+    flaws: tuple[str, ...] = ()
+    engine: str = "auto"
+    without: tuple[str, ...] = ()  # properties left out
+    use_cache: bool = True
+    bounds_of: str | None = None  # use the overrides of this flaw, without switching it on
+    unpinned: bool = False  # no comparison with what the model expects
+    soon: bool = False  # interactive: try the Python engine first
+    named_only: bool = False  # the search without a flaw checks only the properties that flaws name
+
+    def decides(self) -> dict[str, object]:
+        """The options on which the answer depends; with the text of the specification they make the cache key."""
+        engine = self.engine if self.engine != "auto" else None
+        return {
+            "model": self.model,
+            "consts": sorted(self.consts),
+            "flaws": sorted(self.flaws),
+            "symmetry": self.symmetry,
+            "engine": engine,
+            "only": self.only,
+            "without": self.without,
+            "bounds_of": self.bounds_of,
+            "unpinned": self.unpinned,
+            "keep_going": self.keep_going,
+            **{kind: True for kind in ("partial_order", "bitstate", "named_only") if getattr(self, kind)},
+        }
+
+
+#: The instance, the request for its first search, and its `expect` lines.
+Prepared = tuple["Instance", Request, "tuple[core.Expect, ...]"]
+
+
+@dataclass
+class Loaded:
+    """A loaded specification, and its sources at the time of loading."""
+
+    spec: core.Spec | None = None
+    read_from: sources.Sources | None = None
+
+    def current(self) -> bool:
+        """Whether the files are unchanged."""
+        return self.read_from is not None and sources.resolve(self.read_from.files[0]) == self.read_from
+
+
+@lru_cache(maxsize=1)
+def _loaded(path: str, absolute: str) -> Loaded:
+    """The entry for a path. Only the last path is kept."""
+    return Loaded()
+
+
+def load(path: str, read: Callable[[Path], core.Spec] | None = None) -> core.Spec:
+    """Loads a specification file. Raises SpecError with all its errors.
+
+    The last specification is reused while its files are unchanged. `read` replaces `load_spec`.
+    """
+    known = _loaded(path, os.path.abspath(path))
+    if known.spec is not None and known.current():
+        return known.spec
+    from pyspec.lang import load_spec
+
+    before = sources.resolve(path)
+    try:
+        spec = (read or load_spec)(Path(path))
+    except SpecError as wrong:
+        if wrong.diagnostics[0].code.startswith("E02") and sources.has_parameters(path):
+            hint = f"`pyspec check --changed {path}` checks the protocols that import it"
+            raise error("E0006", "this is a module with parameters, not a protocol", Span(path), hint) from None
+        raise
+    known.spec, known.read_from = spec, before if os.path.isfile(path) else None
+    return spec
+
+
+def remember(name: cache.Key, report: Report, spec: core.Spec) -> None:
+    """Caches a report, unless `spec` was read from another version of the files than the key was."""
+    path = name.sources.files[0]
+    known = _loaded(path, os.path.abspath(path))
+    if known.spec is spec and known.read_from == name.sources:
+        cache.store(name, report, spec.files)
+
+
+def models(path: str, request: Request) -> list[str | None]:
+    """The models to search: the named one, or all that match a pattern with `*`. None is the default model.
+
+    Raises SpecError if nothing matches.
+    """
+    if "*" not in (request.model or ""):
+        return [request.model]
+    pattern = str(request.model)
+    name = cache.key(path, {"models": pattern}) if request.use_cache else None
+    known = (cache.load(name) or {}).get("models") if name else None
+    if isinstance(known, list):
+        return [*known]
+    from pyspec.model.instances.instance import choose_model
+
+    spec = load(path)
+    names, usual = [model.name for model in spec.models], choose_model(spec, None).name
+    fitting = [None if model == usual else model for model in fnmatch.filter(names, pattern)]
+    if not fitting:
+        raise error("E0709", f"{spec.name} has no model {pattern}", hint=f"models of {spec.name}: {', '.join(names)}")
+    if name:
+        remember(name, {"models": fitting}, spec)
+    return fitting
+
+
+def run(request: Request, progress: ProgressLine | None = None, spec: core.Spec | None = None) -> Report:
+    """The report of a request, from the cache or from a search. A flaw that changes nothing is an error in it."""
+    return without_idle_flaws(request, found(request, progress, spec), spec)
+
+
+def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None) -> Report:
+    """Turns a passing report into an error if a flaw that is switched on changes nothing: one search for each flaw."""
+    if not request.flaws or report["verdict"] != "holds":
+        return report
+    from pyspec.run.search.idle import of_idle, same_behaviour
+
+    spec = spec or load(request.path)
+    plain = replace(request, unpinned=True, checkpoint=None, resume=None)
+    others = {flaw: tuple(name for name in request.flaws if name != flaw) for flaw in request.flaws}
+    idle = [f for f in others if same_behaviour(report, found(replace(plain, flaws=others[f]), None, spec))]
+    return of_idle(report, spec, idle)
+
+
+def found(
+    request: Request, progress: ProgressLine | None, spec: core.Spec | None, together: Together | None = None
+) -> Report:
+    """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
+    name = cache.key(request.path, request.decides()) if request.use_cache and not saved(request) else None
+    if name and (known := cache.load(name)) and not _warns_of_compiler_in_vain(known):
+        return {**known, "cached": True}
+    spec = spec or load(request.path)
+    report = search(request, spec, progress, together)
+    if name and is_complete(report) and not _cut_short(request, report):
+        remember(name, report, spec)
+    return report
+
+
+def _warns_of_compiler_in_vain(report: Report) -> bool:
+    """Whether a report was made without a C compiler, and there is one now: its warning would fail `--strict`."""
+    if not any(one["code"] == "W0902" and one["hint"] for one in report["warnings"]):
+        return False
+    from pyspec.native.search.engine import available
+
+    return available()
+
+
+def _cut_short(request: Request, report: Report) -> bool:
+    """Whether a budget may have ended the search after the first violation, and so hidden others."""
+    budget = request.max_states or request.max_seconds or request.memory
+    return bool(budget) and any(p["verdict"] == "incomplete" for p in report["properties"])
+
+
+def search(
+    request: Request,
+    spec: core.Spec,
+    progress: ProgressLine | None,
+    together: Together | None = None,
+    done: CheckResult | None = None,
+) -> Report:
+    """Searches a model and compares the result with its `expect` lines. `done` is a first search that already ran.
+
+    Counts pinned with and without symmetry need a search each; the report describes the first.
+    """
+    from pyspec.check.growth import endless
+    from pyspec.lang.queries.lints import lint
+    from pyspec.model.instances.instance import describe_constants
+
+    instance, first, expects = (together and together.prepared.get(request)) or prepared(request, spec)
+    named, pristine = request.only or (), is_pristine(request)
+    request = leaving_out(request, spec)
+    wanted = {needs_symmetry(e) for e in expects}
+    full_only = request.symmetry and not first.symmetry
+    usable = done is not None and not (full_only and done.symmetry)
+    result = execute_on(first, instance, progress, together, done if usable else None)
+    report = {**of_result(result, request.path), "known_mistakes": known_mistakes(request, result)}
+    if pristine:
+        report["warnings"] = [*map(to_json, lint(spec)), *report["warnings"]]
+    report["asked"], report["each"] = list(named), request.keep_going or bool(named)
+    report["constants"] = describe_constants(instance)
+    report["files"] = list(spec.files)
+    reduced = bool(report["symmetry"])
+    report["expectations"] = expectations(expects, report, symmetric=reduced if instance.symmetric else None)
+    if request.symmetry and not full_only and instance.symmetric and not reduced:
+        never = [e for e in expects if needs_symmetry(e)]
+        report["expectations"] += [
+            of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never
+        ]
+    report["notes"] = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
+    report["notes"] += result.notes
+    report["notes"] += instance.notes if request.symmetry else []
+    report["notes"] += endless(instance) if report["stopped_by"] else []
+    if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
+        report["notes"] += ["no reduction by symmetry: liveness is decided on the graph of all states"]
+    if report["stopped_by"] and (folder := saved(request)) and (Path(folder) / "checkpoint").exists():
+        report["notes"] += [f"the search is saved: go on with --resume {folder}"]
+    if reduced and False in wanted and saved(request):
+        report["notes"] += ["the pinned counts of the full search are compared in runs that are not saved"]
+    elif reduced and False in wanted:
+        second = of_result(execute(replace(request, symmetry=False), instance, progress), request.path)
+        pinned = [e for e in expects if needs_symmetry(e) is False]
+        report["expectations"] += expectations(pinned, second, symmetric=False)
+        if second["stopped_by"]:
+            report["stopped_by"] = second["stopped_by"]
+            report["verdict"] = "incomplete" if report["verdict"] == "holds" else report["verdict"]
+    return report
+
+
+def known_mistakes(request: Request, result: CheckResult) -> list[dict[str, str]]:
+    """The flaws of refined protocols that explain a counterexample. Skipped with a flaw on, and for `soon`."""
+    broken = [(p.name, p.trace) for p in result.properties if p.kind == "refines" and p.trace is not None]
+    if not broken or request.flaws or request.soon:
+        return []
+    from pyspec.check.known_mistakes import explaining_flaws
+
+    try:
+        return [
+            {"property": name, "flaw": flaw.name, "sentence": flaw.doc or ""}
+            for name, trace in broken
+            for flaw in explaining_flaws(Path(request.path), trace, dict(request.consts))
+        ]
+    except (SpecError, OSError):
+        return []  # the text is not on disk, or has changed since
+
+
+def is_pristine(request: Request) -> bool:
+    """Whether the model is searched unchanged. Only then do its `expect` lines apply."""
+    return not (request.consts or request.flaws or request.only or request.bounds_of or request.unpinned)
+
+
+def prepared(request: Request, spec: core.Spec) -> Prepared:
+    """The instance, the request for the first search, and the `expect` lines that apply."""
+    from pyspec.model.instances.instance import choose_model, instantiate
+
+    model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
+    instance = instantiate(spec, model, dict(request.consts), request.flaws)
+    known(request.only or (), spec)
+    expects = model.expects if is_pristine(request) else ()
+    if request.partial_order or request.bitstate:  # their counts are others
+        expects = tuple(one for one in expects if one.kind == "violated")
+    wanted = {needs_symmetry(e) for e in expects}
+    full_only = request.symmetry and False in wanted and True not in wanted and bool(instance.symmetric)
+    request = leaving_out(request, spec)
+    return instance, replace(request, symmetry=request.symmetry and not full_only), expects
+
+
+def known(names: Iterable[str], spec: core.Spec) -> None:
+    """Raises SpecError unless each name is a property that a search can check."""
+    from pyspec.lang.text.messages import closest
+
+    there = [p.name for p in spec.properties if p.kind not in ("terminal", "assume", "hint")]
+    for name in names:
+        if name not in there:
+            hint = closest(name, there) or f"properties of {spec.name}: {', '.join(there) or 'none'}"
+            raise error("E0720", f"{spec.name} has no property {name}", hint=hint)
+
+
+def leaving_out(request: Request, spec: core.Spec) -> Request:
+    """Applies `without` to a request. The search still visits every state."""
+    if not request.without:
+        return request
+    asked = [p for p in spec.properties if request.only is None or p.name in request.only]
+    return replace(request, only=tuple(p.name for p in asked if p.name not in request.without), whole=True)
+
+
+def asks_liveness(spec: core.Spec, request: Request) -> bool:
+    """Whether a liveness property is among those to check."""
+    from pyspec.check.graph import LIVENESS
+
+    return any(p.kind in LIVENESS and (request.only is None or p.name in request.only) for p in spec.properties)
+
+
+def saved(request: Request) -> str | None:
+    """The folder in which the search is to be saved; it holds one search."""
+    return request.checkpoint or (request.resume if isinstance(request.resume, str) else None)
+
+
+def bounds(spec: core.Spec, model: core.Model, flaw_name: str | None) -> core.Model:
+    """The model with the overrides that the named flaw declares."""
+    flaw = next((f for f in spec.flaws if f.name == flaw_name), None)
+    return replace(model, settings=(*model.settings, *flaw.overrides)) if flaw else model
+
+
+def execute_on(
+    request: Request,
+    instance: Instance,
+    progress: ProgressLine | None,
+    together: Together | None = None,
+    done: CheckResult | None = None,
+) -> CheckResult:
+    """Runs the search; after a lemma, a refinement or an expected violation fails, checks the other properties."""
+    from pyspec.check.beyond import go_on
+
+    result = done or execute(request, instance, progress, together)
+    if request.keep_going or saved(request):
+        return result
+    left = None if request.max_seconds is None else max(request.max_seconds - result.seconds, 0.001)
+
+    def again(names: tuple[str, ...], states: int) -> CheckResult:
+        return execute(replace(request, only=names, max_states=states, max_seconds=left), instance, None)
+
+    return go_on(instance, result, again, request.max_states)
+
+
+def execute(
+    request: Request, instance: Instance, progress: ProgressLine | None, together: Together | None = None
+) -> CheckResult:
+    """Runs the engine that was asked for; `auto` is the native one unless it cannot run this model on this machine."""
+    if request.engine == "python":
+        return execute_python(request, instance, progress)
+    if request.soon and request.engine == "auto":
+        states = min(SOON_STATES, request.max_states or SOON_STATES)
+        seconds = min(SOON_SECONDS, request.max_seconds or SOON_SECONDS)
+        result = execute_python(replace(request, max_states=states, max_seconds=seconds), instance, progress)
+        if not result.stopped_by:
+            return result
+    from pyspec.native.search.build import CannotBuild
+    from pyspec.native.search.engine import CannotEmit
+
+    try:
+        return execute_native(request, instance, progress, together.of(instance, request) if together else None)
+    except (CannotBuild, CannotEmit) as problem:
+        no_compiler = isinstance(problem, CannotBuild)
+        code = "E0901" if no_compiler else "E0902"
+        why = f"the native engine cannot run: {problem}"
+        hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`" if no_compiler else None
+        if request.engine == "native" or request.checkpoint or request.resume or request.ranks is not None:
+            asked = "--engine native" if request.engine == "native" else "--checkpoint and --resume"
+            asked = asked if request.ranks is None else "--mpi"
+            raise error(code, why, hint=hint or f"leave out {asked}") from None
+        result = execute_python(request, instance, progress)
+        slow = Diagnostic(
+            "W0902", f"{why}; the Python search ran, some hundred times slower", hint=hint, severity="warning"
+        )
+        return replace(result, warnings=(*result.warnings, slow))
+
+
+def execute_native(
+    request: Request,
+    instance: Instance,
+    progress: ProgressLine | None,
+    shared: tuple[Compiled, int] | None = None,
+) -> CheckResult:
+    """Runs the native engine. `shared` is a compiled library and the number of this instance's variant in it."""
+    from pyspec.native.search.engine import check
+
+    return check(instance, request, progress=progress, fallback=False, shared=shared)
+
+
+def execute_python(request: Request, instance: Instance, progress: ProgressLine | None) -> CheckResult:
+    """Runs the Python engine."""
+    from pyspec.check.search import check
+
+    return check(instance, request, progress=progress)

@@ -1,0 +1,55 @@
+"""Shards: the specifications or mutants of one command, divided among jobs that run separately."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from pyspec.run.reports.paths import renamed, shown
+from pyspec.run.reports.report import Report
+from pyspec.run.search.sources import resolve
+
+FORM = 1  #: the format version of a shard's report
+
+
+@dataclass(frozen=True)
+class Shard:
+    """One of several jobs, from 1."""
+
+    number: int
+    of: int
+
+    def __post_init__(self) -> None:
+        if not 1 <= self.number <= self.of:
+            raise ValueError(f"there is no shard {self.number} of {self.of}: shards are numbered from 1")
+
+    def share(self, paths: Sequence[str]) -> list[str]:
+        """Every N-th by name: specifications of one family, which cost alike, go to different jobs."""
+        return _in_order(paths)[self.number - 1 :: self.of]
+
+    def label(self, paths: Sequence[str], asked: object) -> dict[str, object]:
+        """The label by which `pyspec merge` recognises the shards of one command: a digest of options and sources."""
+        texts = [resolve(path).fingerprint for path in _in_order(paths)]
+        job = hashlib.sha256(repr((texts, asked)).encode()).hexdigest()[:16]
+        return {"form": FORM, "number": self.number, "of": self.of, "job": job}
+
+    def to_json(self, command: str, paths: Sequence[str], asked: object, **found: object) -> Report:
+        """The report of this job."""
+        label = {**self.label(paths, (command, asked)), "command": command}
+        return {**portable(found, paths), "shard": label}
+
+    def report(self, command: str, paths: Sequence[str], asked: object, **found: object) -> str:
+        """The report of this job as JSON text."""
+        return json.dumps(self.to_json(command, paths, asked, **found))
+
+
+def _in_order(paths: Sequence[str]) -> list[str]:
+    return sorted(paths, key=lambda path: (Path(path).name, shown(path)))
+
+
+def portable(report: Report, paths: Sequence[str]) -> Report:
+    """A report on these specifications with paths from the working directory: it is merged in another checkout."""
+    return renamed(report, {file: shown(file) for path in paths for file in resolve(path).files})

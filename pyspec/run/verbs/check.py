@@ -1,0 +1,221 @@
+"""`pyspec.run.check`: search every reachable state of a model of each specification."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.run.reports import outcomes, summary
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.search import discovery
+from pyspec.run.search.discovery import locate
+from pyspec.run.search.files import searched
+from pyspec.run.search.runner import Request
+from pyspec.run.search.shards import Shard, portable
+from pyspec.run.verbs.arguments import (
+    Constants,
+    Names,
+    PathLike,
+    Paths,
+    UsageError,
+    as_constants,
+    as_names,
+    as_paths,
+    known_engine,
+    located,
+    positive,
+    spec_files,
+)
+from pyspec.run.verbs.results import FlawVerdict, Result, Search, failing_as
+
+if TYPE_CHECKING:
+    from pyspec.check.options import Ranks
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class CheckRun(Result):
+    """The result of `check`."""
+
+    searches: tuple[Search, ...] = ()  # one for each file and model
+    flaws: tuple[FlawVerdict, ...] = ()  # if `with_flaws` was given
+    reports: tuple[Report, ...] = ()  # the searches as plain data
+
+
+@failing_as(CheckRun)
+def check(
+    specs: Paths,
+    *,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    only: Names = (),
+    engine: str = "auto",
+    threads: int | None = None,
+    symmetry: bool = True,
+    cache: bool = True,
+    max_seconds: float | None = None,
+    max_states: int | None = None,
+    memory: int | None = None,
+    keep_going: bool = False,
+    partial_order: bool = False,
+    bitstate: bool = False,
+    checkpoint: PathLike | None = None,
+    resume: PathLike | None = None,
+    ranks: Ranks | None = None,
+    strict: bool = False,
+    with_flaws: bool = False,
+    named_only: bool = False,
+    budgets: Mapping[str, float] | None = None,
+    changed: bool = False,
+    snapshot: PathLike | None = None,
+    update_snapshot: bool = False,
+    shard: Shard | None = None,
+    progress: bool = False,
+    on_line: OnLine | None = None,
+) -> CheckRun:
+    """Searches files, folders or library specifications for violated properties, as `pyspec check` does.
+
+    `flaws` are switched on; `with_flaws` then runs every declared flaw. `only` names the properties to check.
+    """
+    positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
+    base = Request("", model, as_constants(consts), as_names(flaws), engine, use_cache=cache, named_only=named_only)
+    base = replace(
+        base, threads=threads, symmetry=symmetry, max_seconds=max_seconds, max_states=max_states, memory=memory
+    )
+    base = replace(base, only=as_names(only) or None, keep_going=keep_going, partial_order=partial_order, ranks=ranks)
+    base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
+    names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
+    plan = _Plan(base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard)
+    return _check(names, plan, progress, Transcript(on_line))
+
+
+def _path(given: PathLike | None) -> str | None:
+    return None if given is None else os.fspath(given)
+
+
+@dataclass(frozen=True)
+class _Plan:
+    """The arguments of `check` that apply to the run as a whole; `base` has those of each search."""
+
+    base: Request
+    strict: bool
+    with_flaws: bool
+    budgets: dict[str, float]
+    changed: bool
+    snapshot: str | None
+    update: bool
+    shard: Shard | None
+
+    def validate(self, files: int) -> None:
+        base = self.base
+        known_engine(base.engine)
+        positive(**self.budgets)
+        if base.engine == "python" and (base.ranks is not None or base.partial_order or base.bitstate):
+            raise UsageError("--partial-order, --bitstate and --mpi need the native engine")
+        one_search(files, vars(base))
+        if self.update and not self.snapshot:
+            raise UsageError("--update-snapshot needs --snapshot FILE")
+        if base.named_only and not self.with_flaws:
+            raise UsageError("--named-only needs --flaws")
+
+
+def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -> CheckRun:
+    paths = discovery.affected(names) if plan.changed else spec_files(names)
+    plan.validate(len(paths))
+    strict, snapshot, shard = plan.strict, plan.snapshot, plan.shard
+    mine = shard.share(paths) if shard else paths
+    coming = searched(mine, plan.base, not progress, plan.budgets, plan.with_flaws)
+    reports, flawed = gathered(coming, paths, out, strict)
+    known_properties(() if shard or plan.changed else tuple(plan.budgets.items()), reports)
+    drift = snapshot_drift(snapshot, reports, flawed, update=plan.update)
+    compared = outcomes.of_snapshot(snapshot, drift, update=plan.update)
+    result = RunResult((*outcomes.of_check(reports, flawed, strict=strict), *compared))
+    summary.show_table(out, reports, flawed, result, strict)
+    if snapshot:
+        summary.tell_drift(out, snapshot, drift, reports, update=plan.update)
+    single = len(paths) == 1 and not shard and not plan.changed and not Path(names[0]).is_dir()
+    report = to_json(reports, flawed, result, strict, single=single)
+    if shard:
+        label = shard.label(paths, (plan.base.decides(), plan.with_flaws, strict, bool(snapshot), plan.update))
+        label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": plan.update}
+        report = {**portable(report, mine), "shard": label}
+    return CheckRun(
+        exit_code=result.exit_code,
+        text=out.text,
+        outcomes=result.outcomes,
+        _json=report,
+        searches=tuple(map(Search.of, reports)),
+        flaws=tuple(one for group in flawed for one in FlawVerdict.all_in(group)),
+        reports=tuple(reports),
+    )
+
+
+def gathered(
+    coming: Iterator[tuple[list[Report], Report | None]], paths: Sequence[str], out: Transcript, strict: bool
+) -> tuple[list[Report], list[Report]]:
+    """Collects the reports on models and on flaws, in the order of the paths. Each is written as it comes."""
+    reports: list[Report] = []
+    flawed: list[Report] = []
+    for found, group in coming:
+        reports += found
+        flawed += [group] if group else []
+        if len(paths) > 1 and (short := summary.in_short(found, group, strict)):
+            out.print(short)
+        else:
+            for report in found:
+                summary.tell(out, report, strict)
+    for several in (reports, flawed):
+        several.sort(key=lambda one: paths.index(one["file"]))
+    return reports, flawed
+
+
+def snapshot_drift(path: str | None, reports: Sequence[Report], flawed: Sequence[Report], *, update: bool) -> list[str]:
+    """How what was found differs from the snapshot, if there is one."""
+    if path is None:
+        return []
+    from pyspec.run.reports import snapshot
+
+    return snapshot.compare(path, reports, flawed, update=update)
+
+
+def known_properties(budgets: Sequence[tuple[str, float]], reports: Sequence[Report]) -> None:
+    """Raises UsageError if a budget names no property, unless a specification could not be read."""
+    names = {p["name"] for r in reports for p in r.get("properties", ())}
+    wrong = [name for name, _ in budgets if name not in names]
+    if wrong and all(r["verdict"] != "error" for r in reports):
+        raise UsageError(f"--budget {wrong[0]}: no specification has such a property")
+
+
+def one_search(files: int, asked: dict[str, object]) -> None:
+    """Raises UsageError unless --checkpoint and --resume are used for one native search, with one folder."""
+    given = [name for name in ("checkpoint", "resume") if asked.get(name)]
+    if not given:
+        return
+    named = " and ".join(f"--{name}" for name in given)
+    if "*" in str(asked.get("model")):
+        raise UsageError(f"{named}: a folder holds one search; name one model instead of {asked['model']}")
+    if files > 1:
+        raise UsageError(f"{named}: a folder holds one search, but {files} specifications were given")
+    if asked.get("engine") == "python":
+        raise UsageError(f"{named}: only the native engine can save a search")
+    if len(given) == 2 and Path(str(asked["checkpoint"])).resolve() != Path(str(asked["resume"])).resolve():
+        raise UsageError("--resume saves the search in its own folder again; leave out --checkpoint")
+
+
+def to_json(
+    reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool, *, single: bool = False
+) -> Report:
+    """The object of `--json`: the report itself for a single search, else a list of them under "results"."""
+    plain = [
+        {k: v for k, v in r.items() if k != "diagnostics"}
+        | RunResult(tuple(outcomes.of_search(r, strict=strict))).to_json()
+        for r in reports
+    ]
+    if single and len(plain) == 1 and not flawed:
+        return {**plain[0], **result.to_json()}
+    return {"results": plain, "flaws": list(flawed), **result.to_json()}

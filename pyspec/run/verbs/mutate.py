@@ -1,0 +1,111 @@
+"""`pyspec.run.mutate`: the share of small changes to a specification that its properties detect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+from pyspec.run.reports import outcomes
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.text import OnLine, Printer, Transcript
+from pyspec.run.search.discovery import locate
+from pyspec.run.search.mutation import FATES, Fate, search_mutants
+from pyspec.run.search.runner import Request
+from pyspec.run.search.shards import Shard
+from pyspec.run.verbs.arguments import (
+    Constants,
+    Names,
+    PathLike,
+    UsageError,
+    as_constants,
+    as_names,
+)
+from pyspec.run.verbs.results import Result, failing_as
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class MutateRun(Result):
+    """The result of `mutate`."""
+
+    mutants: tuple[Fate, ...] = ()
+    score: float | None = None  # killed mutants in per cent; None if no mutant counts
+
+
+@failing_as(MutateRun)
+def mutate(
+    spec: PathLike,
+    *,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    then: Names = (),
+    threshold: float = 0.0,
+    shard: Shard | None = None,
+    score_shard: bool = False,
+    on_line: OnLine | None = None,
+) -> MutateRun:
+    """Searches every mutant of a specification, as `pyspec mutate` does; it fails with a score below `threshold`.
+
+    Mutants that survive `model` are searched in the models of `then`. A `shard` leaves the threshold to
+    `pyspec merge`, unless `score_shard` is given.
+    """
+    if not 0 <= threshold <= 100:
+        raise UsageError(f"threshold must be from 0 to 100, not {threshold}")
+    path, more, threshold = locate(spec, folders=False), as_names(then), float(threshold)
+    request = Request(path, model, as_constants(consts), as_names(flaws), threads=1)
+    fates = search_mutants(request, more, shard or Shard(1, 1))
+    if shard is None or score_shard:
+        return score_mutants(path, fates, threshold, on_line)
+    scored = score_mutants(path, fates, threshold, on_line, alone=False)
+    found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates]}
+    found |= RunResult(scored.outcomes).to_json()
+    return replace(scored, _json=shard.to_json("mutate", [path], (request.decides(), more, threshold), **found))
+
+
+def score_mutants(
+    spec: str, fates: list[Fate], threshold: float, on_line: OnLine | None, alone: bool = True
+) -> MutateRun:
+    """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`)."""
+    score, out = _score(fates), Transcript(on_line)
+    survivors = [_line(f) for f in fates if f.fate in ("survived", "unfinished") and not f.explained]
+    result = RunResult(tuple(outcomes.of_mutants(spec, score, threshold, survivors)))
+    if not alone:
+        result = RunResult((Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
+    _show(out, fates, score)
+    for failure in result.failures:
+        out.print(f"failed: {failure.problem}")
+    report = {"spec": spec, "score": score, "mutants": [vars(f) for f in fates], **result.to_json()}
+    return MutateRun(
+        exit_code=result.exit_code,
+        text=out.text,
+        outcomes=result.outcomes,
+        _json=report,
+        mutants=tuple(fates),
+        score=score,
+    )
+
+
+def _score(fates: Iterable[Fate]) -> float | None:
+    """Killed mutants in per cent of those that count; None: there are none."""
+    counted = [f for f in fates if f.fate != "same counts" and not f.explained]
+    killed = sum(f.fate == "killed" for f in counted)
+    return round(100 * killed / len(counted), 1) if counted else None
+
+
+def _line(f: Fate) -> str:
+    why = f"  # survives: {f.explained}" if f.explained else ""
+    limit = f" (out of {f.by}: whether a property notices is not known)" if f.fate == "unfinished" else ""
+    return f"{f.file}:{f.line}: {f.fate}{limit}: {f.what}, in {f.owner}{why}"
+
+
+def _show(out: Printer, fates: list[Fate], score: float | None) -> None:
+    if not fates:
+        out.print("nothing to mutate: no action has a guard, a choice, an assignment or a send")
+        return
+    for f in fates:
+        if f.fate != "killed":
+            out.print(_line(f))
+    counts = ", ".join(f"{sum(f.fate == name for f in fates)} {name}" for name in FATES)
+    explained = sum(bool(f.explained) for f in fates)
+    verdict = f"score {score} %" if score is not None else "no score: nothing that counts"
+    out.print(f"{len(fates)} mutants: {counts} ({explained} explained); {verdict}")

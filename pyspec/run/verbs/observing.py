@@ -1,0 +1,185 @@
+"""Validates the traces of real servers, and reports the verdict, the first event that is not allowed, and a chart."""
+
+from __future__ import annotations
+
+import html
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from pyspec.base.library import find
+from pyspec.run.reports.text import count, duration, plural
+
+if TYPE_CHECKING:
+    from pyspec.conform import Diagnosis, TraceMapping, TraceResult
+    from pyspec.observe.sources import Event, Observation
+    from pyspec.observe.systems import System
+
+SHOWN = 6  #: events before the one that is not allowed
+STEPS = 12  #: of a chart
+
+
+@dataclass(frozen=True)
+class Judged:
+    """One trace with its verdict. `files` have its events, a line each; `events` are all of them, by time."""
+
+    name: str
+    files: Mapping[str, Sequence[Event]]
+    events: Sequence[Event]
+    result: TraceResult
+    diagnosis: Diagnosis | None
+    mapping: TraceMapping
+    sizes: Mapping[str, Any]
+    harm: tuple[tuple[str, Event], ...] = ()  # what should not happen, though it is allowed, and with which event
+    undecided: tuple[str, ...] = ()  # harm that was not ruled out in time
+
+    @property
+    def verdict(self) -> str:
+        """accepted, harmful (allowed, and yet something is lost), rejected or unknown."""
+        return "harmful" if self.harm else "unknown" if self.undecided else self.result.verdict
+
+
+def judge(system: System, seen: Observation, folder: Path, max_seconds: float | None) -> Iterator[Judged]:
+    """Validates each trace against the specification. The events are written to the folder."""
+    from pyspec.conform import diagnose, load_mapping
+    from pyspec.observe.sources import in_order
+
+    mapping = load_mapping(find(system.observer.SPEC, folders=False), system.mapping)
+    traces = seen.traces.items() if isinstance(seen.traces, Mapping) else seen.traces
+    for number, (name, streams) in enumerate(traces, 1):
+        place = folder / (f"trace-{number}" if number > 1 else "trace")
+        place.mkdir()
+        files = {str(place / f"{at}.jsonl"): events for at, events in enumerate(streams, 1) if events}
+        for file, events in files.items():
+            Path(file).write_text("".join(json.dumps(event) + "\n" for event in events), encoding="utf-8")
+        result = mapping.validate(files, seen.sizes, max_seconds=max_seconds)
+        known = None
+        if result.rejection is not None:
+            known = diagnose(mapping, files, result, seen.sizes, max_seconds=max_seconds)
+        harm = _harm(system, mapping, files, result, seen.sizes, max_seconds)
+        whole = in_order(streams) if len(files) > 1 else next(iter(files.values()))
+        yield Judged(name, files, whole, result, known, mapping, seen.sizes, *harm)
+
+
+def _harm(
+    system: System,
+    mapping: TraceMapping,
+    files: Mapping[str, Sequence[Event]],
+    result: TraceResult,
+    sizes: Mapping[str, Any],
+    max_seconds: float | None,
+) -> tuple[tuple[tuple[str, Event], ...], tuple[str, ...]]:
+    """The promises that an accepted trace breaks, and those that were not decided in time."""
+    from pyspec.conform import first_break
+
+    broken, undecided = [], []
+    for said, text in getattr(system.observer, "PROMISES", {}).items() if result.accepted else ():
+        try:
+            if line := first_break(mapping, files, text, sizes, max_seconds or max(60.0, 20 * result.seconds)):
+                broken.append((said, files[line.file][line.number - 1]))
+        except TimeoutError:
+            undecided.append(said)
+    return tuple(broken), tuple(undecided)
+
+
+def lines(system: System, one: Judged) -> list[str]:
+    """The text of a verdict."""
+    result, spec = one.result, f"{system.observer.SPEC}.pspec"
+    about = f"{one.name}: " if one.name else ""
+    span = _span(one.events)
+    if result.rejection is None:
+        took = duration(result.seconds)
+        if one.verdict == "unknown":
+            return [f"{about}no verdict: {spec} allows it, but time ran out on whether {'; '.join(one.undecided)}"]
+        if not one.harm:
+            return [f"{about}accepted: all {count(result.events)} events{span} are allowed by {spec} ({took})"]
+        out = [f"{about}harmful: {spec} allows it with these settings, and yet"]
+        for said, event in one.harm:
+            out += [f"  {said}:", f"  > {_told(event)}"]
+        return out
+    wrong = _rejected(one)
+    at = next(at for at, event in enumerate(one.events) if event is wrong)
+    place = f"event {count(at + 1)} of {count(len(one.events))}{span}"
+    if result.verdict == "rejected":
+        out = [f"{about}rejected: {place} is not allowed by {spec}"]
+    else:
+        out = [f"{about}no verdict: nothing was found that allows {place}, but not everything was tried"]
+    out.append("what happened:")
+    out += [f"  {_told(event)}" for event in one.events[max(0, at - SHOWN) : at]]
+    out += [f"> {_told(wrong)}", "why it is not allowed, the nearest step first:"]
+    for miss in result.rejection.misses[:2]:
+        out += [f"  {miss.step}", *(f"    {reason}" for reason in miss.reasons)]
+    if not result.rejection.misses:
+        out.append("  there is no step that it could be")
+    return out + [_placed(line, one) for line in (one.diagnosis.lines() if one.diagnosis is not None else [])]
+
+
+def _rejected(one: Judged) -> Event:
+    assert one.result.rejection is not None
+    return one.files[one.result.rejection.file][one.result.rejection.line - 1]
+
+
+def _placed(line: str, one: Judged) -> str:
+    """A line of the diagnosis with the place in the source instead of that among the events."""
+    for file, events in one.files.items():
+        before, found, number = line.partition(f"{file}:")
+        if found and number.isdigit():
+            return before + str(events[int(number) - 1].get("at", f"event {number}"))
+    return line
+
+
+def _span(events: Sequence[Event]) -> str:
+    times = [event["time"] for event in events if isinstance(event.get("time"), int | float)]
+    return f" in {duration(times[-1] - times[0])}" if len(times) > 1 and times[-1] > times[0] else ""
+
+
+def _told(event: Event) -> str:
+    """`05:01:02.113  h8 takes the lock  (a.monitor:39)`."""
+    moment = event.get("time")
+    clock = ""
+    if isinstance(moment, int | float):
+        clock = (
+            f"{datetime.fromtimestamp(moment).strftime('%H:%M:%S.%f')[:-3]}  " if moment > 1e8 else f"{moment:.3f}  "
+        )
+    plain = {name: value for name, value in event.items() if name not in ("time", "said", "at")}
+    said = event.get("said") or json.dumps(plain, ensure_ascii=False)[:200]
+    return f"{clock}{said}" + (f"  ({event['at']})" if "at" in event else "")
+
+
+def summary(one: Judged) -> dict[str, Any]:
+    """The JSON of a verdict."""
+    return {
+        "name": one.name,
+        "verdict": one.verdict,
+        "harm": [{"what": said, "event": event} for said, event in one.harm],
+        "events": len(one.events),
+        "rejection": None if one.result.rejection is None else one.result.rejection.to_json(),
+        "diagnosis": None if one.diagnosis is None else one.diagnosis.to_json(),
+    }
+
+
+def draw(system: System, one: Judged, target: Path) -> None:
+    """A chart of the last steps that are allowed, as SVG, or as a page with the verdict. Raises SpecError."""
+    from dataclasses import replace
+
+    from pyspec.base.files import write_whole
+    from pyspec.draw.api import message_chart
+    from pyspec.explorer.logs import follow_log
+
+    trace = follow_log(one.mapping, one.files, sizes=one.sizes).trace
+    cut = trace.steps[-STEPS - 1 :]
+    if len(cut) < len(trace.steps):
+        cut = (replace(cut[0], action=None, args=()), *cut[1:])
+        trace = replace(trace, steps=cut, start=f"after {plural(len(trace.steps) - len(cut), 'step')}")
+    last = _rejected(one) if one.result.rejection is not None else None
+    end = f", then: {last.get('said', last.get('event'))}" if last is not None else ""
+    picture = message_chart(trace, f"{system.name}: the last steps that are allowed{end}")
+    if target.suffix == ".html":
+        text = html.escape("\n".join(lines(system, one)))
+        page = f"<!doctype html><meta charset='utf-8'><title>{system.name}</title><pre>{text}</pre>{picture.svg()}\n"
+        write_whole(target, page.encode())
+    else:
+        picture.save(target)

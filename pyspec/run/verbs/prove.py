@@ -1,0 +1,206 @@
+"""`pyspec.run.prove`: prove invariants by induction, for any number of nodes or for the sizes of a model."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.source import Span
+from pyspec.run.proofs.explaining import explain_file
+from pyspec.run.proofs.explaining import tell as tell_fragment
+from pyspec.run.proofs.proving import Asked, has_laws, prove_file, tell
+from pyspec.run.proofs.suggesting import suggest_file
+from pyspec.run.proofs.suggesting import tell as tell_lemmas
+from pyspec.run.reports import diagnostics, exits, outcomes, table
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration
+from pyspec.run.search.shards import Shard
+from pyspec.run.verbs.arguments import (
+    Constants,
+    Names,
+    Paths,
+    UsageError,
+    as_constants,
+    as_names,
+    located,
+    positive,
+    spec_files,
+)
+from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
+from pyspec.run.workers.isolated import apart
+
+COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")
+#: Called with the obligations solved, their total, and what is being solved.
+Progress = Callable[[int, int, str], None] | None
+#: Makes the report of one file.
+Make = Callable[[str, Progress], Report]
+
+
+@dataclass(frozen=True)
+class Proof:
+    """The proof of one specification. With `suggest` the verdict is the status of the search for `lemmas`; with
+    `explain` it is "EPR" or "outside EPR"."""
+
+    file: str
+    protocol: str
+    verdict: str
+    properties: tuple[PropertyVerdict, ...]
+    lemmas: tuple[str, ...]  # suggested, as lines to paste
+
+    @classmethod
+    def of(cls, report: Report) -> Proof:
+        """Reads the report of one file."""
+        verdict = report.get("verdict") or report.get("status") or report["fragment"]
+        properties = tuple(map(PropertyVerdict.of, report.get("properties", ())))
+        lemmas = tuple(one["text"] for one in report.get("lemmas", ()))
+        return cls(report["file"], report["protocol"], verdict, properties, lemmas)
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class ProveRun(Result):
+    """The result of `prove`."""
+
+    proofs: tuple[Proof, ...] = ()
+
+
+@failing_as(ProveRun)
+def prove(
+    specs: Paths,
+    *,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    seconds: float = 20.0,
+    max_seconds: float | None = None,
+    threads: int | None = None,
+    search: bool = True,
+    refinement: bool = True,
+    cache: bool = True,
+    laws: bool = False,
+    suggest: bool = False,
+    needed: bool = False,
+    explain: bool = False,
+    shard: Shard | None = None,
+    progress: bool = False,
+    on_line: OnLine | None = None,
+) -> ProveRun:
+    """Proves invariants, lemmas and step properties, as `pyspec prove` does: for any size, unless a `model` is named.
+
+    `seconds` limits each obligation, `max_seconds` each file. The solver runs in a child process.
+    """
+    positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
+    limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)
+    asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
+    asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
+    if needed and (suggest or explain or laws):
+        raise UsageError("--needed is about lemmas: it goes without --suggest, --explain and --laws")
+    if explain and (suggest or model is not None or asked.consts):
+        raise UsageError("--explain is about proofs for any size: it goes without --suggest, -m and --const")
+    make: Make = partial(_explain if explain else _suggest if suggest else _prove, asked)
+    names, out, reports = located(specs), Transcript(on_line), []
+    paths = [path for path in spec_files(names) if not laws or has_laws(path)]
+    if not paths:
+        raise UsageError("nothing here states a law")
+    for path in shard.share(paths) if shard else paths:
+        reports.append(_reported(path, not progress, make))
+        _write(out, reports[-1])
+    if len(reports) > 1 and not suggest and not explain:
+        out.print()
+        table.show(out, [_row(report) for report in reports], COLUMNS)
+    result = RunResult(tuple(one for report in reports for one in outcomes.of_proof(report)))
+    if shard:
+        whole = shard.to_json("prove", paths, (asked.decides(), suggest, explain), results=reports, **result.to_json())
+    else:
+        single = len(paths) == 1 and not Path(names[0]).is_dir()
+        whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
+    proofs = tuple(map(Proof.of, reports))
+    return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
+
+
+def show_merged(out: Transcript, reports: Sequence[Report]) -> None:
+    """Writes the reports of several shards, and their table."""
+    for report in reports:
+        _write(out, report)
+    if all(_writer(report) is tell for report in reports):
+        table.show(out, [_row(report) for report in reports], COLUMNS)
+
+
+def _write(out: Transcript, report: Report) -> None:
+    if report.get("verdict") == "error":
+        for line in diagnostics.rendered(map(diagnostics.from_json, report["shown"])):
+            out.error(line)
+    else:
+        _writer(report)(out, report)
+
+
+def _reported(path: str, quiet: bool, make: Make) -> Report:
+    """The report of one file; an invalid file gives a report of its errors."""
+    line = progress_line(quiet=quiet)
+
+    def show(done: int, total: int, what: str) -> None:
+        counted = f"{done} of {total} obligations, " if total else ""
+        if line:
+            line.show(f"{Path(path).stem}: {counted}{what}"[:145])
+
+    try:
+        return apart(partial(make, path), show)
+    except SpecError as wrong:
+        return _of_errors(wrong.diagnostics, path)
+    except OSError as wrong:
+        return _unread(wrong, path)
+    finally:
+        if line:
+            line.close()
+
+
+def _prove(request: Asked, path: str, progress: Progress) -> Report:
+    return prove_file(path, request, progress)
+
+
+def _suggest(request: Asked, path: str, progress: Progress) -> Report:
+    def told(line: str) -> None:
+        if progress is not None:
+            progress(0, 0, line)
+
+    return suggest_file(path, request, request.max_seconds, told)
+
+
+def _explain(request: Asked, path: str, progress: Progress) -> Report:
+    return explain_file(path, request.flaws)
+
+
+def _writer(report: Report) -> Callable[[Printer, Report], None]:
+    """The function that writes this kind of report."""
+    if "fragment" in report:
+        return tell_fragment
+    return tell_lemmas if "lemmas" in report else tell
+
+
+def _unread(wrong: OSError, path: str) -> Report:
+    if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
+        raise wrong
+    return _of_errors([Diagnostic("E0001", f"cannot read the file: {wrong.strerror}", Span(path))], path)
+
+
+def _of_errors(found: Sequence[Diagnostic], path: str) -> Report:
+    report = {**of_errors(found, path), "protocol": Path(path).stem}
+    report["shown"] = [diagnostics.to_json(one) for one in found]
+    return report
+
+
+def _row(report: Report) -> table.Row:
+    style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(report["exit_code"], "bold red")
+    if report["verdict"] == "error":
+        number = len(report["errors"])
+        what = "1 error" if number == 1 else f"{number} errors"
+        return table.Row((report["protocol"], "", "error", "", "", "", what), style)
+    open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
+    proved = sum(o["status"] == "proved" for o in report["obligations"])
+    note = ", ".join(open_[:4]) + (", ..." if len(open_) > 4 else "") + ("  (cached)" if report["cached"] else "")
+    cells = (report["protocol"], report["setting"], report["verdict"], count(len(report["obligations"])), count(proved))
+    return table.Row((*cells, duration(report["seconds"]), note), style)

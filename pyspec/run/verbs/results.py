@@ -1,0 +1,155 @@
+"""What the results of all functions of `pyspec.run` have in common, and their typed parts."""
+
+from __future__ import annotations
+
+import errno
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import wraps
+from typing import Any, ParamSpec, TypeVar
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.expectation import Expectation
+from pyspec.base.source import Span
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.outcomes import Outcome, RunResult, of_search
+from pyspec.run.reports.report import Report, expectations_in, of_errors
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class Result:
+    """The result of one run. `str(result)` is the text that the command prints."""
+
+    exit_code: int
+    text: str
+    outcomes: tuple[Outcome, ...]  # every check, passed or failed
+    _json: Report
+    error: SpecError | None = None  # why the run could not be carried out
+
+    @property
+    def ok(self) -> bool:
+        """Whether the command exits with 0."""
+        return self.exit_code == exits.OK
+
+    @property
+    def failures(self) -> tuple[Outcome, ...]:
+        """The checks that failed or did not finish."""
+        return RunResult(self.outcomes).failures
+
+    def to_json(self) -> dict[str, Any]:
+        """The object that the command prints with `--json`, as a new copy."""
+        copy: dict[str, Any] = json.loads(json.dumps(self._json))
+        return copy
+
+    def __bool__(self) -> bool:
+        """The same as `ok`, so that `assert check(...)` can fail."""
+        return self.ok
+
+    def __str__(self) -> str:
+        return self.text
+
+    def __repr__(self) -> str:
+        first = f": {self.failures[0].problem}" if self.failures else ""
+        return f"<{type(self).__name__}: {'ok' if self.ok else f'exit code {self.exit_code}'}{first}>"
+
+    def _repr_html_(self) -> str:
+        from html import escape
+
+        return f"<p><b>{escape(repr(self)[1:-1])}</b></p><pre>{escape(self.text)}</pre>"
+
+
+P = ParamSpec("P")
+R = TypeVar("R", bound=Result)
+
+
+def failing_as(kind: type[R]) -> Callable[[Callable[P, R]], Callable[P, R]]:
+    """Decorates a function so that an invalid or unreadable input gives a result with exit code 2, not an exception."""
+
+    def decorate(function: Callable[P, R]) -> Callable[P, R]:
+        @wraps(function)
+        def guarded(*arguments: P.args, **options: P.kwargs) -> R:
+            try:
+                return function(*arguments, **options)
+            except SpecError as wrong:
+                return _failed(kind, wrong)
+            except OSError as wrong:
+                if wrong.filename is None or wrong.errno in (errno.ENOSPC, errno.EDQUOT):
+                    raise
+                return _failed(kind, error("E0000", wrong.strerror or str(wrong), Span(str(wrong.filename))))
+
+        return guarded
+
+    return decorate
+
+
+def _failed(kind: type[R], wrong: SpecError) -> R:
+    found = wrong.diagnostics
+    report = of_errors(found, next((d.span.file for d in found if d.span.file != "<none>"), None))
+    text = "\n".join(diagnostics.rendered(found))
+    return kind(exit_code=exits.WRONG, text=text, outcomes=tuple(of_search(report)), _json=report, error=wrong)
+
+
+@dataclass(frozen=True)
+class PropertyVerdict:
+    """One property of a search or a proof."""
+
+    name: str
+    kind: str
+    verdict: str
+    trace: str | None  # the counterexample, or the path to a goal, as text
+
+    @classmethod
+    def of(cls, found: Report) -> PropertyVerdict:
+        """Reads an entry of a report's "properties"."""
+        return cls(found["name"], found["kind"], found["verdict"], found["trace"] and found["trace"]["text"])
+
+
+@dataclass(frozen=True)
+class Search:
+    """The search of one model. With the verdict "error", the specification is invalid and nothing was searched."""
+
+    file: str
+    protocol: str
+    model: str
+    verdict: str
+    distinct: int
+    generated: int
+    depth: int
+    properties: tuple[PropertyVerdict, ...]
+    expectations: tuple[Expectation, ...]
+    cached: bool
+
+    @classmethod
+    def of(cls, report: Report) -> Search:
+        """Reads the report of a search."""
+        if report["verdict"] == "error":
+            return cls(report["file"], report["protocol"], "", "error", 0, 0, 0, (), (), False)
+        return cls(
+            **{
+                name: report[name]
+                for name in ("file", "protocol", "model", "verdict", "distinct", "generated", "depth")
+            },
+            properties=tuple(map(PropertyVerdict.of, report["properties"])),
+            expectations=expectations_in(report),
+            cached=report["cached"],
+        )
+
+
+@dataclass(frozen=True)
+class FlawVerdict:
+    """One declared flaw. The verdict is "caught", "missed", "not clean", "error" or "incomplete"."""
+
+    protocol: str
+    name: str
+    verdict: str
+    violates: tuple[str, ...]
+    trace: str | None  # the counterexample, as text
+
+    @classmethod
+    def all_in(cls, group: Report) -> list[FlawVerdict]:
+        """Reads the report on the flaws of one specification."""
+        return [
+            cls(group["protocol"], f["name"], f["verdict"], tuple(f["violates"]), f["trace"] and f["trace"]["text"])
+            for f in group["flaws"]
+        ]

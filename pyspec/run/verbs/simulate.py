@@ -1,0 +1,89 @@
+"""`pyspec.run.simulate`: random walks of one model."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.run.reports import outcomes, story
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.report import of_result
+from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.search.discovery import locate
+from pyspec.run.search.runner import load
+from pyspec.run.verbs.arguments import (
+    Constants,
+    Names,
+    PathLike,
+    as_constants,
+    as_names,
+    known_engine,
+    positive,
+)
+from pyspec.run.verbs.results import Result, Search, failing_as
+
+if TYPE_CHECKING:
+    from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.result import CheckResult
+
+FEW = 10_000  #: the steps that the interpreter takes in the time that compiling a model needs
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class SimulateRun(Result):
+    """The result of `simulate`."""
+
+    search: Search | None = None  # None if the specification is invalid
+
+
+@failing_as(SimulateRun)
+def simulate(
+    spec: PathLike,
+    *,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    runs: int = 100,
+    steps: int = 100,
+    seed: int = 0,
+    engine: str = "auto",
+    threads: int | None = None,
+    max_seconds: float | None = None,
+    on_line: OnLine | None = None,
+) -> SimulateRun:
+    """Checks the properties along random walks, as `pyspec simulate` does. It passes if none finds a violation."""
+    from pyspec.model.instances.instance import describe_constants, instantiate
+
+    known_engine(engine)
+    positive(runs=runs, steps=steps, threads=threads, max_seconds=max_seconds)
+    path, out = locate(spec, folders=False), Transcript(on_line)
+    instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
+    walked = _walked(instance, engine, threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
+    report = {**of_result(walked, path), "constants": describe_constants(instance), "seed": seed, "runs": runs}
+    report["each"] = True
+    story.tell(out, report)
+    result = RunResult(tuple(outcomes.of_simulation(report)))
+    report["exit_code"] = code = result.exit_code
+    return SimulateRun(exit_code=code, text=out.text, outcomes=result.outcomes, _json=report, search=Search.of(report))
+
+
+def _walked(instance: Instance, engine: str, threads: int | None, **asked: Any) -> CheckResult:
+    """Runs the random walks with the chosen engine."""
+    from pyspec.check.simulate import simulate
+
+    if engine == "python" or (engine == "auto" and asked["runs"] * asked["steps"] <= FEW):
+        return simulate(instance, **asked)
+    from pyspec.native.data.domains import CannotEmit
+    from pyspec.native.search import walks
+    from pyspec.native.search.build import CannotBuild
+
+    try:
+        return walks.simulate(instance, threads=threads, **asked)
+    except (CannotBuild, CannotEmit, RecursionError) as problem:
+        why = f"the native engine cannot run: {problem}"
+        if engine == "native":
+            code = "E0901" if isinstance(problem, CannotBuild) else "E0902"
+            raise error(code, why, hint="leave out --engine native") from None
+        slow = Diagnostic("W0902", f"{why}; the runs were taken in Python", severity="warning")
+        return replace(simulate(instance, **asked), warnings=(slow,))

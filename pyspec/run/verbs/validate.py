@@ -1,0 +1,188 @@
+"""`pyspec.run.validate`: validate logs against a specification."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from pyspec.run.reports import diagnostics, exits, outcomes
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration, plain, plural
+from pyspec.run.search.discovery import locate
+from pyspec.run.verbs.arguments import (
+    Constants,
+    Names,
+    PathLike,
+    Paths,
+    UsageError,
+    as_constants,
+    as_names,
+    as_paths,
+    positive,
+)
+from pyspec.run.verbs.results import Result, failing_as
+
+if TYPE_CHECKING:
+    from pyspec.conform import Diagnosis, TraceMapping, TraceResult
+    from pyspec.conform.verdict.coverage import Coverage
+
+_EXITS = {"accepted": exits.OK, "rejected": exits.FAILED, "unknown": exits.BUDGET}
+_WORSE = ("accepted", "unknown", "rejected")
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class ValidateRun(Result):
+    """The result of `validate`."""
+
+    traces: tuple[TraceResult, ...] = ()
+    diagnoses: tuple[Diagnosis | None, ...] = ()  # one for each trace; None unless it was diagnosed
+
+
+@failing_as(ValidateRun)
+def validate(
+    spec: PathLike,
+    traces: Paths,
+    *,
+    mapping: PathLike,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    width: int = 256,
+    window: int = 1000,
+    tries: int = 200_000,
+    max_seconds: float | None = None,
+    coverage: bool = False,
+    diagnose: bool = False,
+    on_line: OnLine | None = None,
+) -> ValidateRun:
+    """Checks that each trace (a file or folder) is a behaviour of a specification, as `pyspec trace validate` does."""
+    from pyspec import conform
+    from pyspec.conform.verdict.coverage import Coverage
+
+    positive(width=width, window=window, tries=tries, max_seconds=max_seconds)
+    path, logs, out = locate(spec, folders=False), as_paths(traces), Transcript(on_line)
+    if not logs:
+        raise UsageError("no trace was given")
+    loaded = conform.load_mapping(path, os.fspath(mapping))
+    sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
+    setting = (sizes, conform.Limits(width, window, tries), model, as_names(flaws), max_seconds)
+    covered = Coverage() if coverage else None
+    results: list[TraceResult] = []
+    diagnoses: list[Diagnosis | None] = []
+    with ExitStack() as folders:
+        for files in _inputs(_kept(logs, folders), loaded.text.log.order):
+            results.append(result := loaded.validate(files, *setting, covered))
+            _write(out, story(result))
+            wanted = diagnose and result.rejection is not None
+            diagnoses.append(known := conform.diagnose(loaded, files, result, *setting) if wanted else None)
+            _write(out, () if known is None else known.lines())
+    _write_total(out, results)
+    whole = report(loaded, path, os.fspath(mapping), results)
+    if covered is not None:
+        whole["coverage"] = _coverage(out, covered, loaded)
+    if diagnose:
+        whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
+    found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
+    whole["exit_code"] = code = RunResult(found).exit_code
+    return ValidateRun(
+        exit_code=code, text=out.text, outcomes=found, _json=whole, traces=tuple(results), diagnoses=tuple(diagnoses)
+    )
+
+
+def _write(out: Printer, lines: Iterable[str]) -> None:
+    for line in lines:
+        out.print(plain(line))
+
+
+def _write_total(out: Printer, results: Sequence[TraceResult]) -> None:
+    if len(results) > 1:
+        counts = Counter(result.verdict for result in results)
+        parts = [f"{counts[verdict]} {verdict}" for verdict in _EXITS if counts[verdict] or verdict != "unknown"]
+        out.print(f"{plural(len(results), 'trace')}: {', '.join(parts)}")
+
+
+def _coverage(out: Printer, coverage: Coverage, loaded: TraceMapping) -> Report:
+    """Writes what the traces did not exercise, and returns it as JSON."""
+    unmissed = coverage.unmissed(loaded.known.spec)
+    shown = [f"no trace and no property misses: {what} ({action}, line {line})" for action, line, what in unmissed]
+    _write(out, ["coverage:", *(f"  {line}" for line in (*coverage.lines(), *shown))])
+    return {**coverage.to_json(), "unmissed": unmissed}
+
+
+def _kept(traces: tuple[str, ...], folders: ExitStack) -> list[str]:
+    """Paths that can be read twice: a pipe, or `-` for standard input, is copied to a file first."""
+    found = []
+    for name in traces:
+        path = Path("/dev/stdin" if name == "-" else name)
+        if path.exists() and not path.is_file() and not path.is_dir():
+            copy = Path(folders.enter_context(tempfile.TemporaryDirectory(prefix="pyspec-")), path.name)
+            with path.open("rb") as source, copy.open("wb") as target:
+                shutil.copyfileobj(source, target)
+            path = copy
+        found.append(str(path) if name == "-" or str(path) != str(Path(name)) else name)
+    return found
+
+
+def _inputs(traces: Sequence[str], order: str) -> list[list[str]]:
+    """The files of each trace: those of a folder together; others each for itself, unless the order merges files."""
+    found: list[list[str]] = []
+    loose: list[str] = []
+    for name in traces:
+        if Path(name).is_dir():
+            inside = sorted(str(p) for p in Path(name).iterdir() if p.is_file() and not p.name.startswith("."))
+            if not inside:
+                raise UsageError(f"the folder {name} has no files")
+            found.append(inside)
+        elif order == "file":
+            found.append([name])
+        else:
+            loose.append(name)
+    return [*found, loose] if loose else found
+
+
+def story(result: TraceResult) -> list[str]:
+    """The text of one trace's result."""
+    name = ", ".join(result.files) if len(result.files) < 4 else f"{result.files[0]} and {len(result.files) - 1} more"
+    rate = f", {count(result.events / result.seconds)} events/s" if result.seconds > 0.5 else ""
+    more = [f"at most {plural(result.widest, 'state')} at once"] if result.widest > 1 else []
+    more += [plural(result.silent_steps, "silent step")] if result.silent_steps else []
+    more += [f"{plural(result.reordered, 'event')} out of the order of the files"] if result.reordered else []
+    about = f"{plural(result.events, 'event')} explained in {duration(result.seconds)}{rate}"
+    lines = [f"{name}: {result.verdict}", f"  {'; '.join([about, *more])}"]
+    lines += [f"  {note}" for note in result.notes]
+    lines += [f"  warning: {one.message} ({one.span if one.span.line else one.span.file})" for one in result.warnings]
+    return [*lines, *(result.rejection.lines() if result.rejection is not None else ())]
+
+
+def report(loaded: TraceMapping, spec: str, mapping: str, results: list[TraceResult]) -> dict[str, Any]:
+    """The JSON of all results."""
+    return {
+        "protocol": loaded.known.spec.name,
+        "spec": spec,
+        "map": mapping,
+        "verdict": max((result.verdict for result in results), key=_WORSE.index),
+        "traces": [_one(result) for result in results],
+    }
+
+
+def _one(result: TraceResult) -> dict[str, Any]:
+    return {
+        "files": list(result.files),
+        "verdict": result.verdict,
+        "events": result.events,
+        "seconds": round(result.seconds, 6),
+        "widest": result.widest,
+        "silent_steps": result.silent_steps,
+        "reordered": result.reordered,
+        "sizes": list(result.notes),
+        "rejection": None if result.rejection is None else result.rejection.to_json(),
+        "warnings": [diagnostics.to_json(one) for one in result.warnings],
+    }

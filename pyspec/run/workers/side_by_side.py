@@ -1,0 +1,55 @@
+"""Checks several specifications in parallel: one process for each processor, one thread for each search."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.base.resources import processors as processors
+from pyspec.run.reports.report import Report
+
+if TYPE_CHECKING:
+    from concurrent.futures import ProcessPoolExecutor
+
+#: What is done for one specification; it gets the path.
+Work = Callable[[str], list[Report]]
+
+
+def each(paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]:
+    """Yields each path with its reports, in the order in which they finish.
+
+    If a worker dies, for example for lack of memory, the remaining paths are checked in this process.
+    """
+    from concurrent.futures.process import BrokenProcessPool
+
+    from pyspec.run.workers.pool import worker_pool
+
+    done: set[str] = set()
+    try:
+        with worker_pool(processors()) as pool:
+            for path, reports in _finished(pool, paths, work):
+                done.add(path)
+                yield path, reports
+    except BrokenProcessPool:
+        for path in paths:
+            if path not in done:
+                yield path, work(path)
+
+
+def _finished(pool: ProcessPoolExecutor, paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]:
+    """Starts the shortest file first, for early output, then the others from the longest, to balance the load."""
+    from concurrent.futures import as_completed
+
+    *longest, shortest = sorted(paths, key=_size, reverse=True)
+    tasks = {pool.submit(partial(work, path)): path for path in (shortest, *longest)}
+    for future in as_completed(tasks):
+        yield tasks[future], future.result()
+
+
+def _size(path: str) -> int:
+    try:
+        return Path(path).stat().st_size
+    except OSError:
+        return 0

@@ -1,0 +1,67 @@
+"""The library does not depend on the command line, and a command loads only what it needs."""
+
+from __future__ import annotations
+
+import importlib
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from tests.cli.test_one_verdict import HOLDS
+from tests.test_structure import imported, parsed, sources
+
+
+def test_only_the_entry_point_imports_the_command_line() -> None:
+    wrong = [
+        f"{name}:{line} imports {module}"
+        for name, tree in sources("pyspec")
+        if not name.startswith("pyspec/cli/") and name != "pyspec/__main__.py"
+        for module, line in imported(tree, name.replace("/", ".").removesuffix(".py").rpartition(".")[0])
+        if module.split(".")[:2] == ["pyspec", "cli"]
+    ]
+    parsed.cache_clear()
+    assert not wrong
+
+
+@pytest.mark.parametrize(
+    ("module", "names"),
+    [
+        ("commands.check", "checked gathered searched in_short spec_files check_models check_flaws summary_rows"),
+        ("commands.flaws", "show run_flaws Campaign verdict summary_rows note"),
+        ("commands.mutate", "FATES Fate Plain conclude"),
+        ("commands.prove", "show COLUMNS Progress Make"),
+        ("commands.trace", "validate story report"),
+        ("commands.list", "about"),
+        ("output.console", "make_console plain count duration size plural"),
+        ("running.shards", "FORM Shard option parse"),
+        ("lsp.server", "Server Wishes start features texts"),
+    ],
+)
+def test_names_of_a_module_that_was_split_still_import(module: str, names: str) -> None:
+    assert set(names.split()) <= set(dir(importlib.import_module(f"pyspec.cli.{module}")))
+
+
+def loaded_by(code: str, folder: Path) -> set[str]:
+    """The modules that a fresh interpreter has loaded after running some code."""
+    command = [sys.executable, "-c", f"{code}\nimport sys\nprint(*sys.modules, file=sys.stderr)"]
+    return set(subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True).stderr.split())
+
+
+def test_the_library_loads_neither_click_nor_rich(tmp_path: Path) -> None:
+    (tmp_path / "p.pspec").write_text(HOLDS)
+    names = ", ".join(f"pyspec.run.{name}" for name in run.__all__)
+    code = f"import pyspec\n{names}\nassert pyspec.run.check('p.pspec', engine='python')._repr_html_()"
+    assert not loaded_by(code, tmp_path) & {"click", "rich", "pyspec.cli"}
+
+
+def test_help_and_a_cached_verdict_load_no_parser(tmp_path: Path) -> None:
+    (tmp_path / "p.pspec").write_text(HOLDS + "# cached by this test alone\n")
+    command = "from pyspec.cli.main import guarded\nassert guarded({!r}.split()) == 0".format
+    assert not loaded_by(command("--help"), tmp_path) & {"rich", "lark", "pyspec.run.verbs"}
+    loaded_by(command("check p.pspec --engine python"), tmp_path)
+    cached = loaded_by(command("check p.pspec --engine python"), tmp_path)
+    assert "pyspec.run.verbs.check" in cached
+    assert not cached & {"lark", "pyspec.lang", "pyspec.model", "multiprocessing", "pyspec.run.verbs.prove"}
