@@ -64,7 +64,7 @@ def _wanted(config: pytest.Config) -> list[str]:
 
 
 def _met(config: pytest.Config, names: Iterable[str] | None) -> None:
-    """Keeps in mind which models there are."""
+    """Records the names of a file's models; None if the file is invalid."""
     known = config.stash.setdefault(MODELS, set())
     config.stash[MODELS] = None if names is None or known is None else {*known, *names}
 
@@ -112,11 +112,11 @@ def _diagnostic(d: Any, spec: Path) -> str:
 
 
 class Failed(Exception):
-    """A property that does not hold; the message is the whole story."""
+    """A failed check; the message includes the counterexample."""
 
 
 def _conclude(found: Sequence[Outcome], where: str = "") -> None:
-    """Ends a test as these checks ended."""
+    """Fails or skips the test according to these checks."""
     failures = [
         f"{f'{one.code} ' * (one.code == one.name)}{one.problem}{where}\nat {shown(one.file)}:{one.line}\n{one.story}"
         for one in found
@@ -193,7 +193,7 @@ class SpecItem(pytest.Item):
     """Anything of a specification that passes or fails."""
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> str:
-        """The story of a counterexample, without Python frames."""
+        """The failure message, without Python frames."""
         if isinstance(excinfo.value, Failed):
             return str(excinfo.value)
         if isinstance(excinfo.value, SpecError):
@@ -213,7 +213,7 @@ class Broken(SpecItem):
         self.wrong = wrong
 
     def runtest(self) -> None:
-        """Fail with its mistakes."""
+        """Fail with its errors."""
         raise self.wrong
 
 

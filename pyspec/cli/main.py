@@ -28,7 +28,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "merge": ("merge", "Join the reports of a check that ran as several jobs."),
     "prove": ("prove", "Prove invariants for any number of nodes."),
     "simulate": ("simulate", "Follow random runs."),
-    "trace": ("trace", "Validate logs against a specification."),
+    "trace": ("trace", "Hold logs of running programs against a specification."),
     "observe": ("observe", "Read what real servers left behind: what happened, and was it allowed?"),
     "mutate": ("mutate", "Change one small thing at a time: does some property notice?"),
     "diagram": ("diagram", "Draw state machines, state graphs, message charts, maps."),
@@ -43,7 +43,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "new": ("new", "Write a first specification, or copy one to edit."),
     "explain": ("explain", "Explain the code of an error or warning."),
     "cluster": ("cluster", "Run a cluster of an implemented protocol."),
-    "refine": ("refine", "Check an implementation against its specification."),
+    "refine": ("refine", "Hold an implementation against its specification."),
 }
 
 

@@ -1,4 +1,4 @@
-"""Above each model, property, flaw and law: what its last check said, and what can be done with it."""
+"""Code lenses: the last verdict above each model, property, flaw and law, and the commands that they offer."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _PROVABLE = ("invariant", "step", "lemma", "law")
 
 
 def _above(ls: Server, path: Path) -> Iterator[tuple[Entry, list[tuple[str, str]]]]:
-    """(entry, [(title, command)]) for each line above a declaration."""
+    """Yields each declaration with the (title, command) of its code lenses."""
     if not ls.session.is_protocol(path):
         return
     usual = default_model(ls.session, path)
@@ -42,7 +42,7 @@ def _above(ls: Server, path: Path) -> Iterator[tuple[Entry, list[tuple[str, str]
 
 
 def _property(name: str) -> str:
-    """What reports call a property."""
+    """The name of a property in reports."""
     return {"deadlock free": "deadlock_free"}.get(name, name.replace("refines ", "refines_"))
 
 
@@ -63,7 +63,7 @@ def _lenses(ls: Server, path: Path) -> list[lsp.CodeLens]:
 
 
 async def check(ls: Server, path: Path, kind: str, name: str) -> None:
-    """Searches a model, or the usual one for a property; switches a flaw on."""
+    """Searches a model (for a property, the default model), or runs the flaws."""
     if kind == "flaw":
         stamp = await ls.ask(ls.verdicts.stamp, path)
         answer = await ls.busy(f"flaws of {path.stem}", ls.warm.call("flaws", str(path)))
@@ -108,7 +108,7 @@ def _run_of(ls: Server, path: Path, kind: str, name: str) -> str | None:
 
 
 def _trace(report: Report, name: str | None) -> tuple[str, dict[str, Any] | None]:
-    """What is to be told of a report, and the run: of one property (a goal's too), or the first that is violated."""
+    """A title and a trace: that of the named property or goal, or else of the first violation."""
     if not report or report["verdict"] == "error":
         return "", None
     for found in report["properties"] if name else violated_runs(report):
@@ -121,19 +121,19 @@ def _trace(report: Report, name: str | None) -> tuple[str, dict[str, Any] | None
 
 
 async def prove(ls: Server, path: Path, kind: str, name: str) -> None:
-    """Proves for any number of nodes; a law by itself."""
+    """Proves the specification for any number of nodes; for a law, proves only the laws."""
     laws = any(k == "law" and e.name == name for k, e in await ls.ask(lambda: list(judged(ls.session, path))) or [])
     job = ls.warm.call("prove", str(path), laws=laws)
     await _open_answer(ls, f"proving {path.stem}", job, f"{path.stem}-proof.txt")
 
 
 async def explain(ls: Server, path: Path, kind: str, name: str) -> None:
-    """All that a search for one property says, with its runs."""
+    """Opens the full text of a search for one property."""
     await _open_answer(ls, f"checking {name}", ls.warm.call("check", str(path), only=name), f"{path.stem}-{name}.txt")
 
 
 async def draw(ls: Server, path: Path, kind: str, name: str) -> None:
-    """The pictures: of a model those of its protocol, of a flaw the chart of its counterexample."""
+    """Opens the diagrams of a model, or the message chart of a flaw's counterexample."""
     folder = str(ls.scratch.folder())
     job = ls.warm.draw(str(path), folder, flaws=[name]) if kind == "flaw" else ls.warm.draw(str(path), folder, name)
     answer = await ls.busy(f"drawing {name}", job)
@@ -157,7 +157,7 @@ async def open_text(ls: Server, name: str, text: str) -> None:
 
 
 async def open_file(ls: Server, path: Path, external: bool = False) -> None:
-    """Opens a file, a picture outside of the editor; one that cannot do this is told where it is."""
+    """Opens a file, outside the editor if `external`. If the editor cannot do that, shows the path."""
     window = ls.client_capabilities.window
     if window is not None and window.show_document is not None and window.show_document.support:
         asked = lsp.ShowDocumentParams(ls.places.uri(path), external=external, take_focus=False)

@@ -1,4 +1,4 @@
-"""How a text looks: outline, folding, colours, layout, and the changes that put mistakes right."""
+"""Outline, folding, semantic tokens, formatting and quick fixes."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def _modifiers(use: Use) -> int:
 
 
 def _formatted(ls: Server, path: Path, line_end: str) -> list[lsp.TextEdit]:
-    """The lines that differ from the one layout; none while the text cannot be read."""
+    """The edits that format a text; none if it does not parse."""
     old = ls.session.version(path).text
     try:
         new = format_text(Source(str(path), old))

@@ -1,4 +1,4 @@
-"""Questions about names: what is this, where is it declared, where is it used, what fits here, call it otherwise."""
+"""Requests about names: hover, definition, references, completion and rename."""
 
 from __future__ import annotations
 

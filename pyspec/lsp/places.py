@@ -1,4 +1,4 @@
-"""Places as the protocol of language servers has them: lines from 0, columns in the units that the editor counts in."""
+"""Converts paths and spans to LSP's URIs and ranges: lines from 0, columns in the editor's encoding."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ def line_end(text: str) -> str:
 
 @dataclass
 class Places:
-    """How this editor counts, and what it calls the files that it has open."""
+    """The editor's position encoding, and the URIs of its open files."""
 
     units: str = "utf-16"
     names: dict[Path, str] | None = None
 
     def path(self, uri: str) -> Path:
-        """The file of an address; a text that was never saved counts as one in the working folder."""
+        """The path of a URI. An unsaved document is treated as a file in the working directory."""
         found = uris.to_fs_path(uri) if uri.startswith("file:") else uri.rpartition(":")[2] + ".pspec"
         return Path(found or "untitled.pspec").resolve()
 
     def uri(self, path: str | Path) -> str:
-        """The address of a file, as the editor has called it."""
+        """The URI of a file, as the editor spelled it."""
         known = (self.names or {}).get(Path(path))
         return known or uris.from_fs_path(str(path)) or ""
 

@@ -18,7 +18,7 @@ _PLACE = re.compile(r"(/\S*\.pspec|[A-Za-z]:\S*\.pspec):(\d+)")
 
 
 def actions(session: Session, path: Path) -> dict[str, Span]:
-    """Where each action of a specification stands."""
+    """The span of each action of a specification."""
     try:
         return {action.name: action.span for action in session.spec(path).actions}
     except (SpecError, RecursionError):
@@ -39,7 +39,7 @@ def text_of(title: str, trace: dict[str, Any], places: dict[str, Span], home: Sp
 
 
 def links(text: str) -> Iterator[tuple[int, int, int, str, int]]:
-    """(line from 1, first and last column from 1, file, line there) of each place that a text names."""
+    """Yields each FILE:LINE in a text as (line, first column, end column, file, line in the file), all from 1."""
     for number, line in enumerate(text.split("\n"), 1):
         for found in _PLACE.finditer(line):
             yield number, found.start() + 1, found.end() + 1, found[1], int(found[2])

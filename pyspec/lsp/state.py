@@ -42,13 +42,13 @@ LONG: Final = 1.0  # seconds: a check that takes longer is not begun after each 
 
 @dataclass(frozen=True)
 class Wishes:
-    """What an editor may set: `check` is "typing", "saved" or "asked"."""
+    """The editor's settings: `check` is "typing", "saved" or "asked"."""
 
     check: str = "typing"
 
     @staticmethod
     def of(options: Any) -> Wishes:
-        """The options of an editor; what is not understood is left as usual."""
+        """Reads the editor's options; an unknown value gives the default."""
         given = options.get("check") if isinstance(options, dict) else getattr(options, "check", None)
         return Wishes(given) if given in ("typing", "saved", "asked") else Wishes()
 
@@ -118,7 +118,7 @@ class Server(LanguageServer):
         self.looking[path] = asyncio.get_running_loop().create_task(self._looked(path, pause))
 
     async def _looked(self, path: Path, pause: float) -> None:
-        """At once what a keystroke can wait for; after a pause all that is known of the mistakes, and the verdict."""
+        """Publishes the quick diagnostics at once and, after a pause in typing, the full ones and the verdict."""
         me = asyncio.current_task()
         found = await self._publish(
             path, partial(self.session.diagnose, path, False), still=lambda: self.looking.get(path) is me
@@ -139,11 +139,11 @@ class Server(LanguageServer):
                 verdict.cancel()
 
     def _names(self, other: Path, path: Path) -> bool:
-        """Whether an open file is made of another one, too."""
+        """Whether an open file depends on another file."""
         return str(path) in self.session.linked(other).files
 
     async def _thoroughly(self, path: Path) -> None:
-        """The mistakes in the words of the command line, and what is odd."""
+        """The errors and warnings as the command line reports them."""
         texts = {str(file): text for file, text in self.texts.items()}
         answer = None
         with contextlib.suppress(TimeoutError):  # of a long text with many mistakes the first messages are enough
@@ -161,7 +161,7 @@ class Server(LanguageServer):
             raise
 
     async def busy(self, title: str, job: Job) -> dict[str, Any] | None:
-        """The same for what somebody asked for: the editor shows that it goes on, and can end it."""
+        """Waits for a job that the user started. The editor shows its progress and can cancel it."""
         window = self.client_capabilities.window
         if window is None or not window.work_done_progress:
             return await self.wait(job)
@@ -220,7 +220,7 @@ class Server(LanguageServer):
         return asyncio.get_running_loop().create_task(self._checked(path))
 
     async def _checked(self, path: Path) -> None:
-        """One that takes long waits for the end of a sentence: each keystroke would begin it anew."""
+        """Runs a background check. After a slow one it waits longer, so that typing does not keep restarting it."""
         if path in self.slow:
             await asyncio.sleep(LONG)
         began = time.monotonic()
@@ -230,8 +230,10 @@ class Server(LanguageServer):
             (self.slow.add if time.monotonic() - began > LONG else self.slow.discard)(path)
 
     async def check(self, path: Path, model: str | None, seconds: float | None = None) -> dict[str, Any] | None:
-        """The report on a model of the text as it is now; the lines above what it speaks of say the new verdict.
-        `seconds`: it was not asked for, and may take so long, on one processor."""
+        """Searches a model of the current text, and refreshes the code lenses.
+
+        `seconds` makes it a background check, with that time limit and one thread.
+        """
         about = await self.ask(self._about, path, model)
         name, stamp, unsaved = about or (None, (), {})
         if name is None:
@@ -245,7 +247,7 @@ class Server(LanguageServer):
         return report
 
     def _about(self, path: Path, model: str | None) -> tuple[str | None, tuple[int, ...], dict[str, str]]:
-        """The model that is meant, what its verdict depends on, and the texts of that which are not saved."""
+        """The model to check, the stamp of its sources, and those of them that are not saved."""
         linked = self.session.linked(path)
         unsaved = {}
         for file in map(Path, linked.files):
@@ -255,13 +257,13 @@ class Server(LanguageServer):
         return model or default_model(self.session, path), self.session.stamp(linked), unsaved
 
     def refresh(self) -> None:
-        """The editor asks again for the lines above the declarations."""
+        """Asks the editor to request the code lenses again."""
         workspace = self.client_capabilities.workspace
         if workspace is not None and workspace.code_lens is not None and workspace.code_lens.refresh_support:
             self.workspace_code_lens_refresh(None)
 
     def shutdown(self) -> None:
-        """Ends what is still at work."""
+        """Stops all jobs and removes the temporary files."""
         self.warm.close()
         self.scratch.remove()
         self.desk.shutdown(wait=False, cancel_futures=True)

@@ -1,4 +1,4 @@
-"""What the last check said of each model, property, flaw and law: of this session, else from the cache of verdicts."""
+"""The last verdict of each model, property, flaw and law: from this session, or else from the cache."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ UNKNOWN: Final = "not checked"
 
 @dataclass
 class Verdicts:
-    """Reports by file and model; that on the flaws of a file has no model."""
+    """Reports by file and model name; the report on a file's flaws is under "flaws"."""
 
     session: Session
     said: dict[tuple[Path, str], tuple[Stamp, Report]] = field(default_factory=dict)
@@ -44,7 +44,7 @@ class Verdicts:
         return report, stamp == now
 
     def _stored(self, path: Path, what: str) -> Report | None:
-        """What an earlier run has found."""
+        """The cached report of an earlier run."""
         for model in (what, None) if what == default_model(self.session, path) else (what,):
             asked = Request(path=str(path), model=None if what == "flaws" else model).decides()
             found = cache.load(cache.key(str(path), {"campaign": "flaws", **asked} if what == "flaws" else asked))

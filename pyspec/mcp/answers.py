@@ -34,7 +34,7 @@ def declared(session: Session, path: Path) -> str:
 
 
 def about(answers: Answers, path: Path, name: str) -> str:
-    """Each thing that has a name: its declaration, what that says about it, and where it is used."""
+    """The declaration, description and uses of everything that has this name."""
     uses = answers.known(path).uses
     same = [use for use in uses if name in (use.name, short(use.name))]
     if not same:

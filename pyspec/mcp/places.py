@@ -1,4 +1,4 @@
-"""What a client may name: a file where the server was started or below, a specification of the library, or a text."""
+"""What a client may name: a file in or below the server's folder, a library specification, or a text."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ OUTSIDE: Final = "is outside of the folder where the server was started: only fi
 
 
 class Refused(Exception):
-    """What was asked for cannot be done; says why."""
+    """A request that cannot be answered; the message says why."""
 
 
 @dataclass
 class Confined(Session):
-    """Texts that reads nothing outside of some folders, whatever a specification imports."""
+    """A session that reads no file outside some folders, whatever a specification imports."""
 
     within: tuple[Path, ...] = ()
 
@@ -74,14 +74,13 @@ class Places:
         return path
 
     def shown(self, text: str) -> str:
-        """A text with the names of files as seen from the folder of the server, or from that of the library."""
+        """A text with its paths made relative to the server's folder or to the library."""
         return text.replace(f"{self.root}/", "").replace(f"{self.library}/", "")
 
     def copied(self, session: Session, path: Path) -> dict[str, str]:
-        """The files to copy before a command may read a specification, itself first, by their places among each other;
-        none if the command can read it where it is.
+        """The texts to write to a temporary folder before a check, by relative path, the main file first.
 
-        Raises SpecError if it names a file that cannot be read.
+        Empty if the files can be read in place. Raises SpecError if an imported file cannot be read.
         """
         version = session.version(path)
         if version.wrong:  # no command gets as far as to its imports

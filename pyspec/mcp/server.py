@@ -105,7 +105,7 @@ class Tools:
         return await self._run("prove", _instance(model, constants, flaws) | limits, file, text, seconds)
 
     async def mistakes(self, file: File = "", text: Text = "") -> str:
-        """Everything that is wrong or looks odd in a specification, without a search: places, hints, codes."""
+        """The errors and warnings of a specification, without a search: locations, hints, codes."""
         path, copies = await self._ask(self._prepared, file, text)
         with written(copies) as folder:
             at = folder / next(iter(copies)) if copies else path
@@ -134,7 +134,7 @@ class Tools:
     async def explain(
         self, code: Annotated[str, Field(description="Such as E0203; without one: the list of all")] = ""
     ) -> str:
-        """What the code of an error or warning means, with a mistake that leads to it and how to put it right."""
+        """What the code of an error or warning means, with an example and its fix."""
         return await self._ask(explain_code, code)
 
     async def language(
@@ -190,7 +190,7 @@ class Tools:
             raise Refused(self.places.shown(answers.mistakes(wrong.diagnostics, texts))) from None
 
     async def _wait(self, job: Job, seconds: float) -> dict[str, Any]:
-        """The answer of a process, which is ended when the time is up or nobody waits any more."""
+        """The answer of a job. The job is killed on a timeout or when the call is cancelled."""
         try:
             async with asyncio.timeout(seconds):
                 answer = await asyncio.wrap_future(job.answer)
@@ -203,7 +203,7 @@ class Tools:
         return answer
 
     def close(self) -> None:
-        """Ends what is still at work."""
+        """Stops all jobs."""
         self.warm.close()
         self.desk.shutdown(wait=False, cancel_futures=True)
 
@@ -229,7 +229,7 @@ def _text_of(answer: dict[str, Any], folder: Path | None = None) -> str:
 
 
 class Server(MCPServer[Any]):
-    """Tells an assistant what is wrong with its arguments; one that no tool has would otherwise be ignored."""
+    """An MCP server that reports invalid and unknown arguments, which would otherwise be ignored."""
 
     async def call_tool(self, name: str, arguments: dict[str, Any], context: Context[Any, Any] | None = None) -> Any:
         """Calls a tool."""

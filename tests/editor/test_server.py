@@ -108,6 +108,28 @@ def test_verdicts_stand_above_what_they_are_about(tmp_path: Path) -> None:
     session(tmp_path, act, check="asked")
 
 
+def test_the_commands_of_code_lenses(tmp_path: Path) -> None:
+    (tmp_path / "gate.pspec").write_text(GATE, encoding="utf-8")
+
+    async def act(one: Editor) -> None:
+        uri = one.open(tmp_path / "gate.pspec")
+
+        async def opened_by(command: str, *arguments: str) -> str:
+            one.opened.clear()
+            await one.workspace_execute_command_async(lsp.ExecuteCommandParams(f"pyspec.{command}", list(arguments)))
+            return "".join(Path(file.removeprefix("file://")).read_text(encoding="utf-8") for file in one.opened)
+
+        assert "PROVED for any size" in await opened_by("prove", uri, "property", "alone")
+        assert "holds: alone" in await opened_by("explain", uri, "property", "alone")
+        assert "has no property gone" in await opened_by("explain", uri, "property", "gone")
+        assert "<svg" in await opened_by("draw", uri, "flaw", "open")
+        assert await opened_by("draw", uri, "model", "gone") == "" and "no model gone" in one.told[-1]
+        assert (await opened_by("explainCode", "E0203")).startswith("E0203: ")
+        assert await opened_by("explainCode", "E02033") == "" and "did you mean E0203" in one.told[-1]
+
+    session(tmp_path, act, check="asked")
+
+
 def test_a_verdict_follows_the_text(tmp_path: Path) -> None:
     text = "protocol steps\nvar x: 0..5 = 0\naction up:\n    when x < 2\n    x += 1\ninvariant low: x < 3\nmodel ci\n"
     (tmp_path / "steps.pspec").write_text(text)

@@ -15,7 +15,7 @@ from pyspec.cli.running.calling import call
 @click.command("observe")
 @click.argument("name", metavar="SYSTEM")
 @click.argument("sources", nargs=-1, metavar="SOURCE...", type=click.Path(path_type=Path))
-@click.option("--demo", is_flag=True, help="Start a small cluster of the real server here, and check its logs.")
+@click.option("--demo", is_flag=True, help="Start a small cluster of the real server here, and judge that.")
 @click.option("--seconds", type=click.FloatRange(2, 600), default=6, show_default=True, help="How long a demo runs.")
 @click.option("--chart", type=click.Path(path_type=Path), metavar="FILE", help="Draw the last steps: .svg or .html.")
 @click.option(

@@ -19,7 +19,7 @@ __all__ = ["command", "report", "story", "validate"]
 
 @click.group("trace")
 def command() -> None:
-    """Validate logs against a specification."""
+    """Hold logs of running programs against a specification."""
 
 
 @command.command("validate")

@@ -77,7 +77,7 @@ def _cycle(spec: core.Spec, found: Explanation, cycle: tuple[str, ...], number: 
 
 
 def _hints(report: Report) -> list[str]:
-    """What would take arcs from the cycles, or the arithmetic away."""
+    """Suggestions for breaking the cycles and for avoiding arithmetic."""
     arcs = [arc for cycle in report["cycles"] for arc in cycle["arcs"]]
     variables = sorted({f"`{arc['variable']}`" for arc in arcs if arc["variable"]})
     hints = [RELATION.format(" or ".join(variables))] if variables else []
@@ -151,7 +151,7 @@ def _tell_arcs(out: Printer, arcs: Iterable[Report]) -> None:
 
 
 def _grouped(items: Iterable[Report], name: Callable[[Report], str]) -> dict[str, list[str]]:
-    """Where each of some things is."""
+    """The locations of some items, grouped by name."""
     groups: dict[str, dict[str, None]] = {}
     for item in items:
         line = f" (line {item['line']})" if item["line"] else ""

@@ -119,7 +119,7 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
 
 
 def _proof_in_model(asked: Asked, spec: core.Spec, options: Options) -> ProofResult:
-    """At the sizes of the model that comes first, without the crashes that a proof for any size is not about."""
+    """A proof at the sizes of the default model, without crashes, which a proof for any size does not cover."""
     from pyspec.model.instances.instance import instantiate
     from pyspec.prove.conditions.faults import without_crashes
     from pyspec.prove.engine import prove_instance

@@ -71,12 +71,12 @@ class Wanted:
 
     @property
     def static(self) -> bool:
-        """Whether a picture of the specification itself was asked for."""
+        """Whether a diagram of the specification itself was asked for."""
         return self.machine or self.as_map or self.chain or self.graph or self.by is not None
 
     @property
     def picked(self) -> bool:
-        """Whether any picture was asked for by an option of its own."""
+        """Whether any diagram was asked for by its own option."""
         return self.static or bool(self.goals or self.properties or self.traces)
 
     @property
@@ -92,8 +92,7 @@ class Wanted:
 
 @dataclass
 class Drawn:
-    """What was written, with titles; notes about what is not as asked; the text for standard output, if that is where
-    it goes."""
+    """The files written, with their titles; notes for the user; the text for standard output, if it goes there."""
 
     protocol: str
     files: list[tuple[str, str]] = field(default_factory=list)
@@ -107,7 +106,7 @@ class Drawn:
 
 
 def draw(wanted: Wanted) -> Drawn:
-    """Makes every picture, and only then writes files. Raises SpecError and BudgetSpent."""
+    """Makes all diagrams, and writes files only if all succeed. Raises SpecError and BudgetSpent."""
     maker = Maker(wanted)
     pictures = list(maker.pictures())
     drawn = Drawn(maker.name, notes=maker.notes)
@@ -166,7 +165,7 @@ def no_graphviz(missing: NoGraphviz, form: str) -> SpecError:
 
 
 class Maker:
-    """Makes the pictures that are wanted."""
+    """Makes the diagrams that were asked for."""
 
     def __init__(self, wanted: Wanted) -> None:
         self.wanted = wanted
@@ -194,7 +193,7 @@ class Maker:
             _known(name, [flaw.name for flaw in self.spec.flaws], "flaw", self.spec, "E0710")
 
     def pictures(self) -> Iterator[Picture]:
-        """Every picture, in order."""
+        """Every diagram, in order."""
         wanted = self.wanted
         if self.folder:
             if wanted.picked and not wanted.chain:
@@ -394,7 +393,7 @@ def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = 
 
 
 def _evaluated(work: Any) -> api.Graphing:
-    """The result of an exploration; what ends it early is told."""
+    """The result of an exploration; raises if it ended early."""
     from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 
     try:
