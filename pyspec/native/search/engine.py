@@ -17,6 +17,7 @@ from pyspec.check.options import USUAL, SearchOptions
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
+from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
@@ -25,6 +26,7 @@ from pyspec.native.search.build import CannotBuild, Library, available
 from pyspec.native.search.code import Code, code_of
 from pyspec.native.search.kinds import qualified, refuse_impossible
 from pyspec.native.search.library import S_FAULT, S_INTERRUPT, S_ROOM, S_TIME, Options, Progress, Search, Unsaved
+from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
 from pyspec.native.search.saved import FirstOften, begin_anew, discard, folder_for
 
@@ -102,6 +104,7 @@ def check(
     written (E0907), nothing to resume (E0908), a folder in use (E0909).
     """
     asked = replace(options, **changes)
+    refuse_equal_names(instance.spec)
     refuse_impossible(instance, asked)
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
@@ -131,7 +134,11 @@ def _check(
 
             return ranks.check(instance, options, options.ranks)
         ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
-        result = _search(instance, options, ready, variant, began)
+        result, state = _search(instance, options, ready, variant, began)
+        if state.reduced and ready.made.drained:
+            result = with_overflows(
+                result, options, ready.made.drained, lambda how, row: _search(instance, how, ready, row, began)[0]
+            )
     except (CannotEmit, CannotBuild) as problem:
         if folder or not fallback:
             raise
@@ -174,7 +181,9 @@ def _in_python(instance: Instance, options: SearchOptions, reason: str) -> Check
     return replace(result, warnings=(*result.warnings, warning))
 
 
-def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, variant: int, began: float) -> CheckResult:
+def _search(
+    instance: Instance, asked: SearchOptions, compiled: Compiled, variant: int, began: float
+) -> tuple[CheckResult, Progress]:
     from pyspec.native.search.outcome import outcome
 
     if not asked.symmetry:
@@ -188,11 +197,11 @@ def _search(instance: Instance, asked: SearchOptions, compiled: Compiled, varian
             stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
-            result = qualified(result, asked, search.progress())
+            state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:
             discard(Path(asked.checkpoint))
-        return result
+        return qualified(result, asked, state), state
 
 
 def raise_failure(state: Progress) -> None:
