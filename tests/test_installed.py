@@ -53,7 +53,7 @@ def test_only_pyspec_is_installed(installed: Path) -> None:
 
 
 def test_the_reference_of_the_language_is_installed(installed: Path, tmp_path: Path) -> None:
-    command = [sys.executable, "-P", "-c", "from pyspec.cli.mcp.answers import chapter; print(chapter('flaws'))"]
+    command = [sys.executable, "-P", "-c", "from pyspec.mcp.answers import chapter; print(chapter('flaws'))"]
     environment = {**os.environ, "PYTHONPATH": str(installed)}
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
     assert done.stdout.startswith("### Flaws")

@@ -17,8 +17,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from pyspec.cli.reports.proving import Asked, prove_file, tell
 from pyspec.lang import load_spec
+from pyspec.run.proofs.proving import Asked, prove_file, tell
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "inductive.md"

@@ -14,9 +14,9 @@ import pytest
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import NOWHERE
-from pyspec.cli.running.isolated import Tell, apart
 from pyspec.prove.conditions import solve
 from pyspec.prove.conditions.solve import Outcome, Task
+from pyspec.run.workers.isolated import Tell, apart
 
 TASKS = [Task(f"task {number}", "", (), 1.0) for number in range(6)]
 
@@ -75,7 +75,7 @@ def test_a_process_ends_with_its_parent(tmp_path: Path) -> None:
     note = tmp_path / "pid"
     code = f"""
 import os, signal, time
-from pyspec.cli.running.isolated import apart
+from pyspec.run.workers.isolated import apart
 def work(tell):
     open({str(note)!r}, "w").write(str(os.getpid()))
     time.sleep(60)

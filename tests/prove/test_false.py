@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from pyspec.cli.output.report import Report
-from pyspec.cli.reports.proving import Asked, prove_file
-from pyspec.cli.running.runner import Request, run
+from pyspec.run.proofs.proving import Asked, prove_file
+from pyspec.run.reports.report import Report
+from pyspec.run.search.runner import Request, run
 
 SPEC = """protocol counter
 sort Node

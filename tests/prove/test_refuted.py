@@ -13,14 +13,14 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.reports.proving import Asked, prove_file
-from pyspec.cli.running.runner import bounds
 from pyspec.lang import core, load_spec
 from pyspec.model.instances.instance import choose_model, instantiate
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.engine import Options, prove, prove_instance
 from pyspec.prove.needed import needs
 from pyspec.prove.result import ProofResult
+from pyspec.run.proofs.proving import Asked, prove_file
+from pyspec.run.search.runner import bounds
 
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 PROVED = (

@@ -15,11 +15,11 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.check import search
-from pyspec.cli.output.report import exit_code
-from pyspec.cli.running.runner import Request, run
 from pyspec.lang import load_spec
 from pyspec.lang.text.format import format_text
 from pyspec.model.instances.instance import instantiate
+from pyspec.run.reports.report import exit_code
+from pyspec.run.search.runner import Request, run
 
 pytestmark = pytest.mark.usefixtures("unoptimized")
 FOLDER = Path(__file__).parent / "examples"

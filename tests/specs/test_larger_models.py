@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.cli.output.exits import BUDGET, OK
-from pyspec.cli.output.report import exit_code
-from pyspec.cli.running.runner import Request, run
 from pyspec.lang import core, load_spec
 from pyspec.lang.core.typeops import BOOL
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, walks
+from pyspec.run.reports.exits import BUDGET, OK
+from pyspec.run.reports.report import exit_code
+from pyspec.run.search.runner import Request, run
 
 SPECS = sorted((Path(__file__).parents[2] / "specs").rglob("*.pspec"))
 PROTOCOLS = [path for path in SPECS if path.parent.name != "lib"]

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from pyspec import lang
-from pyspec.cli.commands.flaws import Campaign
-from pyspec.cli.output.report import exit_code
-from pyspec.cli.running.runner import Request, load, run
 from pyspec.model.instances.instance import instantiate
+from pyspec.run.reports.report import exit_code
+from pyspec.run.search.flaws import Campaign
+from pyspec.run.search.runner import Request, load, run
 
 FOLDER = Path(__file__).parents[2] / "specs"
 SPECS = sorted(FOLDER.glob("*.pspec"))

@@ -14,12 +14,12 @@ from impl.runtime.processes import plan
 from impl.runtime.storage import store
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.walker import WalkError
-from pyspec.cli.output import snapshot
 from pyspec.cli.running import shards
 from pyspec.draw import saved as traces
 from pyspec.explorer import places
 from pyspec.native.search import levels
 from pyspec.native.search import saved as searches
+from pyspec.run.reports import snapshot
 from refinement.harness import saving
 from refinement.raft import MAPPING
 from tests.impl.mutants.raft import MUTANTS
