@@ -19,7 +19,7 @@ import pyspec
 from pyspec.base.cache import size_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
-from pyspec.cli.output import exits
+from pyspec.run.reports import exits
 
 #: command -> its module in pyspec.cli.commands (imported only when it runs) and its help in the list of commands
 COMMANDS: Final[dict[str, tuple[str, str]]] = {
@@ -135,13 +135,13 @@ def guarded(arguments: list[str]) -> int:
 def report_errors(found: list[Diagnostic], as_json: bool, code: int = exits.WRONG) -> int:
     """Prints the mistakes of a specification or a request."""
     if as_json:
-        from pyspec.cli.output.report import of_errors
+        from pyspec.run.reports.report import of_errors
 
         file = next((d.span.file for d in found if d.span.file != "<none>"), None)
         print(json.dumps(of_errors(found, file, code)))
     else:
-        from pyspec.cli.output import diagnostics
         from pyspec.cli.output.console import make_console
+        from pyspec.run.reports import diagnostics
 
         diagnostics.show(make_console(stderr=True), found)
     return code
