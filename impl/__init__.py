@@ -1,1 +1,3 @@
-"""Concrete protocols: pure cores at the top, the machinery that runs them in `runtime`."""
+"""The protocols that come with pyspec: pure cores that `pyspec.runtime` runs, and the services in `shared`."""
+
+import pyspec  # noqa: F401  # makes the old names of moved modules importable

@@ -1,6 +1,5 @@
 """The command line: `pyspec cluster up raft --nodes 3`, and commands that break, heal and show a running cluster."""
 
-import asyncio
 import json
 import signal
 import subprocess
@@ -11,12 +10,11 @@ from typing import Any
 
 import click
 
-from impl.runtime.core import protocol
-from impl.runtime.core.journal import Journal
-from impl.runtime.processes import certs, cluster, plan
-from impl.runtime.processes.host import Host
-from impl.runtime.processes.options import options_of
-from impl.runtime.processes.plan import PlanError
+from pyspec.runtime.core import protocol
+from pyspec.runtime.processes import certs, cluster, plan
+from pyspec.runtime.processes.node import run, serve  # noqa: F401
+from pyspec.runtime.processes.options import options_of
+from pyspec.runtime.processes.plan import PlanError
 
 PATH = click.Path(path_type=Path)
 FOLDER = click.option("--folder", type=PATH, default=Path(".cluster"), show_default=True, help="The cluster's folder.")
@@ -168,23 +166,7 @@ def text_of(value: Any) -> str:
 @FOLDER
 def node(name: str, folder: Path) -> None:
     """Run one node of a cluster in the foreground (what `up` and `restart` start)."""
-    cluster_plan = plan.load(folder)
-    journal = Journal(name, sys.stdout)
-    node_plan = cluster_plan.node(folder, name)
-    try:
-        host = Host(protocol.find(cluster_plan.protocol), node_plan, journal)
-        asyncio.run(serve(host))
-    except Exception as problem:  # noqa: BLE001  # the last line of the log says why the node ended
-        journal.write("died", kind=type(problem).__name__, problem=str(problem))
-        sys.exit(1)
-
-
-async def serve(host: Host) -> None:
-    """Run a host until a signal ends it."""
-    stop = asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, stop.set)
-    await host.run(stop)
+    sys.exit(run(name, folder))
 
 
 @main.command()

@@ -10,13 +10,13 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import Failure, Persist, Request, Rewrite, Tick
-from impl.runtime.core.turn import Turn
-from impl.runtime.services import tentative
-from impl.runtime.services.copies import Part
-from impl.runtime.services.sessions import NONE, Entry
-from impl.runtime.services.tentative import Logged, Tentative
-from impl.runtime.services.timeless import STORE
+from impl.shared import tentative
+from impl.shared.copies import Part
+from impl.shared.sessions import NONE, Entry
+from impl.shared.tentative import Logged, Tentative
+from impl.shared.timeless import STORE
+from pyspec.runtime.core.effects import Failure, Persist, Request, Rewrite, Tick
+from pyspec.runtime.core.turn import Turn
 
 NEVER, AFTER_SYNC, AFTER_COMMIT = WAITS = ("never", "after_sync", "after_commit")
 Sources = tuple[tuple[str, int], ...]

@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any
 
-from impl.runtime.core.effects import Command, Failure, Result
-from impl.runtime.services.causal.broadcast import Causal, Operations
-from impl.runtime.services.joined import Item, Parts
+from impl.shared.causal.broadcast import Causal, Operations
+from impl.shared.joined import Item, Parts
+from pyspec.runtime.core.effects import Command, Failure, Result
 
 SIGNS = {b"INCR": 1, b"INCRBY": 1, b"DECR": -1, b"DECRBY": -1}
 LIMIT = 1 << 53

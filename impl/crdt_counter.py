@@ -9,8 +9,8 @@ from itertools import pairwise
 from random import Random
 from typing import Any
 
-from impl.runtime.core.effects import Command, Failure, Result
-from impl.runtime.services.joined import DataType, Joined
+from impl.shared.joined import DataType, Joined
+from pyspec.runtime.core.effects import Command, Failure, Result
 
 Counter = tuple[tuple[str, int, int], ...]
 """Actors in order, each with what it has added and taken away."""

@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 
 from immutables import Map
 
-from impl.runtime.core.effects import OK, Command, Failure, Result
-from impl.runtime.services.joined import Joined
-from impl.runtime.services.keyed import Keyed
+from impl.shared.joined import Joined
+from impl.shared.keyed import Keyed
+from pyspec.runtime.core.effects import OK, Command, Failure, Result
 
 LIMIT = 1 << 62
 

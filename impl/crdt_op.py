@@ -6,9 +6,9 @@ one with the greatest stamp. A deleted key leaves no tombstone. See specs/crdt_o
 
 from typing import Any
 
-from impl.runtime.services.causal.broadcast import Causal, Operations
-from impl.runtime.services.joined import FIRST
-from impl.runtime.services.strings import Strings
+from impl.shared.causal.broadcast import Causal, Operations
+from impl.shared.joined import FIRST
+from impl.shared.strings import Strings
 
 Stamp = tuple[int, str]
 """A Lamport time, and the node."""

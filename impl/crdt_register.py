@@ -7,8 +7,8 @@ See specs/crdt_register.pspec; Johnson and Thomas, RFC 677 (1975).
 
 from typing import Any
 
-from impl.runtime.services.joined import Joined
-from impl.runtime.services.strings import Strings
+from impl.shared.joined import Joined
+from impl.shared.strings import Strings
 
 Write = tuple[int, str, bytes | None]
 """A stamp, who wrote, and the value: None for a deletion."""

@@ -13,15 +13,15 @@ from immutables import Map
 
 from impl import multi_paxos
 from impl.multi_paxos import Alive, MultiPaxos
-from impl.runtime.core.codec import check_of
-from impl.runtime.core.effects import BUSY, Command, Failure, Reply, Request, Tick
-from impl.runtime.core.packing import pack, unpack
-from impl.runtime.core.turn import Turn, timer
-from impl.runtime.services import keyspace, leading
-from impl.runtime.services.keyspace import Draft, Keyspace
-from impl.runtime.services.machine import Results, StateMachine
-from impl.runtime.services.sessions import NONE
-from impl.runtime.services.timeless import STORE
+from impl.shared import keyspace, leading
+from impl.shared.keyspace import Draft, Keyspace
+from impl.shared.machine import Results, StateMachine
+from impl.shared.sessions import NONE
+from impl.shared.timeless import STORE
+from pyspec.runtime.core.codec import check_of
+from pyspec.runtime.core.effects import BUSY, Command, Failure, Reply, Request, Tick
+from pyspec.runtime.core.packing import pack, unpack
+from pyspec.runtime.core.turn import Turn, timer
 
 DEADLOCK = Failure("DEADLOCK another node has written the same key; try the transaction again")
 NOT_PRIMARY = Failure("CLUSTERDOWN this node is not in the primary component")

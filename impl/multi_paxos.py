@@ -2,7 +2,7 @@
 
 Lamport, Paxos Made Simple (2001), section 3: gaps are filled with no-ops. Van Renesse and Altinbuken, Paxos Made
 Moderately Complex (2015). Every node is an acceptor, a learner and, if it must be, the proposer. The names are those of
-specs/multi_paxos.pspec; clients, sessions and snapshots are those of `impl.runtime.services.ordered`.
+specs/multi_paxos.pspec; clients, sessions and snapshots are those of `impl.shared.ordered`.
 """
 
 from dataclasses import dataclass
@@ -10,12 +10,12 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.turn import Turn, majority, reached, timer
-from impl.runtime.services import leading
-from impl.runtime.services.copies import Decided
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.leading import Leading
-from impl.runtime.services.sessions import NONE, NOOP, Entry
+from impl.shared import leading
+from impl.shared.copies import Decided
+from impl.shared.keys import KEYS
+from impl.shared.leading import Leading
+from impl.shared.sessions import NONE, NOOP, Entry
+from pyspec.runtime.core.turn import Turn, majority, reached, timer
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
 Ballot = tuple[int, str]

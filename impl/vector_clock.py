@@ -15,12 +15,12 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.effects import OK, Command, Failure, Request, Result, Tick
-from impl.runtime.core.packing import Unreadable, pack, unpack
-from impl.runtime.core.turn import Turn
-from impl.runtime.services import joined
-from impl.runtime.services.joined import Change, Digest, Item, Joined
-from impl.runtime.services.keyed import Keyed
+from impl.shared import joined
+from impl.shared.joined import Change, Digest, Item, Joined
+from impl.shared.keyed import Keyed
+from pyspec.runtime.core.effects import OK, Command, Failure, Request, Result, Tick
+from pyspec.runtime.core.packing import Unreadable, pack, unpack
+from pyspec.runtime.core.turn import Turn
 
 Clock = tuple[tuple[str, int], ...]
 """A version vector: actors in order, each with the number of its last write."""

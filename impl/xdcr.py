@@ -14,11 +14,11 @@ were sent; those of two phases ago are not heard.
 from dataclasses import dataclass, replace
 from typing import Any
 
-from impl.runtime.core.effects import Send, Tick
-from impl.runtime.core.turn import Turn, timer
-from impl.runtime.services import joined
-from impl.runtime.services.joined import Change, DataType, Item, Joined
-from impl.runtime.services.strings import Strings
+from impl.shared import joined
+from impl.shared.joined import Change, DataType, Item, Joined
+from impl.shared.strings import Strings
+from pyspec.runtime.core.effects import Send, Tick
+from pyspec.runtime.core.turn import Turn, timer
 
 Document = tuple[int, int, str, bytes | None]
 """Revision, CAS, the cluster that wrote it, and the value: None for a tombstone."""

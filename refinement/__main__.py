@@ -21,13 +21,13 @@ import click
 from pyspec.base.cache import cache_dir
 from pyspec.base.resources import processors
 from pyspec.cli.running import shards
-from refinement.harness import saving
-from refinement.harness.following import worlds
-from refinement.harness.mapping import ProtocolMapping
-from refinement.harness.ways import campaign as campaigns
-from refinement.harness.ways import coverage, exhaustive, report, workers
-from refinement.harness.ways.campaign import Campaign, Found
-from refinement.harness.ways.steering import never_tried
+from pyspec.refine import saving
+from pyspec.refine.checker import worlds
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.strategies import campaign as campaigns
+from pyspec.refine.strategies import coverage, exhaustive, report, workers
+from pyspec.refine.strategies.campaign import Campaign, Found
+from pyspec.refine.strategies.steering import never_tried
 
 F = TypeVar("F", bound=Callable[..., Any])
 ROOM = Path(__file__).resolve().parent
@@ -35,9 +35,7 @@ ROOM = Path(__file__).resolve().parent
 
 def protocols() -> list[str]:
     """Every protocol that has a mapping."""
-    return sorted(
-        found.name for found in pkgutil.iter_modules([str(ROOM)]) if found.name not in ("harness", "__main__")
-    )
+    return sorted(found.name for found in pkgutil.iter_modules([str(ROOM)]) if found.name not in ("shared", "__main__"))
 
 
 def find(name: str) -> ProtocolMapping:
@@ -225,7 +223,7 @@ def live(
     protocol: str, seconds: float, seed: int, as_json: bool, nodes: int | None, judge_seconds: float | None
 ) -> None:
     """Real processes on this machine, killed, paused and partitioned; what their clients saw, and their traces."""
-    from refinement.harness.ways import live as lives
+    from pyspec.refine.strategies import live as lives
 
     mapping = find(protocol)
     with tempfile.TemporaryDirectory(prefix="refinement-") as folder:
@@ -252,7 +250,7 @@ def live(
 @click.option("--only", multiple=True, help="Only the mistake of this name. Repeatable.")
 def mutants(protocol: str, seconds: float, as_json: bool, only: tuple[str, ...]) -> None:
     """The known mistakes, one by one: which way finds each, and how fast. Exit code 1 if one is not found."""
-    from refinement.harness.ways import mutants as mistakes
+    from pyspec.refine.strategies import mutants as mistakes
 
     mapping = find(protocol)
     try:
@@ -289,7 +287,7 @@ def vars_of(cell: Any) -> dict[str, Any]:
 @JSON
 def mutate(protocol: str, seconds: float, seed: int, count: int, as_json: bool) -> None:
     """Mistakes that a machine makes up: small changes of the protocol's source, each in a process of its own."""
-    from refinement.harness.ways import mutants as mistakes
+    from pyspec.refine.strategies import mutants as mistakes
 
     chosen = mistakes.sampled(protocol, count, seed)
     clean = mistakes.judged(mistakes.unchanged(chosen[0]), lambda: find(protocol), seconds)[0]

@@ -6,14 +6,14 @@ from typing import Any
 
 from impl import binlog as code
 from impl.binlog import Events, Position, State
-from impl.runtime.core.effects import Persist, Request, Rewrite, Send
-from impl.runtime.services.timeless import STORE
-from impl.runtime.simulator.world import Bounds
+from impl.shared.timeless import STORE
 from pyspec.model.data.values import Atom
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.lists import ListClients
-from refinement.harness.services.tentative import TentativeMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Persist, Request, Rewrite, Send
+from pyspec.runtime.simulator.world import Bounds
+from refinement.shared.lists import ListClients
+from refinement.shared.tentative import TentativeMapping
 
 
 class BinlogMapping(ListClients, TentativeMapping):

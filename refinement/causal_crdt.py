@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from impl.causal_crdt import PROTOCOL, Accounts
-from impl.runtime.core.effects import Command, Failure, Request, Result
-from impl.runtime.services.causal.broadcast import Packet, State
-from refinement.harness.following.source import named
-from refinement.harness.mapping import Step, View
-from refinement.harness.services import aside
-from refinement.harness.services.causal import CausalMapping
-from refinement.harness.specification.walk import Walk
+from impl.shared.causal.broadcast import Packet, State
+from pyspec.refine.checker.source import named
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command, Failure, Request, Result
+from refinement.shared import aside
+from refinement.shared.causal import CausalMapping
 
 ACCOUNT = b"account"
 SIGNS = {b"INCR": 1, b"DECR": -1}

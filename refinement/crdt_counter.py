@@ -11,13 +11,13 @@ from random import Random
 from typing import Any
 
 from impl.crdt_counter import PROTOCOL, SIGNS, Counters
-from impl.runtime.core.effects import Command, Reply, Request
-from impl.runtime.services.joined import Change, Item, State
+from impl.shared.joined import Change, Item, State
 from pyspec.model.data.values import Atom, Map, Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.aside import NO_AMOUNTS
-from refinement.harness.services.joined import JoinedMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Command, Reply, Request
+from refinement.shared.aside import NO_AMOUNTS
+from refinement.shared.joined import JoinedMapping
 
 
 class CounterMapping(JoinedMapping):

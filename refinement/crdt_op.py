@@ -5,15 +5,14 @@ from __future__ import annotations
 from random import Random
 
 from impl.crdt_op import PROTOCOL, Stamp
-from impl.runtime.core.effects import Command, Result
-from impl.runtime.services.causal.broadcast import Packet, State
+from impl.shared.causal.broadcast import Packet, State
 from pyspec.model.data.values import Atom, Map, Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services import strings
-from refinement.harness.services.causal import CausalMapping
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
-from refinement.harness.ways.redis_model import Model, Row
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command, Result
+from refinement.shared import redis_model, strings
+from refinement.shared.causal import CausalMapping
+from refinement.shared.redis_model import Model, Row
 
 
 class MapMapping(CausalMapping):

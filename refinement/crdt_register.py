@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import Any
 
 from impl.crdt_register import PROTOCOL, Registers, Write
-from impl.runtime.core.effects import Request
-from impl.runtime.services.joined import Change, State
+from impl.shared.joined import Change, State
 from pyspec.model.data.values import Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.strings import StringsMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Request
+from refinement.shared.strings import StringsMapping
 
 
 class RegisterMapping(StringsMapping):

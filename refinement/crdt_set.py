@@ -22,13 +22,13 @@ from impl.crdt_set.commands import members
 from impl.crdt_set.messages import Change, Digest, Merged, Piece, Shards, mark_of
 from impl.crdt_set.orset import Shard
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import OK, Command, Reply, Request, Status
-from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Map, Rec, Value
-from refinement.harness.following.source import named
-from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.services import histories
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.checker.source import named
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import OK, Command, Reply, Request, Status
+from pyspec.runtime.simulator.world import Bounds
+from refinement.shared import histories
 
 NODES = 3
 Dot = tuple[int, str, int]

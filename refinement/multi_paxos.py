@@ -9,14 +9,14 @@ from typing import Any
 
 from impl import multi_paxos as code
 from impl.multi_paxos import LEADER, Accept, Accepted, Alive, Ballot, Prepare, Promise, Promised, State, Vote, Voted
-from impl.runtime.core.effects import Persist, Receive
-from impl.runtime.services.ordered import Answer, Ask
-from impl.runtime.services.sessions import Entry, Kind
+from impl.shared.ordered import Answer, Ask
+from impl.shared.sessions import Entry, Kind
 from pyspec.model.data.values import Map, Rec, Value
-from refinement.harness.mapping import Step, View
-from refinement.harness.services import gateway
-from refinement.harness.services.ordered import OrderedMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Persist, Receive
+from refinement.shared import gateway
+from refinement.shared.ordered import OrderedMapping
 
 
 class PaxosMapping(OrderedMapping):

@@ -13,11 +13,11 @@ from types import SimpleNamespace
 import pytest
 
 import pyspec
-from impl.runtime.processes import cluster
-from impl.runtime.storage.disk import FileDisk
 from pyspec.base import resources
 from pyspec.check.options import SearchOptions
 from pyspec.native.search import build, engine
+from pyspec.runtime.processes import cluster
+from pyspec.runtime.storage.disk import FileDisk
 
 ROOT = Path(__file__).resolve().parent.parent
 

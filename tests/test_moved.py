@@ -1,20 +1,30 @@
 """Programs written for version 0.1 still import what they did."""
 
+import ast
 import importlib
+import io
 import subprocess
 import sys
+import tarfile
+from pathlib import Path
 from types import ModuleType
 
 import pytest
 
 from pyspec.base.moved import moved
 
+ROOT = Path(__file__).resolve().parent.parent
+
 
 def test_every_old_name_gives_the_module_that_is_there_now() -> None:
     for old, new in moved().items():
-        module = importlib.import_module(old)
-        assert module is importlib.import_module(new)
-        assert module.__name__ == new == module.__spec__.name
+        module, now = importlib.import_module(old), importlib.import_module(new)
+        assert now.__name__ == new == now.__spec__.name
+        if hasattr(now, "__path__"):
+            public = [name for name, value in vars(now).items() if name[0] != "_" and not isinstance(value, ModuleType)]
+            assert all(getattr(module, name) is getattr(now, name) for name in public)
+        else:
+            assert module is now
     assert len(moved()) > 200
 
 
@@ -41,3 +51,59 @@ def test_the_first_import_may_be_an_old_name() -> None:
     code = "from pyspec.model.result import CheckResult; print(CheckResult.__module__)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout == "pyspec.model.traces.result\n"
+
+
+def released(commit: str) -> dict[str, set[str]]:
+    """Each module of `impl` and `refinement` in a release, with the public names that it defined."""
+    done = subprocess.run(["git", "archive", commit, "impl", "refinement"], cwd=ROOT, capture_output=True, check=False)
+    if done.returncode:
+        pytest.skip(f"the history with {commit} is not here")
+    found = {}
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        for member in archive:
+            if member.name.endswith(".py"):
+                body = ast.parse(archive.extractfile(member).read()).body
+                names = {node.name for node in body if hasattr(node, "name")}
+                assigned = (one for node in body if isinstance(node, ast.Assign) for one in node.targets)
+                names |= {node.id for one in assigned for node in ast.walk(one) if isinstance(node, ast.Name)}
+                names |= {node.target.id for node in body if isinstance(node, ast.AnnAssign)}
+                module = member.name.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+                found[module] = {name for name in names if not name.startswith("_")}
+    return found
+
+
+def missing(modules: dict[str, set[str]]) -> set[str]:
+    loaded = {module: importlib.import_module(module) for module in modules}
+    return {f"{module}.{name}" for module in modules for name in modules[module] if not hasattr(loaded[module], name)}
+
+
+def test_the_implementations_of_the_second_release_have_all_their_names() -> None:
+    assert missing(released("f3dd30c")) == set()
+
+
+def test_the_moved_modules_of_the_first_release_have_the_names_that_still_mean_something() -> None:
+    modules = released("419b15f")
+    for module in modules:
+        importlib.import_module(module)
+    assert missing({module: names for module, names in modules.items() if module in moved()}) == {
+        "impl.runtime.commands.glob",
+        "impl.runtime.local.wrong_password",
+        "impl.runtime.store.refuse_if_sound_follows",
+        "refinement.harness.mutants.statements",
+        "refinement.harness.why.STATEMENTS",
+    }
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "from impl.runtime.effects import Send as found",
+        "from impl.runtime import effects; found = effects.Send",
+        "import impl.runtime.core.effects; found = impl.runtime.core.effects.Send",
+        "from refinement.harness.mapping.abstraction import Send as found",
+        "from pyspec.bundled.impl.shared.ordered import Protocol; from impl.runtime.core.effects import Send as found",
+    ],
+)
+def test_an_old_name_of_the_runtime_needs_no_import_before_it_and_loads_nothing_twice(line: str) -> None:
+    code = f"{line}\nfrom pyspec.runtime.core.effects import Send\nassert found is Send"
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)

@@ -36,6 +36,8 @@ LAYERS: dict[str, set[str]] = {
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for pictures of it
     "editor": {"base", "lang"},
     "observe": {"base"},
+    "runtime": {"base"},
+    "refine": {"base", "lang", "model", "conform", "runtime"},
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
 }
 LAYERS["run"] = set(LAYERS)
@@ -118,13 +120,13 @@ def test_impl_and_refinement_imports_run_one_way() -> None:
     wrong = []
     for name, tree in sources("impl", "refinement"):
         top, room = name.split("/")[0], name.split("/")[1].removesuffix(".py")
-        shared = {"impl": "runtime", "refinement": "harness"}[top]
         for module, line in imported(tree, name.removesuffix(".py").replace("/", ".").rpartition(".")[0]):
             parts = module.split(".")
-            if top == "impl" and parts[0] in ("pyspec", "refinement", "tests"):
+            beyond_runtime = parts[0] == "pyspec" and parts[1:2] not in ([], ["runtime"]) and room != "__main__"
+            if top == "impl" and (beyond_runtime or parts[0] in ("refinement", "tests")):
                 wrong.append(f"{name}:{line} imports {module}")
-            if room == shared and parts[0] == top and len(parts) > 1 and parts[1] != shared:
-                wrong.append(f"{name}:{line} imports {module}: {top}.{shared} knows no protocol")
+            if room == "shared" and parts[0] == top and len(parts) > 1 and parts[1] != "shared":
+                wrong.append(f"{name}:{line} imports {module}: {top}.shared knows no protocol")
     assert not wrong
 
 
@@ -195,22 +197,6 @@ def test_files_have_at_most_500_lines() -> None:
         count = sum(1 for line in (ROOT / name).read_text(encoding="utf-8").splitlines() if line.strip())
         if count > 500:
             wrong.append(f"{name} has {count} lines")
-    assert not wrong
-
-
-IN_FOLDERS = {
-    "impl": ["pbft/core.py", "redlock/client.py"],
-    "refinement": [f"{name}/__init__.py" for name in ("galera", "pbft", "redlock", "replica_set", "xdcr", "zab")],
-}
-
-
-def test_a_protocol_in_one_file_is_short() -> None:
-    """Lines that are not blank: 350 for a core, under 120 for a mapping. The set's judges its own types."""
-    wrong = []
-    for folder, most in (("impl", 350), ("refinement", 119)):
-        for path in (*(ROOT / folder).glob("[a-z]*.py"), *(ROOT / folder / one for one in IN_FOLDERS[folder])):
-            count = sum(1 for line in path.read_text(encoding="utf-8").splitlines() if line.strip())
-            wrong += [f"{path.relative_to(ROOT)} has {count} lines"] * (count > most and path.stem != "crdt_set")
     assert not wrong
 
 

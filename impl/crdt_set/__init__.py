@@ -10,8 +10,8 @@ from impl.crdt_set import core
 from impl.crdt_set.commands import READS, WRITES, check
 from impl.crdt_set.messages import CODEC, MESSAGES, RECORDS
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import Command
-from impl.runtime.core.protocol import Protocol
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.protocol import Protocol
 
 
 def workload(random: Random) -> Command:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from impl.crdt_set.messages import Piece, piece_of
 from impl.crdt_set.orset import EMPTY, Dot, Element, add, remove
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import OK, Command, Failure, Result, Status
+from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
 
 Deltas = list[Piece]
 Ran = tuple[Result, Deltas]

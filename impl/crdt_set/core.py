@@ -1,4 +1,4 @@
-"""The replicated set on `impl.runtime.services.gossip`: what its shards and messages are."""
+"""The replicated set on `impl.shared.gossip`: what its shards and messages are."""
 
 from itertools import groupby
 from operator import itemgetter
@@ -8,9 +8,9 @@ from impl.crdt_set import commands
 from impl.crdt_set.messages import Change, Digest, Merged, Piece, Shards, delta_of, mark_of, piece_of
 from impl.crdt_set.orset import join, whole
 from impl.crdt_set.state import Options, State
-from impl.runtime.core.effects import Command, Result
-from impl.runtime.core.turn import Turn
-from impl.runtime.services.gossip import Changes, Gossip
+from impl.shared.gossip import Changes, Gossip
+from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.core.turn import Turn
 
 
 class Sets(Gossip):

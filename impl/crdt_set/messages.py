@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from immutables import Map
 
 from impl.crdt_set.orset import Context, Delta, Shard, whole
-from impl.runtime.core.codec import Codec
-from impl.runtime.core.packing import pack
-from impl.runtime.services.gossip import Life
+from impl.shared.gossip import Life
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.packing import pack
 
 Dots = tuple[tuple[str, int], ...]
 

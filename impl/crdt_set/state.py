@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from immutables import Map
 
 from impl.crdt_set.orset import EMPTY, NO_SHARD, Shard
-from impl.runtime.services import gossip
+from impl.shared import gossip
 
 
 @dataclass(frozen=True)

@@ -17,11 +17,11 @@ from typing import Any, Protocol
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from impl.runtime.core.effects import Command
-from impl.runtime.core.signing import CURVE, PrivateKey
-from impl.runtime.services.signed.clients import believed, request
-from impl.runtime.services.signed.members import MEMBERS
-from impl.runtime.services.timeless import STORE
+from impl.pbft.signed.clients import believed, request
+from impl.pbft.signed.members import MEMBERS
+from impl.shared.timeless import STORE
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.signing import CURVE, PrivateKey
 
 PAUSE = 0.2
 """Seconds after which an operation is sent again to a node that has refused it, or was not there."""

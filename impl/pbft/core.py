@@ -1,7 +1,7 @@
 """Practical Byzantine Fault Tolerance: three phases give each operation a number; a view change deposes a primary.
 
 Castro and Liskov, OSDI 1999, sections 4.2 and 4.4; TOCS 20(4), 2002. The names are those of specs/pbft_messages.pspec;
-clients, checkpoints, evidence and the replacement of replicas are those of `impl.runtime.services.signed`.
+clients, checkpoints, evidence and the replacement of replicas are those of `impl.pbft.signed`.
 """
 
 from dataclasses import dataclass, field
@@ -9,12 +9,9 @@ from typing import Any
 
 from immutables import Map
 
-from impl.runtime.core.signing import Signed, digest
-from impl.runtime.core.turn import Turn, timer
-from impl.runtime.services.sessions import NONE
-from impl.runtime.services.signed import state
-from impl.runtime.services.signed.checkpoints import after
-from impl.runtime.services.signed.messages import (
+from impl.pbft.signed import state
+from impl.pbft.signed.checkpoints import after
+from impl.pbft.signed.messages import (
     NULL,
     Checkpoint,
     Commit,
@@ -24,7 +21,10 @@ from impl.runtime.services.signed.messages import (
     Prepare,
     Stable,
 )
-from impl.runtime.services.signed.service import SignedOrder
+from impl.pbft.signed.service import SignedOrder
+from impl.shared.sessions import NONE
+from pyspec.runtime.core.signing import Signed, digest
+from pyspec.runtime.core.turn import Turn, timer
 
 
 @dataclass(frozen=True, slots=True)

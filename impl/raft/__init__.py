@@ -9,13 +9,13 @@ from typing import Any
 
 from impl.raft import core
 from impl.raft.messages import CODEC, MESSAGES, RECORDS, Entry, Kind
-from impl.runtime.core.effects import Command
-from impl.runtime.core.protocol import Protocol
-from impl.runtime.core.turn import untimed
-from impl.runtime.services import commands
-from impl.runtime.services.commands import READS, WRITES
-from impl.runtime.services.keys import workload
-from impl.runtime.services.sessions import decode_batch
+from impl.shared import commands
+from impl.shared.commands import READS, WRITES
+from impl.shared.keys import workload
+from impl.shared.sessions import decode_batch
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.turn import untimed
 
 
 def check(command: Command) -> str | None:

@@ -3,7 +3,7 @@
 from impl.raft import compaction, machine
 from impl.raft.gateway import GATEWAY
 from impl.raft.state import Turn
-from impl.runtime.services import sessions
+from impl.shared import sessions
 
 
 def commit(turn: Turn, index: int) -> None:

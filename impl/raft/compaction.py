@@ -7,9 +7,9 @@ from typing import Any
 from impl.raft import config, machine
 from impl.raft.messages import Appended, Hard, Install, Snapshot, Start
 from impl.raft.state import NO_PIECES, State, Turn, pieces_of
-from impl.runtime.core.effects import Rewrite, Save
-from impl.runtime.services import sessions
-from impl.runtime.services.copies import ENTRY_BYTES
+from impl.shared import sessions
+from impl.shared.copies import ENTRY_BYTES
+from pyspec.runtime.core.effects import Rewrite, Save
 
 
 def records_of(s: State) -> tuple[Any, ...]:

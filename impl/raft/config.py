@@ -2,8 +2,8 @@
 
 from impl.raft.messages import Entry, Kind, Members
 from impl.raft.state import LEADER, Progress, State, Turn, config_at_end
-from impl.runtime.core.effects import Peers
-from impl.runtime.core.packing import pack, unpack
+from pyspec.runtime.core.effects import Peers
+from pyspec.runtime.core.packing import pack, unpack
 
 
 def encode(members: Members) -> bytes:

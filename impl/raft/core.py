@@ -21,11 +21,11 @@ from impl.raft.gateway import GATEWAY
 from impl.raft.log import Log
 from impl.raft.messages import Appended, Hard, Kind, Members, Snapshot, Start
 from impl.raft.state import LEADER, NO_PIECES, Impossible, Options, State, Turn, pieces_of
-from impl.runtime.core.effects import Effect, Request, Saved, Tick
-from impl.runtime.core.protocol import Setup
-from impl.runtime.core.turn import Core
-from impl.runtime.services import sessions
-from impl.runtime.services.gateway import no_clients
+from impl.shared import sessions
+from impl.shared.gateway import no_clients
+from pyspec.runtime.core.effects import Effect, Request, Saved, Tick
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.core.turn import Core
 
 
 def boot(setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> tuple[State, tuple[Effect, ...]]:

@@ -1,13 +1,13 @@
-"""How the batches and reads of `impl.runtime.services.gateway` travel in Raft's messages."""
+"""How the batches and reads of `impl.shared.gateway` travel in Raft's messages."""
 
 from collections.abc import Iterator
 
 from impl.raft import spreading
 from impl.raft.messages import Forward, Kind, ReadAnswer, ReadAsk
 from impl.raft.state import LEADER, State, Turn, log_time
-from impl.runtime.services import sessions
-from impl.runtime.services.gateway import Gateway
-from impl.runtime.services.keys import KEYS
+from impl.shared import sessions
+from impl.shared.gateway import Gateway
+from impl.shared.keys import KEYS
 
 FORWARDED = 4 << 20
 """Bytes of entries that go to the leader in one message, if they are several."""

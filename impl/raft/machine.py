@@ -1,12 +1,12 @@
-"""Keys and sessions (`impl.runtime.services.sessions`) in the form that Raft's entries and snapshots have."""
+"""Keys and sessions (`impl.shared.sessions`) in the form that Raft's entries and snapshots have."""
 
 from collections.abc import Iterator
 
 from impl.raft.messages import Entry, Kind
-from impl.runtime.core.packing import pack, unpack
-from impl.runtime.services import keyspace, sessions
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.sessions import Replica, of_rows, pack_result, rows, unpack_result
+from impl.shared import keyspace, sessions
+from impl.shared.keys import KEYS
+from impl.shared.sessions import Replica, of_rows, pack_result, rows, unpack_result
+from pyspec.runtime.core.packing import pack, unpack
 
 EMPTY = Replica(KEYS.empty)
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 from impl.raft import config, election, spreading
 from impl.raft.messages import Admin, AdminReply, Kind, Members
 from impl.raft.state import LEADER, State, Turn, committed_in_term
-from impl.runtime.core.effects import OK, UNKNOWN, Failure, Request
-from impl.runtime.services import gateway
+from impl.shared import gateway
+from pyspec.runtime.core.effects import OK, UNKNOWN, Failure, Request
 
 CLOSE = 10
 """A learner this few entries behind is made a voter."""

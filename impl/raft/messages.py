@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from enum import IntEnum
 
-from impl.runtime.core.codec import Codec
+from pyspec.runtime.core.codec import Codec
 
 
 class Kind(IntEnum):

@@ -10,11 +10,11 @@ from immutables import Map
 from impl.raft.log import Log
 from impl.raft.machine import EMPTY
 from impl.raft.messages import Hard, Members, Snapshot
-from impl.runtime.core import turn
-from impl.runtime.core.turn import timer
-from impl.runtime.services import ordered
-from impl.runtime.services.gateway import Clients
-from impl.runtime.services.sessions import NONE, Replica
+from impl.shared import ordered
+from impl.shared.gateway import Clients
+from impl.shared.sessions import NONE, Replica
+from pyspec.runtime.core import turn
+from pyspec.runtime.core.turn import timer
 
 FOLLOWER, PRECANDIDATE, CANDIDATE, LEADER = "follower", "precandidate", "candidate", "leader"
 

@@ -12,8 +12,8 @@ and replicated, as the data of an empty entry.
 from impl.raft import spreading
 from impl.raft.messages import Kind
 from impl.raft.state import State, Turn, committed_in_term, log_time
-from impl.runtime.core.packing import pack
-from impl.runtime.services.keys import NOTICED
+from impl.shared.keys import NOTICED
+from pyspec.runtime.core.packing import pack
 
 EVERY = 1000
 """Milliseconds after which the time is written down again while keys can expire, and the clocks are compared."""

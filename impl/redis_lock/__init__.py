@@ -12,11 +12,11 @@ from typing import Any
 from impl.redis_lock import core
 from impl.redis_lock.messages import CODEC, MESSAGES, RECORDS, Change
 from impl.redis_lock.state import State
-from impl.runtime.core.effects import Command
-from impl.runtime.core.packing import unpack
-from impl.runtime.core.protocol import Protocol
-from impl.runtime.core.turn import untimed
-from impl.runtime.services.commands import READS, WRITES, check
+from impl.shared.commands import READS, WRITES, check
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.packing import unpack
+from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.turn import untimed
 
 
 def workload(random: Random) -> Command:

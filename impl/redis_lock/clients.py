@@ -11,8 +11,8 @@ from dataclasses import replace
 from impl.redis_lock import stream
 from impl.redis_lock.messages import Answer, Ask
 from impl.redis_lock.state import LEADER, LIVES, Asked, Follower, Pending, Served, State, Turn, data_time
-from impl.runtime.core.effects import BUSY, NO_LEADER, UNKNOWN, Command, Request, Result
-from impl.runtime.services.commands import execute, valid_command
+from impl.shared.commands import execute, valid_command
+from pyspec.runtime.core.effects import BUSY, NO_LEADER, UNKNOWN, Command, Request, Result
 
 IDS = 1 << 30
 """How many questions a node numbers in one life."""

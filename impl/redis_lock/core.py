@@ -5,9 +5,9 @@ from typing import Any
 from impl.redis_lock import clients, failover, messages, stream
 from impl.redis_lock.messages import Change, Image, Promise
 from impl.redis_lock.state import LEADER, Options, State, Turn
-from impl.runtime.core.effects import Effect, Peers, Request, Tick
-from impl.runtime.core.protocol import Setup
-from impl.runtime.core.turn import Core
+from pyspec.runtime.core.effects import Effect, Peers, Request, Tick
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.core.turn import Core
 
 IDS = clients.IDS
 

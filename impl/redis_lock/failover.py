@@ -15,7 +15,7 @@ from impl.redis_lock.state import (
     Turn,
     data_time,
 )
-from impl.runtime.core.turn import majority
+from pyspec.runtime.core.turn import majority
 
 
 def promise(turn: Turn, epoch: int, leader: str) -> None:

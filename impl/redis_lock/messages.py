@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import Any
 
-from impl.runtime.core.codec import Codec
-from impl.runtime.core.effects import Failure, Status
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.effects import Failure, Status
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,10 +6,10 @@ from typing import Any
 from immutables import Map
 
 from impl.redis_lock.messages import Change, Position, Promise
-from impl.runtime.core import turn
-from impl.runtime.core.effects import Command, Result
-from impl.runtime.core.turn import timer
-from impl.runtime.services.keyspace import Keyspace
+from impl.shared.keyspace import Keyspace
+from pyspec.runtime.core import turn
+from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.core.turn import timer
 
 REPLICA, PRECLAIMANT, CLAIMANT, LEADER = "replica", "preclaimant", "claimant", "leader"
 NONE: Map[Any, Any] = Map()

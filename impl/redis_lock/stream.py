@@ -4,12 +4,12 @@ from dataclasses import replace
 
 from impl.redis_lock.messages import Change, Image, Position, Stream, Sync
 from impl.redis_lock.state import LEADER, REPLICA, TOKENS_PER_EPOCH, State, Turn, data_time
-from impl.runtime.core.effects import Command, Result, Rewrite
-from impl.runtime.core.packing import Unreadable, pack, unpack
-from impl.runtime.services import keyspace
-from impl.runtime.services.commands import execute
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.keyspace import Keyspace
+from impl.shared import keyspace
+from impl.shared.commands import execute
+from impl.shared.keys import KEYS
+from impl.shared.keyspace import Keyspace
+from pyspec.runtime.core.effects import Command, Result, Rewrite
+from pyspec.runtime.core.packing import Unreadable, pack, unpack
 
 EVERY = 1000
 """Milliseconds after which the replicas are told the time again."""

@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from impl import redis_lock
-from impl.runtime.core.protocol import Setup, Stepped
+from pyspec.runtime.core.protocol import Setup, Stepped
 
 
 def boot(setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Stepped:

@@ -14,7 +14,7 @@ from typing import Any, Self
 from redis import exceptions
 from redis.exceptions import LockError, LockNotOwnedError, RedisError
 
-from impl.runtime.fronts.scripts import RELEASE, RENEW
+from pyspec.runtime.fronts.scripts import RELEASE, RENEW
 
 
 class Redlock(threading.local):

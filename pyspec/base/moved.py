@@ -1,7 +1,11 @@
 """Modules that moved can still be imported by the name they had in a release. The tables are in `moves/`.
 
 A module is left out where its old package has a function of that name, as `pyspec.draw.protocol_map`.
-`install` is called when `pyspec` is imported. The old name gives the module itself, not a copy of it.
+`install` is called when `pyspec` is imported. The old name of a module gives the module itself, not a copy of it.
+The old name of a package gives a stand-in that forwards to the new one.
+
+`impl` and `refinement` can also be imported as `pyspec.bundled.impl` and `pyspec.bundled.refinement` in a checkout,
+and by their short names from a wheel unless the user has a module of that name.
 """
 
 from __future__ import annotations
@@ -12,49 +16,112 @@ TYPE_CHECKING = False  # not from typing: see pyspec/__init__.py
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.machinery import ModuleSpec
-    from types import ModuleType
+    from types import CodeType, ModuleType
 
 
-def moved() -> dict[str, str]:
-    """Old name of a module -> its name now."""
+def _rows() -> dict[str, str]:
     from pathlib import Path
 
     tables = sorted(Path(__file__).with_name("moves").glob("*.txt"))
     rows = (line.partition("#")[0].split() for table in tables for line in table.read_text("utf-8").splitlines())
-    names = {row[0]: row[1] for row in rows if row}
+    return {row[0]: row[1] for row in rows if row}
+
+
+def moved() -> dict[str, str]:
+    """Old name of a module -> its name now."""
+    names = {old: new for old, new in _rows().items() if ":" not in old}
     for old in names:
         while names[old] in names:
             names[old] = names[names[old]]
     return names
 
 
+def renamed() -> dict[str, str]:
+    """`old.module:name` -> `module:name`, for what a moved module no longer has under that name."""
+    return {old: new for old, new in _rows().items() if ":" in old}
+
+
+def _target(name: str) -> str | None:
+    """The module that `name` stands for, by its name in a checkout; None if it is not ours to find."""
+    from pyspec.base import implementations as bundled
+
+    top = name.partition(".")[0]
+    if top in bundled.PACKAGES and name != top and not bundled.is_bundled(sys.modules.get(top)):
+        return None
+    short = bundled.short_name(name)
+    new = moved().get(short)
+    if new is not None or short.partition(".")[0] not in bundled.PACKAGES:
+        return new
+    path = bundled.HOME.joinpath(*short.split("."))
+    exists = (path / "__init__.py").exists() or path.with_suffix(".py").exists()
+    return short if exists and bundled.full_name(short) != name else None
+
+
 class Finder:
     """Finds a module under its old name. Python asks it last, for what no folder holds."""
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        if not name.startswith("pyspec."):
+        if name.partition(".")[0] not in ("pyspec", "impl", "refinement"):
             return None
-        new = moved().get(name)
-        if new is None:
-            return None
-        from importlib import import_module
         from importlib.machinery import ModuleSpec
 
-        return ModuleSpec(name, Same(import_module(new)))  # type: ignore[arg-type]  # the abstract class is slow to import
+        from pyspec.base import implementations
+
+        if name == "pyspec.bundled":  # a checkout has no such folder
+            return ModuleSpec(name, None, is_package=True)
+        new = _target(name)
+        if new is None:
+            return None
+        module = implementations.load(new)
+        is_package = hasattr(module, "__path__")
+        loader = Forwarding(module) if is_package else Same(module, name)
+        return ModuleSpec(name, loader, is_package=is_package)  # type: ignore[arg-type]  # the abstract class is slow to import
 
 
 class Same:
-    """A loader that gives a module which is loaded already, and leaves it as it is."""
+    """A loader that gives a module which is loaded already, with the names that it had as `old`."""
 
-    def __init__(self, module: ModuleType) -> None:
-        self.module = module
+    def __init__(self, module: ModuleType, old: str) -> None:
+        self.module, self.old = module, old
         self.spec = module.__spec__
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         return self.module
 
     def exec_module(self, module: ModuleType) -> None:
+        from pyspec.base import implementations
+
         module.__spec__ = self.spec
+        for old, new in renamed().items():
+            (old_module, old_name), (new_module, new_name) = old.split(":"), new.split(":")
+            if old_module == self.old:
+                setattr(module, old_name, getattr(implementations.load(new_module), new_name))
+
+    def get_code(self, name: str) -> CodeType:
+        """What `python -m OLD_NAME` runs."""
+        code: CodeType = self.module.__loader__.get_code(self.module.__name__)  # type: ignore[union-attr]
+        return code
+
+
+class Forwarding:
+    """A loader of an empty package that forwards attributes to `package`.
+
+    With the real package under the old name, Python would find its files there and run each a second time.
+    """
+
+    def __init__(self, package: ModuleType) -> None:
+        self.package = package
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        vars(module).update(__doc__=self.package.__doc__, __getattr__=self._attribute, __dir__=self.package.__dir__)
+
+    def _attribute(self, name: str) -> object:
+        if name == "__all__" and not hasattr(self.package, name):  # for `import *`
+            return [one for one in vars(self.package) if not one.startswith("_")]
+        return getattr(self.package, name)
 
 
 def install() -> None:

@@ -9,15 +9,15 @@ from dataclasses import replace
 from typing import Any
 
 from impl.galera import DEADLOCK, PROTOCOL, Database, State, WriteSet
-from impl.runtime.core.effects import Changed, Command, Request, Tick
-from impl.runtime.simulator.world import Bounds
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Changed, Command, Request, Tick
+from pyspec.runtime.simulator.world import Bounds
 from refinement.galera import flow, pruning
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.gateway import replies
-from refinement.harness.services.lists import LISTS, ListClients
-from refinement.harness.services.ordered import OrderedMapping
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
+from refinement.shared import redis_model
+from refinement.shared.gateway import replies
+from refinement.shared.lists import LISTS, ListClients
+from refinement.shared.ordered import OrderedMapping
 
 ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
 REMOVING = ((b"DEL", b"counter"), (b"FLUSHALL",), (b"FLUSHDB",), (b"EXEC", (), ((b"FLUSHALL",), (b"INCR", b"a"))))

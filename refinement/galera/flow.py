@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from impl.galera import NOT_PRIMARY, Pause
 from impl.multi_paxos import Alive
-from impl.runtime.core.effects import Request, Tick
-from refinement.harness.mapping import Step
-from refinement.harness.services.gateway import replies, sent
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Request, Tick
+from refinement.shared.gateway import replies, sent
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

@@ -6,16 +6,16 @@ from typing import Any
 
 from impl import pbft as code
 from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange, proposals
-from impl.runtime.services.signed.messages import Commit, Prepare
-from impl.runtime.simulator.world import Bounds
+from impl.pbft.signed.messages import Commit, Prepare
 from pyspec.model.data.values import Atom, Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.signed import mark
-from refinement.harness.services.votes import VOTE, VotesMapping
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.simulator.world import Bounds
 from refinement.pbft import forgeries, proofs, staged
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
+from refinement.pbft.signed import mark
+from refinement.pbft.votes import VOTE, VotesMapping
 
 VIEW, ACCEPTED, PREPARED = "Replica.view", "Replica.accepted", "Replica.prepared"
 

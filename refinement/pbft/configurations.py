@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from impl.pbft.core import Accepted, Prepared, State, ViewChange
-from impl.runtime.core.effects import Persist, Rewrite
-from impl.runtime.core.signing import digest
-from impl.runtime.services.signed.messages import NULL, Committed, Stable
+from impl.pbft.signed.messages import NULL, Committed, Stable
 from pyspec.model.data.values import Map
-from refinement.harness.mapping import Step
-from refinement.harness.mapping.coarse import VALUES, CoarseMapping
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.mapping.coarse import VALUES, CoarseMapping
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Persist, Rewrite
+from pyspec.runtime.core.signing import digest
 
 VIEWS, NUMBERS = 14, 60
 

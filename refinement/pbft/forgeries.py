@@ -13,14 +13,14 @@ from typing import Any
 
 from impl.pbft import PROTOCOL
 from impl.pbft.core import NewView, PrePrepare, ViewChange
-from impl.runtime.core.effects import Receive, Request
-from impl.runtime.core.packing import pack
-from impl.runtime.core.signing import Keys, Signed, digest, public_key
-from impl.runtime.services.signed.clients import SIGNED, operation_of, request
-from impl.runtime.services.signed.members import command_of
-from impl.runtime.services.signed.messages import Commit, Committed, Evidence, Operation, Prepare, Stable, Vote
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.mapping import Step
+from impl.pbft.signed.clients import SIGNED, operation_of, request
+from impl.pbft.signed.members import command_of
+from impl.pbft.signed.messages import Commit, Committed, Evidence, Operation, Prepare, Stable, Vote
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Receive, Request
+from pyspec.runtime.core.packing import pack
+from pyspec.runtime.core.signing import Keys, Signed, digest, public_key
 from refinement.pbft import proofs
 
 TRIES = {NewView: 6, Stable: 6, ViewChange: 1, Committed: 1}

@@ -6,11 +6,11 @@ The number is that of the evidence, in the view that has committed it first. A c
 from typing import Any
 
 from impl.pbft.core import Accepted, Prepared
-from impl.runtime.core.effects import Send
-from impl.runtime.core.signing import digest
-from impl.runtime.services.signed.messages import Checkpoint, Committed
-from refinement.harness.mapping import Step
-from refinement.harness.mapping.coarse import CoarseMapping
+from impl.pbft.signed.messages import Checkpoint, Committed
+from pyspec.refine.mapping import Step
+from pyspec.refine.mapping.coarse import CoarseMapping
+from pyspec.runtime.core.effects import Send
+from pyspec.runtime.core.signing import digest
 from refinement.pbft.configurations import written
 
 

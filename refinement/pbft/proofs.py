@@ -9,12 +9,12 @@ from dataclasses import replace
 from typing import Any
 
 from impl.pbft.core import Accepted, NewView, Prepared, PrePrepare, State, ViewChange
-from impl.runtime.core.effects import Receive, Tick
-from impl.runtime.core.packing import Unreadable, unpack
-from impl.runtime.core.signing import digest
-from impl.runtime.services.signed.members import evidence_in
-from impl.runtime.services.signed.messages import Committed, Evidence, Operation, Stable, Vote
-from refinement.harness.mapping import Step
+from impl.pbft.signed.members import evidence_in
+from impl.pbft.signed.messages import Committed, Evidence, Operation, Stable, Vote
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Receive, Tick
+from pyspec.runtime.core.packing import Unreadable, unpack
+from pyspec.runtime.core.signing import digest
 from refinement.pbft.configurations import written
 
 UNKNOWN = (b"NO SUCH COMMAND",)

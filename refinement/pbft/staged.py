@@ -6,16 +6,16 @@ from typing import Any
 
 from impl.pbft import PROTOCOL
 from impl.pbft.core import Accepted, NewView, Prepared, State, ViewChange
-from impl.runtime.core.effects import Receive
-from impl.runtime.core.packing import pack
-from impl.runtime.core.signing import Keys, digest
-from impl.runtime.services.signed.members import command_of
-from impl.runtime.services.signed.messages import NULL, Commit, Committed, Evidence, Operation, Prepare
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.source import named
-from refinement.harness.mapping import Step
-from refinement.harness.services.aside import refuse
+from impl.pbft.signed.members import command_of
+from impl.pbft.signed.messages import NULL, Commit, Committed, Evidence, Operation, Prepare
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.source import named
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.core.packing import pack
+from pyspec.runtime.core.signing import Keys, digest
 from refinement.pbft.configurations import written
+from refinement.shared.aside import refuse
 
 
 def check(step: Step) -> None:

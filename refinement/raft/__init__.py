@@ -11,14 +11,13 @@ from random import Random
 from typing import Any
 
 from impl.raft.state import LEADER
-from impl.runtime.core.effects import Command
-from impl.runtime.simulator.world import Bounds
-from refinement.harness.mapping import Step
-from refinement.harness.services import histories, ordered
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.simulator.world import Bounds
 from refinement.raft import copies, elections, members, serving, staged, timing
 from refinement.raft.steps import RaftSteps
+from refinement.shared import histories, ordered, redis_model
 
 LEAVES, COMES = (b"MEMBER", b"REMOVE", b"n3"), (b"MEMBER", b"ADD", b"n3")
 

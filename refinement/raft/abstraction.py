@@ -11,10 +11,10 @@ from typing import Any
 
 from impl.raft import PROTOCOL, messages
 from impl.raft.state import CANDIDATE, LEADER, State
-from impl.runtime.core.turn import untimed
 from pyspec.model.data.values import Atom, Rec, Value
-from refinement.harness.mapping import ProtocolMapping, View
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import ProtocolMapping, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.turn import untimed
 
 VALUES = 64
 

@@ -11,9 +11,9 @@ from typing import Any
 
 from impl.raft.messages import Append, AppendReply, Install, InstallReply, RequestVote, TimeoutNow, VoteReply
 from impl.raft.state import CANDIDATE, LEADER, PRECANDIDATE
-from impl.runtime.core.effects import Receive, Send, Tick
-from refinement.harness.mapping import Step
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Receive, Send, Tick
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

@@ -14,9 +14,9 @@ from impl.raft import config
 from impl.raft.membership import CLOSE
 from impl.raft.messages import AdminReply, Appended, Entry, Install, Kind, Members, VoteReply
 from impl.raft.state import CANDIDATE, LEADER, PRECANDIDATE, State
-from impl.runtime.core.effects import Persist, Receive, Send
-from refinement.harness.mapping import Step
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Persist, Receive, Send
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from impl.raft import machine, messages
 from impl.raft.state import LEADER
-from impl.runtime.core.effects import Receive, Request, Send
-from refinement.harness.mapping import Step
-from refinement.harness.services import gateway
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Receive, Request, Send
+from refinement.shared import gateway
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

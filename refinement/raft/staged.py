@@ -5,9 +5,9 @@ from typing import Any
 from impl.raft import PROTOCOL, config, machine
 from impl.raft.messages import AppendReply, Install, ReadAnswer, ReadAsk, Snapshot
 from impl.raft.state import LEADER, State
-from impl.runtime.core.effects import Receive
-from refinement.harness.mapping import Step
-from refinement.harness.services.aside import refuse
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Receive
+from refinement.shared.aside import refuse
 
 
 def check(step: Step) -> None:

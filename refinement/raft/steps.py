@@ -12,11 +12,11 @@ from typing import Any
 
 from impl.raft import messages
 from impl.raft.state import CANDIDATE, LEADER
-from impl.runtime.core.effects import Persist, Receive, Send
 from pyspec.model.data.values import Atom, Map, Rec, show
-from refinement.harness.mapping import Step
-from refinement.harness.specification.abstract import Beyond
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Persist, Receive, Send
 from refinement.raft.abstraction import RaftAbstraction
 
 

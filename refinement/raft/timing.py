@@ -10,9 +10,9 @@ from collections.abc import Iterator
 
 from impl.raft.messages import Append
 from impl.raft.state import LEADER
-from impl.runtime.core.effects import Receive
-from refinement.harness.mapping import Step
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Receive
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

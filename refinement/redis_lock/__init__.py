@@ -23,17 +23,17 @@ from typing import Any
 from impl.redis_lock import PROTOCOL
 from impl.redis_lock.messages import Answer, BeatReply, Change, Grant, Position, Stream, Sync
 from impl.redis_lock.state import START, State
-from impl.runtime.core.effects import Command, Failure, Reply
-from impl.runtime.core.packing import unpack
-from impl.runtime.core.turn import untimed
-from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec
-from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.services.histories import never_back
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
-from refinement.harness.ways.redis_model import Model
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command, Failure, Reply
+from pyspec.runtime.core.packing import unpack
+from pyspec.runtime.core.turn import untimed
+from pyspec.runtime.simulator.world import Bounds
 from refinement.redis_lock import leases, timing
+from refinement.shared import redis_model
+from refinement.shared.histories import never_back
+from refinement.shared.redis_model import Model
 
 LOCK = b"lock"
 CLIENTS = 8

@@ -11,12 +11,11 @@ from typing import Any
 from impl.redis_lock.clients import IDS
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Change, Claim, Grant, Position, Stream, Sync
 from impl.redis_lock.state import LEADER, LIVES, REPLICA, TOKENS_PER_EPOCH, data_time
-from impl.runtime.core.effects import NO_LEADER, Nudge, Receive, Reply, Request, Tick
-from impl.runtime.core.packing import unpack
-from refinement.harness.mapping import Step
-from refinement.harness.services import histories
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways import redis_model
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import NO_LEADER, Nudge, Receive, Reply, Request, Tick
+from pyspec.runtime.core.packing import unpack
+from refinement.shared import histories, redis_model
 
 LONG = 1 << 30
 """Ticks that are enough for anything."""

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from impl.redis_lock.messages import Change, Stream, Sync
-from refinement.harness.mapping import Step
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
 
 
 def demands(walk: Walk, step: Step) -> Iterator[str]:

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-from impl.runtime.core.effects import Note, Nudge
-from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Atom, Rec
-from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Note, Nudge
+from pyspec.runtime.simulator.world import Bounds
 from refinement.redlock.cluster import Masters
 from refinement.redlock.world import CLIENTS, DRIFT, MASTERS, TTL, WORLD, State
 

@@ -11,11 +11,11 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from impl import redlock
-from impl.runtime.core.effects import Command
-from impl.runtime.processes.plan import parse_address
-from refinement.harness.following.programs import Program
-from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.checker.programs import Program
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.processes.plan import parse_address
 from refinement.redlock import contenders
 from refinement.redlock.contenders import NAME, Simulated, contend, diary, patience
 from refinement.redlock.leases import Leases

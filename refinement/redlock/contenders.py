@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 from redis import exceptions
 
 from impl.redlock.client import Redlock
-from impl.runtime.core.effects import Command, Failure, Result
-from impl.runtime.fronts.scripts import recognise
-from refinement.harness.following.programs import Program
-from refinement.harness.following.source import recording
+from pyspec.refine.checker.programs import Program
+from pyspec.refine.checker.source import recording
+from pyspec.runtime.core.effects import Command, Failure, Result
+from pyspec.runtime.fronts.scripts import recognise
 
 NAME, TTL = b"job", 2.0
 DRIFT, RATE = 0.1, 0.92

@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from impl.redis_lock.state import data_time
 from pyspec.model.data.values import Atom
-from refinement.harness.mapping import Step
-from refinement.harness.mapping.coarse import CoarseMapping
-from refinement.harness.specification.walk import Refused
+from pyspec.refine.mapping import Step
+from pyspec.refine.mapping.coarse import CoarseMapping
+from pyspec.refine.specification.walk import Refused
 from refinement.redlock.contenders import NAME, TTL, Entry, diary
 
 TICK = 0.04

@@ -12,7 +12,7 @@ from redis import exceptions
 from redis.exceptions import LockError, LockNotOwnedError
 
 from impl.redlock.client import Redlock
-from impl.runtime.fronts.scripts import RENEW
+from pyspec.runtime.fronts.scripts import RENEW
 
 CALLS = ((None, None), (False, None), (True, None), (None, 0), (True, 0), (True, 1))
 """Of `acquire`: `blocking` and `blocking_timeout`."""

@@ -14,11 +14,11 @@ from redis import exceptions
 
 from impl import redlock
 from impl.redlock.client import Redlock
-from impl.runtime.core.effects import Event, Note, Nudge
-from impl.runtime.core.protocol import Stepped, every_field
-from impl.runtime.core.turn import Turn
-from impl.runtime.fronts.scripts import RENEW
-from impl.runtime.services.sessions import NONE
+from impl.shared.sessions import NONE
+from pyspec.runtime.core.effects import Event, Note, Nudge
+from pyspec.runtime.core.protocol import Stepped, every_field
+from pyspec.runtime.core.turn import Turn
+from pyspec.runtime.fronts.scripts import RENEW
 from refinement.redlock import rehearsal
 
 TTL, DRIFT, MASTERS, CLIENTS = 4, 1, 4, 2

@@ -1,4 +1,4 @@
-"""How impl/replica_set.py reads as specs/replica_set_messages.pspec. A dry run is no step there."""
+"""How impl/replica_set reads as specs/replica_set_messages.pspec. A dry run is no step there."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -7,15 +7,15 @@ from typing import Any
 
 from impl import replica_set as code
 from impl.replica_set import CANDIDATE, PRIMARY, Pull, RequestVote, State, Vote
-from impl.runtime.core.effects import Command, Receive, Request, Send
-from impl.runtime.services.documents.store import CONCERN, LOCAL, MAJORITY
-from impl.runtime.simulator.world import Bounds
+from impl.replica_set.documents.store import CONCERN, LOCAL, MAJORITY
 from pyspec.model.data.values import Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.gateway import replies
-from refinement.harness.services.tentative import TentativeMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Command, Receive, Request, Send
+from pyspec.runtime.simulator.world import Bounds
 from refinement.replica_set.terms import RaftMongo, ReplicaSet, terms
+from refinement.shared.gateway import replies
+from refinement.shared.tentative import TentativeMapping
 
 
 class ReplicaSetMapping(TentativeMapping):

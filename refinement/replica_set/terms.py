@@ -1,4 +1,4 @@
-"""Whole runs of impl/replica_set.py as behaviours of specs/replica_set.pspec and specs/raft_mongo.pspec, term by term.
+"""Whole runs of impl/replica_set as behaviours of specs/replica_set.pspec and specs/raft_mongo.pspec, term by term.
 
 Terms without a primary are left out. Within its term the oplog of a primary only grows: what a secondary has from it,
 however late, is there for the secondary of the specification to look at.
@@ -9,9 +9,9 @@ from itertools import pairwise
 
 from impl.replica_set import PRIMARY, State
 from pyspec.model.data.values import Rec
-from refinement.harness.mapping import Step
-from refinement.harness.mapping.coarse import CoarseMapping
-from refinement.harness.specification.abstract import Beyond
+from pyspec.refine.mapping import Step
+from pyspec.refine.mapping.coarse import CoarseMapping
+from pyspec.refine.specification.abstract import Beyond
 
 TERMS, LENGTH = 100, 400
 

@@ -8,11 +8,11 @@ from dataclasses import replace
 from operator import le
 from typing import Any
 
-from impl.runtime.services.joined import Change, Item
-from impl.runtime.simulator.world import Bounds
+from impl.shared.joined import Change, Item
 from impl.xdcr import POLICIES, Document, Mutations, Purge, State
-from refinement.harness.mapping import Step, View
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.simulator.world import Bounds
 from refinement.xdcr.documents import DocumentMapping
 
 

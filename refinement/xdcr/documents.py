@@ -8,13 +8,13 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from impl.runtime.core.effects import Request
-from impl.runtime.services.joined import State
+from impl.shared.joined import State
 from impl.xdcr import POLICIES, PROTOCOL, Document
 from pyspec.model.data.values import Atom, Rec
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.strings import StringsMapping
-from refinement.harness.specification.walk import Refused, Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Request
+from refinement.shared.strings import StringsMapping
 
 
 def has_revision(site: Atom, revision: int, state: Any) -> bool:

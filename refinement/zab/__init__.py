@@ -1,4 +1,4 @@
-"""How impl/zab.py reads as specs/zab_core.pspec: who has promised which epoch, and whose history each node has.
+"""How impl/zab reads as specs/zab_core.pspec: who has promised which epoch, and whose history each node has.
 
 The specification has no messages. What a step persists is on the disk there at once, and acknowledged: that nothing
 leaves before it is durable is judged beside it, and what a crash has undone is taken back.
@@ -11,13 +11,13 @@ from dataclasses import replace
 from typing import Any
 
 from impl import zab as code
-from impl.runtime.core.effects import Receive
-from impl.runtime.simulator.world import Bounds
 from impl.zab import Ack, AckEpoch, NewEpoch, Propose, State
-from refinement.harness.mapping import Step, View
-from refinement.harness.services.tree import TreeMapping
-from refinement.harness.specification.walk import Walk
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.simulator.world import Bounds
 from refinement.zab.epochs import Epochs
+from refinement.zab.tree import TreeMapping
 
 ONCE = (("campaign", 1),)
 

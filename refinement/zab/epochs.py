@@ -1,4 +1,4 @@
-"""Whole runs of impl/zab.py as behaviours of specs/zab.pspec, epoch by epoch.
+"""Whole runs of impl/zab as behaviours of specs/zab.pspec, epoch by epoch.
 
 Epochs without a leader are left out. A quorum elects at once, all that will follow join at once, and a message of the
 specification arrives when its receiver has taken what it says, by whichever messages.
@@ -6,11 +6,11 @@ specification arrives when its receiver has taken what it says, by whichever mes
 
 from collections import defaultdict
 
-from impl.runtime.core.effects import Receive
-from refinement.harness.mapping import Step
-from refinement.harness.mapping.coarse import VALUES, CoarseMapping
-from refinement.harness.specification.abstract import Beyond
-from refinement.harness.specification.walk import Refused
+from pyspec.refine.mapping import Step
+from pyspec.refine.mapping.coarse import VALUES, CoarseMapping
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Refused
+from pyspec.runtime.core.effects import Receive
 
 EPOCHS, LENGTH = 100, 400
 

@@ -20,8 +20,8 @@ import time
 from collections import deque
 from pathlib import Path
 
-from impl.runtime.fronts.resp import encode
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.fronts.resp import encode
+from pyspec.runtime.processes import cluster, plan
 
 Answers = multiprocessing.Queue  # of (count, latencies)
 KEYS = 1000

@@ -12,9 +12,9 @@ from typing import Any
 
 from impl.raft import PROTOCOL
 from impl.raft import messages as m
-from impl.runtime.core.effects import Effect, Event, Receive, Send
-from impl.runtime.schedule import Heal, Order, Partition, Schedule, Weather
-from impl.runtime.simulator import Simulation
+from pyspec.runtime.core.effects import Effect, Event, Receive, Send
+from pyspec.runtime.schedule import Heal, Order, Partition, Schedule, Weather
+from pyspec.runtime.simulator import Simulation
 
 NODES = ("1", "2", "3")
 ROLES = {"leader": "StateLeader", "candidate": "StateCandidate", "precandidate": "StatePreCandidate"}

@@ -24,7 +24,7 @@ def said(text: str) -> Iterator[str]:
 
 def exists(name: str) -> bool:
     """Whether a dotted name leads to a module, a folder of modules, or a word of one."""
-    place, parts = ROOT, name.split(".")
+    place, parts = ROOT, name.replace("pyspec.bundled.", "").split(".")  # what a wheel calls them
     while parts and (place / parts[0]).is_dir():
         place /= parts.pop(0)
     module = place / (f"{parts.pop(0)}.py" if parts and (place / f"{parts[0]}.py").exists() else "__init__.py")
@@ -46,4 +46,4 @@ def test_what_comments_name_exists(folder: str) -> None:
 def test_a_name_that_leads_nowhere_is_told() -> None:
     assert exists("pyspec.lang.core") and exists("pyspec.load") and exists("pyspec.lang.core.operators.OPERATORS")
     assert not exists("pyspec.model.values") and not exists("pyspec.lang.core.operators.NOTHING")
-    assert not exists("impl.runtime.disk")
+    assert not exists("pyspec.runtime.disk")

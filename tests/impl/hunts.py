@@ -9,8 +9,8 @@ from impl.crdt_set import commands, orset
 from impl.raft import PROTOCOL as RAFT
 from impl.raft import machine
 from impl.redis_lock import PROTOCOL as LOCKS
-from impl.runtime.core.effects import Command, Failure
-from impl.runtime.schedule import (
+from pyspec.runtime.core.effects import Command, Failure
+from pyspec.runtime.schedule import (
     Crash,
     Fault,
     Heal,
@@ -25,7 +25,7 @@ from impl.runtime.schedule import (
     Weather,
     random_partition,
 )
-from impl.runtime.simulator import SECOND, Operation, Simulation
+from pyspec.runtime.simulator import SECOND, Operation, Simulation
 from tests.impl import test_raft_paper
 from tests.impl.monitors import Broken, LockMonitor, RaftMonitor, alive, check_counter, check_set, check_tokens
 

@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 from unittest import mock
 
-from impl.runtime.processes import cluster
+from pyspec.runtime.processes import cluster
 from tests.impl.live import Live, running
 
 os.environ.setdefault("ZOOKEEPER_VERSION", "3.8.0")

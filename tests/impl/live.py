@@ -11,7 +11,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.processes import cluster, plan
 
 
 class Live:

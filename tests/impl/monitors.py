@@ -4,9 +4,9 @@ from typing import Any
 
 from impl.crdt_set.commands import members
 from impl.redis_lock.messages import Change
-from impl.runtime.core.effects import Effect, Event, Persist
-from impl.runtime.core.packing import unpack
-from impl.runtime.simulator import Operation
+from pyspec.runtime.core.effects import Effect, Event, Persist
+from pyspec.runtime.core.packing import unpack
+from pyspec.runtime.simulator import Operation
 
 
 class Broken(AssertionError):

@@ -14,7 +14,7 @@ from typing import Any
 
 import redis
 
-from impl.runtime.processes import cluster
+from pyspec.runtime.processes import cluster
 from tests.impl.live import Live, running, until
 
 LOST = (redis.ConnectionError, redis.TimeoutError, redis.ResponseError, OSError)

@@ -6,10 +6,10 @@ import pytest
 
 from impl import raft, redis_lock
 from impl.raft import replication
-from impl.runtime.core.effects import Command
-from impl.runtime.core.protocol import Protocol
-from impl.runtime.schedule import Crash, Jump, Order, Restart
-from impl.runtime.simulator import EPOCH, SECOND, Simulation
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.schedule import Crash, Jump, Order, Restart
+from pyspec.runtime.simulator import EPOCH, SECOND, Simulation
 
 NODES = ("n1", "n2", "n3")
 HOUR = 3_600_000

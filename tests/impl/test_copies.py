@@ -1,9 +1,9 @@
 """A snapshot that comes in pieces."""
 
 from impl.multi_paxos import PROTOCOL
-from impl.runtime.core.effects import Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.copies import Part
+from impl.shared.copies import Part
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.core.protocol import Setup
 
 
 def test_pieces_of_two_donors_are_not_put_together():

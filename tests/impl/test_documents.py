@@ -3,8 +3,8 @@
 import bson
 import pytest
 
-from impl.runtime.services.documents import store
-from impl.runtime.services.documents.queries import Problem, matches, updated
+from impl.replica_set.documents import store
+from impl.replica_set.documents.queries import Problem, matches, updated
 
 DOCUMENT = {"_id": 1, "n": 2, "tags": ["a", "b"], "parts": [{"size": 1}, {"size": 5}], "owner": {"name": "x"}}
 

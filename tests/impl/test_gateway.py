@@ -3,11 +3,11 @@
 import pytest
 
 from impl.raft.messages import ReadAnswer
-from impl.runtime.core import protocol
-from impl.runtime.core.effects import Receive, Reply, Request
-from impl.runtime.schedule import Heal, OneWay
-from impl.runtime.services.ordered import Answer
-from impl.runtime.simulator import Simulation
+from impl.shared.ordered import Answer
+from pyspec.runtime.core import protocol
+from pyspec.runtime.core.effects import Receive, Reply, Request
+from pyspec.runtime.schedule import Heal, OneWay
+from pyspec.runtime.simulator import Simulation
 
 NODES = ("n1", "n2", "n3")
 GET = (b"GET", b"key")

@@ -13,9 +13,9 @@ import redis
 
 from impl.raft import PROTOCOL
 from impl.raft.messages import CODEC, Append, Entry, Forward, Kind
-from impl.runtime.processes import certs, cluster, plan
-from impl.runtime.services import sessions
-from impl.runtime.services.sessions import Batch
+from impl.shared import sessions
+from impl.shared.sessions import Batch
+from pyspec.runtime.processes import certs, cluster, plan
 from tests.impl import fuzz
 from tests.impl.live import Live, running, until
 

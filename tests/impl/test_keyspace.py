@@ -4,13 +4,13 @@ from random import Random
 
 import pytest
 
-from impl.runtime.core import effects
-from impl.runtime.core.effects import Command, Failure
-from impl.runtime.services import keyspace
-from impl.runtime.services.commands import COMMANDS, execute, valid_command
-from impl.runtime.services.keyspace import Keyspace
-from impl.runtime.simulator import EPOCH
-from refinement.harness.ways import redis_model
+from impl.shared import keyspace
+from impl.shared.commands import COMMANDS, execute, valid_command
+from impl.shared.keyspace import Keyspace
+from pyspec.runtime.core import effects
+from pyspec.runtime.core.effects import Command, Failure
+from pyspec.runtime.simulator import EPOCH
+from refinement.shared import redis_model
 from tests.impl.mutants.raft import MUTANTS
 
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}

@@ -9,15 +9,15 @@ import pytest
 from impl.raft import PROTOCOL, gateway, machine
 from impl.raft.messages import CODEC, Append, Forward, Hard
 from impl.raft.state import pieces_of
-from impl.runtime.core.effects import OK, Effect, Event, Send
-from impl.runtime.schedule import Order, Weather
-from impl.runtime.services import sessions
-from impl.runtime.services.commands import execute
-from impl.runtime.services.keyspace import PART, Keyspace
-from impl.runtime.services.sessions import Batch, Replica
-from impl.runtime.simulator import Simulation
-from impl.runtime.storage.store import Write
-from impl.runtime.storage.volumes import Volumes
+from impl.shared import sessions
+from impl.shared.commands import execute
+from impl.shared.keyspace import PART, Keyspace
+from impl.shared.sessions import Batch, Replica
+from pyspec.runtime.core.effects import OK, Effect, Event, Send
+from pyspec.runtime.schedule import Order, Weather
+from pyspec.runtime.simulator import Simulation
+from pyspec.runtime.storage.store import Write
+from pyspec.runtime.storage.volumes import Volumes
 
 NODES = ("n1", "n2", "n3")
 
@@ -49,7 +49,7 @@ def test_pieces_are_found_by_offset() -> None:
 
 def test_clusters_with_large_data_go_on_after_crashes_and_lagging_nodes() -> None:
     """Every snapshot is large here; a node that was away gets one in pieces."""
-    from impl.runtime.schedule import Crash, Restart
+    from pyspec.runtime.schedule import Crash, Restart
 
     options = {"small_bytes": 1, "compact_entries": 20, "keep_entries": 2, "chunk_bytes": 100}
     for seed in range(4):

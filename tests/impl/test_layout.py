@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from impl.runtime.core import layout, protocol
-from impl.runtime.core.codec import HINT, Codec, CodecError, TooNew
-from impl.runtime.processes import plan
+from pyspec.runtime.core import layout, protocol
+from pyspec.runtime.core.codec import HINT, Codec, CodecError, TooNew
+from pyspec.runtime.processes import plan
 from tests.impl import fuzz
 from tests.stored import files
 
@@ -118,7 +118,7 @@ def codecs() -> Iterator[tuple[str, Codec]]:
 
 
 def test_each_protocol_has_its_layout_recorded() -> None:
-    """If this fails, a type has changed: `python -m impl.runtime.core.record_layout` adds the lines to commit."""
+    """If this fails, a type has changed: `python -m pyspec.cli.commands.record_layout` adds the lines to commit."""
     for name, codec in codecs():
         assert layout.file_of(codec.classes).read_text(encoding="utf-8") == layout.write(codec.layout), name
 

@@ -8,11 +8,11 @@ from io import StringIO
 from pathlib import Path
 from typing import Any
 
-from impl.runtime.core.codec import Codec
-from impl.runtime.core.journal import Journal
-from impl.runtime.processes import certs
-from impl.runtime.processes.cluster import free_ports
-from impl.runtime.processes.wire import Wire
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.journal import Journal
+from pyspec.runtime.processes import certs
+from pyspec.runtime.processes.cluster import free_ports
+from pyspec.runtime.processes.wire import Wire
 
 
 @dataclass(frozen=True)

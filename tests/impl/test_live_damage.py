@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from redis.exceptions import ResponseError
 
 from impl.__main__ import main
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
 
 

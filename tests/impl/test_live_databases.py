@@ -8,10 +8,10 @@ import redis
 from pymongo import ReadPreference, WriteConcern, errors
 from pymongo.read_concern import ReadConcern
 
-from impl.runtime.core import protocol
-from impl.runtime.processes import cluster
-from impl.runtime.processes.options import options_of
-from impl.runtime.processes.plan import PlanError
+from pyspec.runtime.core import protocol
+from pyspec.runtime.processes import cluster
+from pyspec.runtime.processes.options import options_of
+from pyspec.runtime.processes.plan import PlanError
 from tests.impl.live import running, until
 
 

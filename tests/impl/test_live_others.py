@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import running, until
 
 

@@ -9,10 +9,10 @@ import pytest
 import redis
 
 from impl.pbft.client import Client, Undecided
-from impl.runtime.processes import cluster
+from pyspec.refine.strategies.live import LIAR
+from pyspec.refine.strategies.live import live as lived
+from pyspec.runtime.processes import cluster
 from refinement.__main__ import find
-from refinement.harness.ways.live import LIAR
-from refinement.harness.ways.live import live as lived
 from tests.impl.live import Live, running, until
 
 

@@ -13,7 +13,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import LockError, LockNotOwnedError
 from redis.retry import Retry
 
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
 
 PASSWORD = "open sesame"

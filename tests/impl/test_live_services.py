@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import redis
 
-from impl.runtime.processes import cluster, plan
+from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
 
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from impl.runtime.fronts import jute
-from impl.runtime.processes import plan
+from impl.zab.front import jute
+from pyspec.runtime.processes import plan
 from tests.impl.live import Live, running, until
 
 kazoo = pytest.importorskip("kazoo.client", reason="kazoo is not installed: pip install kazoo")

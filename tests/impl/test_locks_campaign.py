@@ -5,9 +5,9 @@ from random import Random
 import pytest
 
 from impl.redis_lock import PROTOCOL
-from impl.runtime.core.effects import Failure
-from impl.runtime.schedule import random_schedule
-from impl.runtime.simulator import SECOND, Simulation
+from pyspec.runtime.core.effects import Failure
+from pyspec.runtime.schedule import random_schedule
+from pyspec.runtime.simulator import SECOND, Simulation
 from tests.impl.monitors import LockMonitor, alive, check_tokens
 
 NODES = ("n1", "n2", "n3")

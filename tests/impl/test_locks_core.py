@@ -9,8 +9,8 @@ from impl.redis_lock import core, stream
 from impl.redis_lock.clients import UNKNOWN
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Claim, Grant, Position, Promise, Stream, Sync
 from impl.redis_lock.state import LEADER, PRECLAIMANT, Follower, State
-from impl.runtime.core.effects import Command, Effect, Receive, Reply, Request, Send, Tick
-from impl.runtime.core.protocol import Setup
+from pyspec.runtime.core.effects import Command, Effect, Receive, Reply, Request, Send, Tick
+from pyspec.runtime.core.protocol import Setup
 
 NODES = ("n1", "n2", "n3")
 

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from impl import crdt_set, raft, redis_lock
-from impl.runtime.core.effects import Command, Receive, Request, Tick
-from impl.runtime.core.protocol import Protocol, Setup
-from impl.runtime.node import Node, Outlets
+from pyspec.runtime.core.effects import Command, Receive, Request, Tick
+from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.node import Node, Outlets
 
 NAMES = ("n1", "n2", "n3")
 SHARED = (type, ModuleType, FunctionType, BuiltinFunctionType, MethodType, Protocol, str)

@@ -6,11 +6,11 @@ from random import Random
 import pytest
 
 from impl.crdt_counter import Counters
-from impl.runtime.core import protocol
-from impl.runtime.core.effects import Request
-from impl.runtime.core.protocol import Setup
-from impl.runtime.fronts.front import Connection, Front
-from impl.runtime.fronts.resp import encode
+from pyspec.runtime.core import protocol
+from pyspec.runtime.core.effects import Request
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.fronts.front import Connection, Front
+from pyspec.runtime.fronts.resp import encode
 
 TYPES = ("crdt_counter", "crdt_register", "crdt_map", "crdt_set", "crdt_op", "causal_crdt", "xdcr")
 ODD = ((b"PING",), (b"GET",), (b"DBSIZE",), (b"MGET", b"k0", b"k1"), (b"MULTI",), (b"DISCARD",), (b"NOSUCH", b"a"))

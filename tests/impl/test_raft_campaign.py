@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from impl.raft import PROTOCOL
-from impl.runtime.core.effects import Command, Failure
-from impl.runtime.schedule import random_schedule
-from impl.runtime.simulator import SECOND, Simulation
+from pyspec.runtime.core.effects import Command, Failure
+from pyspec.runtime.schedule import random_schedule
+from pyspec.runtime.simulator import SECOND, Simulation
 from tests.impl.monitors import RaftMonitor, check_counter
 
 NODES = ("n1", "n2", "n3")

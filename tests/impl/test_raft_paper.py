@@ -27,10 +27,10 @@ from impl.raft.messages import (
     VoteReply,
 )
 from impl.raft.state import CANDIDATE, FOLLOWER, LEADER, PRECANDIDATE
-from impl.runtime.core.effects import Nudge, Persist, Receive, Reply, Request, Rewrite, Send, Tick
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services import sessions
-from impl.runtime.services.commands import execute
+from impl.shared import sessions
+from impl.shared.commands import execute
+from pyspec.runtime.core.effects import Nudge, Persist, Receive, Reply, Request, Rewrite, Send, Tick
+from pyspec.runtime.core.protocol import Setup
 
 NODES = ("n1", "n2", "n3")
 

@@ -15,16 +15,16 @@ from hypothesis import strategies as st
 
 from impl.raft import PROTOCOL as RAFT
 from impl.raft.messages import CODEC, Hard
-from impl.runtime import schedule
-from impl.runtime.core import protocol
-from impl.runtime.core.codec import CodecError
-from impl.runtime.core.effects import Receive
-from impl.runtime.fronts import resp
-from impl.runtime.fronts.resp import Limits, Parser, ProtocolError
-from impl.runtime.schedule import Crash, Restart
-from impl.runtime.simulator import Simulation
-from impl.runtime.storage.disk import FileDisk, MemoryDisk
-from impl.runtime.storage.store import Corrupt, Store, Write
+from pyspec.runtime import schedule
+from pyspec.runtime.core import protocol
+from pyspec.runtime.core.codec import CodecError
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.fronts import resp
+from pyspec.runtime.fronts.resp import Limits, Parser, ProtocolError
+from pyspec.runtime.schedule import Crash, Restart
+from pyspec.runtime.simulator import Simulation
+from pyspec.runtime.storage.disk import FileDisk, MemoryDisk
+from pyspec.runtime.storage.store import Corrupt, Store, Write
 from tests.impl import fuzz
 
 NODES = ("n1", "n2", "n3")

@@ -6,8 +6,8 @@ import pytest
 
 from impl.crdt_set import PROTOCOL
 from impl.crdt_set.commands import members
-from impl.runtime.schedule import random_schedule
-from impl.runtime.simulator import Simulation
+from pyspec.runtime.schedule import random_schedule
+from pyspec.runtime.simulator import Simulation
 from tests.impl.hunts import add_and_remove
 from tests.impl.monitors import check_set
 

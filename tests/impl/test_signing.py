@@ -5,10 +5,10 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from impl.runtime.core.signing import CURVE, Keys
-from impl.runtime.processes import certs
-from impl.runtime.services.signed.clients import believed, operation_of, request
-from impl.runtime.services.signed.messages import Commit, Prepare
+from impl.pbft.signed.clients import believed, operation_of, request
+from impl.pbft.signed.messages import Commit, Prepare
+from pyspec.runtime.core.signing import CURVE, Keys
+from pyspec.runtime.processes import certs
 
 
 def test_a_node_signs_with_the_key_of_its_certificate(tmp_path: Path) -> None:

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from impl.raft.messages import CODEC, Appended, Entry, Hard
-from impl.runtime.storage import store as storage
-from impl.runtime.storage.claim import Taken, claim
-from impl.runtime.storage.disk import SECTOR, FileDisk
-from impl.runtime.storage.store import HEADER, MOST_KEPT, Corrupt, Store, Write
+from pyspec.runtime.storage import store as storage
+from pyspec.runtime.storage.claim import Taken, claim
+from pyspec.runtime.storage.disk import SECTOR, FileDisk
+from pyspec.runtime.storage.store import HEADER, MOST_KEPT, Corrupt, Store, Write
 
 LOG, LAST = "log-00000000", "last-00000000"
 

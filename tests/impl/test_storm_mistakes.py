@@ -19,7 +19,7 @@ MISTAKES = {
     ),
     "redis_lock": (
         "tokens_never_go_back and redis_lock and short",
-        "impl/runtime/services/keyspace.py",
+        "impl/shared/keyspace.py",
         "self.version if born is None else born)",
         "self._items[key].born if key in self._items else born or self.version)",
     ),

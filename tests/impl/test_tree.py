@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from impl.runtime.services import tree
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.machine import beside
-from impl.runtime.services.tree import ANYONE, CHANGED, CHILD, CLOSED, CREATED, DELETED, TREE, ZNODES, Code, Tree
+from impl.shared.keys import KEYS
+from impl.shared.machine import beside
+from impl.zab import tree
+from impl.zab.tree import ANYONE, CHANGED, CHILD, CLOSED, CREATED, DELETED, TREE, ZNODES, Code, Tree
 
 ME = (("digest", "me:secret"),)
 

@@ -3,12 +3,12 @@
 import os
 from random import Random
 
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.scenario import run
-from refinement.harness.following.worlds import Judged
-from refinement.harness.mapping import ProtocolMapping
-from refinement.harness.ways.campaign import walk_of
-from refinement.harness.ways.chaos import random_drill, random_scenario
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.scenario import run
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.strategies.campaign import walk_of
+from pyspec.refine.strategies.chaos import random_drill, random_scenario
 
 
 def seeds(count: int) -> range:

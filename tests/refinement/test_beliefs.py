@@ -16,18 +16,18 @@ from impl.redis_lock import PROTOCOL as LOCKS
 from impl.redis_lock import messages, stream
 from impl.redis_lock.clients import IDS
 from impl.redis_lock.state import START, Follower
-from impl.runtime.core.effects import NO_LEADER, UNKNOWN, Event, Nudge, Receive, Reply, Request, Tick
-from impl.runtime.core.protocol import Protocol, Setup
-from impl.runtime.services.commands import execute
-from impl.runtime.services.gateway import Call
-from impl.runtime.services.keyspace import Keyspace
-from refinement.harness.mapping import Step
-from refinement.harness.services import gateway
-from refinement.harness.specification.walk import Position, Walk
+from impl.shared.commands import execute
+from impl.shared.gateway import Call
+from impl.shared.keyspace import Keyspace
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Position, Walk
+from pyspec.runtime.core.effects import NO_LEADER, UNKNOWN, Event, Nudge, Receive, Reply, Request, Tick
+from pyspec.runtime.core.protocol import Protocol, Setup
 from refinement.raft import MAPPING as RAFT_MAPPING
 from refinement.raft import elections, serving
 from refinement.redis_lock import MAPPING as LOCK_MAPPING
 from refinement.redis_lock import leases
+from refinement.shared import gateway
 from tests.impl.mutants import raft, redis_lock
 
 MUTANTS = {mutant.name: mutant for mutant in (*raft.MUTANTS, *raft.RARE, *redis_lock.MUTANTS, *redis_lock.RARE)}

@@ -5,13 +5,13 @@ from random import Random
 import pytest
 
 from impl.replica_set import Entries
-from impl.runtime.core.effects import Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services import sessions
-from impl.runtime.services.copies import Part
+from impl.shared import sessions
+from impl.shared.copies import Part
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies.steering import Steering, never_tried
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.core.protocol import Setup
 from refinement import binlog, galera, replica_set
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways.steering import Steering, never_tried
 from tests.impl.mutants import binlog as shipping
 from tests.impl.mutants import galera as certifying
 from tests.impl.mutants import replica_set as pulling

@@ -6,13 +6,13 @@ import pytest
 
 from impl.multi_paxos import MultiPaxos
 from impl.replica_set import ReplicaSet
-from impl.runtime.schedule import FullDisk, Restart
-from impl.runtime.simulator import Simulation
+from pyspec.refine.checker import scenario
+from pyspec.refine.checker.drills import FAULT, HEALED, drills
+from pyspec.refine.checker.scenario import Call, Scenario
+from pyspec.runtime.schedule import FullDisk, Restart
+from pyspec.runtime.simulator import Simulation
 from refinement.__main__ import find, protocols
-from refinement.harness.following import scenario
-from refinement.harness.following.drills import FAULT, HEALED, drills
-from refinement.harness.following.scenario import Call, Scenario
-from refinement.harness.services.ordered import SHORT_LOGS
+from refinement.shared.ordered import SHORT_LOGS
 from tests.impl.mutants import edited
 from tests.refinement import hold
 

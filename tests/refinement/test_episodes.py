@@ -16,17 +16,27 @@ from impl.crdt_register import Registers
 from impl.galera import Galera
 from impl.multi_paxos import MultiPaxos
 from impl.pbft.core import Pbft
+from impl.pbft.signed.replica import Replica
 from impl.raft import reads, snapshots
 from impl.redlock.client import Redlock
 from impl.replica_set import ReplicaSet
-from impl.runtime.core.effects import Failure
-from impl.runtime.services import gateway, tree
-from impl.runtime.services.copies import Copies
-from impl.runtime.services.joined import Joined
-from impl.runtime.services.ordered import Ordered
-from impl.runtime.services.signed.replica import Replica
+from impl.shared import gateway
+from impl.shared.copies import Copies
+from impl.shared.joined import Joined
+from impl.shared.ordered import Ordered
 from impl.vector_clock import Quorums, Versions
 from impl.xdcr import Documents, Replication
+from impl.zab import tree
+from pyspec.refine import saving
+from pyspec.refine.checker import worlds
+from pyspec.refine.checker.episodes import Episodes
+from pyspec.refine.checker.scenario import Scenario, run
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies import report
+from pyspec.refine.strategies.campaign import Found, lavish
+from pyspec.refine.strategies.shrink import smaller_walk
+from pyspec.refine.strategies.watchdog import watchdog
+from pyspec.runtime.core.effects import Failure
 from refinement import (
     causal_crdt,
     crdt_map,
@@ -43,15 +53,6 @@ from refinement import (
 )
 from refinement.__main__ import find, main, protocols
 from refinement.galera import pruning
-from refinement.harness import saving
-from refinement.harness.following import worlds
-from refinement.harness.following.episodes import Episodes
-from refinement.harness.following.scenario import Scenario, run
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways import report
-from refinement.harness.ways.campaign import Found, lavish
-from refinement.harness.ways.shrink import smaller_walk
-from refinement.harness.ways.watchdog import watchdog
 from tests.impl.mutants import edited
 from tests.refinement import hold
 

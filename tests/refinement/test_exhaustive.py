@@ -7,17 +7,17 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from impl.runtime.simulator import world as small
-from impl.runtime.simulator.world import Bounds, Choice, Deliver, World
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.rename import Renaming
+from pyspec.refine.checker.worlds import Judged, follow
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.strategies import report
+from pyspec.refine.strategies.exhaustive import Explored, Search
+from pyspec.refine.strategies.footprint import Memory
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Bounds, Choice, Deliver, World
 from refinement.__main__ import find, main, protocols
 from refinement.crdt_set import MAPPING as SETS
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.rename import Renaming
-from refinement.harness.following.worlds import Judged, follow
-from refinement.harness.mapping import ProtocolMapping
-from refinement.harness.ways import report
-from refinement.harness.ways.exhaustive import Explored, Search
-from refinement.harness.ways.footprint import Memory
 from refinement.multi_paxos import PaxosMapping
 from refinement.raft import MAPPING as RAFT
 from refinement.redis_lock import MAPPING as LOCKS

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from refinement import crdt_counter, crdt_map, crdt_register, xdcr
-from refinement.harness.services.joined import JoinedMapping
+from refinement.shared.joined import JoinedMapping
 from tests.impl.mutants import Mutant
 from tests.impl.mutants import crdt_counter as counters
 from tests.impl.mutants import crdt_map as maps

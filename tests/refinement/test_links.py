@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
-from impl.runtime.core.codec import Codec
-from impl.runtime.core.effects import Effect, Event, Nudge, Receive, Send
-from impl.runtime.core.protocol import Protocol, Setup
-from impl.runtime.simulator.world import Bounds
 from pyspec.model.data.values import Rec
-from refinement.harness.following import worlds
-from refinement.harness.following.episodes import Episodes
-from refinement.harness.mapping import ProtocolMapping, Step, View
-from refinement.harness.specification.walk import Walk
-from refinement.harness.ways.exhaustive import Search
+from pyspec.refine.checker import worlds
+from pyspec.refine.checker.episodes import Episodes
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Walk
+from pyspec.refine.strategies.exhaustive import Search
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.effects import Effect, Event, Nudge, Receive, Send
+from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.simulator.world import Bounds
 from tests.refinement import hold
 
 SPEC = """protocol letters

@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 
-from impl.runtime.schedule import Heal, Order, Restart
+from pyspec.refine.checker.scenario import run
+from pyspec.refine.strategies.chaos import random_scenario
+from pyspec.runtime.schedule import Heal, Order, Restart
 from refinement.__main__ import find, protocols
-from refinement.harness.following.scenario import run
-from refinement.harness.ways.chaos import random_scenario
 
 CLUSTERS = protocols()
 SECONDS = 6.0

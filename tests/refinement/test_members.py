@@ -7,11 +7,11 @@ import pytest
 from impl.raft import compaction, config, core, election, machine, membership, replication
 from impl.raft.messages import Appended, Entry, Hard, Install, Kind, Members, Snapshot
 from impl.raft.state import State, Turn
-from impl.runtime.core.effects import Failure, Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.simulator import Operation, Simulation
-from refinement.harness.mapping import Step
-from refinement.harness.specification.walk import Position, Walk
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Position, Walk
+from pyspec.runtime.core.effects import Failure, Receive
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.simulator import Operation, Simulation
 from refinement.raft import MAPPING, members
 from tests.refinement import hold
 

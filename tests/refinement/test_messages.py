@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from pyspec.model.data.values import Rec
-from refinement.harness.specification.abstract import Abstract
-from refinement.harness.specification.walk import Position, Refused, Walk
+from pyspec.refine.specification.abstract import Abstract
+from pyspec.refine.specification.walk import Position, Refused, Walk
 
 SPEC = """protocol bids
 type Price = 0..3

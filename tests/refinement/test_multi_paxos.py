@@ -3,14 +3,14 @@
 import pytest
 
 from impl.multi_paxos import Accept, Accepted, Alive, Prepare, Refused
-from impl.runtime.core.effects import Nudge, Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.copies import Part
-from impl.runtime.simulator import world as small
-from impl.runtime.simulator.world import Bounds
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways.campaign import walk_of
+from impl.shared.copies import Part
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies.campaign import walk_of
+from pyspec.runtime.core.effects import Nudge, Receive
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Bounds
 from refinement.multi_paxos import MAPPING
 from tests.impl.mutants.multi_paxos import MUTANTS
 from tests.refinement import hold

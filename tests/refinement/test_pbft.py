@@ -8,18 +8,18 @@ from random import Random
 import pytest
 
 from impl.pbft.core import Prepared, PrePrepare, ViewChange
-from impl.runtime.core.effects import Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.core.signing import Keys, digest
-from impl.runtime.services.signed.clients import operation_of, request
-from impl.runtime.services.signed.messages import Checkpoint, Operation, Prepare, Stable
-from impl.runtime.services.signed.replica import Replica, dump
-from impl.runtime.services.timeless import STORE
-from impl.runtime.simulator import world as small
-from impl.runtime.simulator.world import Bounds
-from refinement.harness.following.liars import Habits, perhaps_with_liars, with_liars
-from refinement.harness.following.refiner import Rejection
-from refinement.harness.following.worlds import Judged
+from impl.pbft.signed.clients import operation_of, request
+from impl.pbft.signed.messages import Checkpoint, Operation, Prepare, Stable
+from impl.pbft.signed.replica import Replica, dump
+from impl.shared.timeless import STORE
+from pyspec.refine.checker.liars import Habits, perhaps_with_liars, with_liars
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.worlds import Judged
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.core.signing import Keys, digest
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Bounds
 from refinement.pbft import MAPPING
 from tests.impl.mutants.pbft import MUTANTS
 from tests.refinement import hold

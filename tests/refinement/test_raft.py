@@ -6,9 +6,9 @@ from typing import ClassVar
 
 import pytest
 
-from impl.runtime.schedule import Crash
-from refinement.harness.following.scenario import Call, Scenario, run
-from refinement.harness.ways.chaos import random_scenario
+from pyspec.refine.checker.scenario import Call, Scenario, run
+from pyspec.refine.strategies.chaos import random_scenario
+from pyspec.runtime.schedule import Crash
 from refinement.raft import MAPPING, RaftMapping
 from tests.impl.mutants.raft import MUTANTS
 from tests.refinement import hold

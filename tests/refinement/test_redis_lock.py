@@ -8,11 +8,11 @@ from immutables import Map
 from impl.redis_lock import core, stream
 from impl.redis_lock.messages import Beat, Promise, Sync
 from impl.redis_lock.state import Follower
-from impl.runtime.core.effects import Receive, Request
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.commands import execute
-from refinement.harness.following.refiner import Refiner
-from refinement.harness.mapping import Step
+from impl.shared.commands import execute
+from pyspec.refine.checker.refiner import Refiner
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Receive, Request
+from pyspec.runtime.core.protocol import Setup
 from refinement.redis_lock import MAPPING
 from tests.impl.mutants.redis_lock import MUTANTS
 from tests.refinement import hold

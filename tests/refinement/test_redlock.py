@@ -14,11 +14,11 @@ from redis.retry import Retry
 
 from impl.redis_lock import clients
 from impl.redlock.client import Redlock
-from impl.runtime.core.effects import Reply
 from pyspec.observe.cluster import HOST, Cluster, free_ports, until
-from refinement.harness.following.scenario import Call, Scenario, run
-from refinement.harness.ways import live
-from refinement.harness.ways.chaos import random_scenario
+from pyspec.refine.checker.scenario import Call, Scenario, run
+from pyspec.refine.strategies import live
+from pyspec.refine.strategies.chaos import random_scenario
+from pyspec.runtime.core.effects import Reply
 from refinement.redlock import MAPPING
 from refinement.redlock.leases import Leases
 from tests.impl.live import running

@@ -3,14 +3,14 @@
 from random import Random
 
 from impl.multi_paxos import MultiPaxos
-from impl.runtime.schedule import Crash, Restart
 from impl.xdcr import Replication
+from pyspec.refine.checker.scenario import Call, Scenario, run
+from pyspec.refine.strategies.chaos import random_drill
+from pyspec.refine.strategies.scouting import Scouts
+from pyspec.refine.strategies.shrink import smaller_scenario
+from pyspec.refine.strategies.watchdog import watchdog
+from pyspec.runtime.schedule import Crash, Restart
 from refinement import multi_paxos, xdcr
-from refinement.harness.following.scenario import Call, Scenario, run
-from refinement.harness.ways.chaos import random_drill
-from refinement.harness.ways.scouting import Scouts
-from refinement.harness.ways.shrink import smaller_scenario
-from refinement.harness.ways.watchdog import watchdog
 from tests.impl.mutants import edited
 from tests.refinement import hold
 

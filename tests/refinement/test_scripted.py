@@ -3,17 +3,18 @@
 from dataclasses import replace
 
 from impl.multi_paxos import Accept
+from impl.pbft.signed.messages import Commit
 from impl.raft import reads
 from impl.raft.state import Turn
 from impl.redis_lock.messages import Answer, Ask, Beat, Position, Sync
 from impl.redis_lock.state import data_time
 from impl.redis_lock.stream import image
-from impl.runtime.core.effects import UNKNOWN, Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.signed.messages import Commit
-from impl.runtime.simulator import world
-from impl.runtime.simulator.world import Call, Crash, Deliver, Flush, Give, Pass, Restart
+from impl.shared.keys import KEYS
+from pyspec.refine.checker.worlds import Judged
+from pyspec.runtime.core.effects import UNKNOWN, Receive
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.simulator import world
+from pyspec.runtime.simulator.world import Call, Crash, Deliver, Flush, Give, Pass, Restart
 from refinement import (
     multi_paxos,
     pbft,
@@ -21,7 +22,6 @@ from refinement import (
     redis_lock,
     vector_clock,
 )
-from refinement.harness.following.worlds import Judged
 
 
 class Script:

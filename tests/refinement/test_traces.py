@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from impl.runtime.trace import packed, unpacked
+from pyspec.refine.strategies import live, report, traces
+from pyspec.refine.strategies.traces import Traced
+from pyspec.runtime.trace import packed, unpacked
 from refinement.__main__ import find
-from refinement.harness.ways import live, report, traces
-from refinement.harness.ways.traces import Traced
 
 ROOT = Path(__file__).resolve().parents[2]
 #: A seed with a short pause and then a kill, before which clients have written something.

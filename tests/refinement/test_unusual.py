@@ -12,21 +12,21 @@ from impl.galera import REMEMBERED, Database, WriteSet, certify
 from impl.multi_paxos import MultiPaxos
 from impl.pbft import core
 from impl.pbft.core import Accepted, Pbft
+from impl.pbft.signed import replica, votes
+from impl.pbft.signed.messages import Operation
 from impl.raft import compaction, machine
 from impl.raft.messages import Install, Snapshot
 from impl.raft.state import log_time
-from impl.runtime.core.effects import Nudge, Receive
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.gateway import Gateway
-from impl.runtime.services.ordered import Ordered
-from impl.runtime.services.signed import replica, votes
-from impl.runtime.services.signed.messages import Operation
-from impl.runtime.services.tentative import Tentative
+from impl.shared.gateway import Gateway
+from impl.shared.ordered import Ordered
+from impl.shared.tentative import Tentative
+from pyspec.refine.checker.scenario import Call, Scenario, run
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies.campaign import walk_of
+from pyspec.refine.strategies.chaos import random_drill
+from pyspec.runtime.core.effects import Nudge, Receive
+from pyspec.runtime.core.protocol import Setup
 from refinement import binlog, causal_crdt, crdt_counter, galera, multi_paxos, pbft, raft, redis_lock, replica_set
-from refinement.harness.following.scenario import Call, Scenario, run
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways.campaign import walk_of
-from refinement.harness.ways.chaos import random_drill
 from tests.impl.mutants import edited
 from tests.refinement import hold
 

@@ -4,12 +4,12 @@ from binascii import b2a_base64
 
 import pytest
 
-from impl.runtime.core.packing import pack
-from impl.runtime.schedule import Crash, Restart
-from impl.runtime.simulator import Simulation
-from impl.runtime.simulator.world import Bounds, Call, Deliver
 from impl.vector_clock import PROTOCOL, parsed
-from refinement.harness.following.worlds import Judged
+from pyspec.refine.checker.worlds import Judged
+from pyspec.runtime.core.packing import pack
+from pyspec.runtime.schedule import Crash, Restart
+from pyspec.runtime.simulator import Simulation
+from pyspec.runtime.simulator.world import Bounds, Call, Deliver
 from refinement.vector_clock import MAPPING
 from tests.impl.mutants import Mutant
 from tests.impl.mutants.vector_clock import MUTANTS

@@ -14,14 +14,14 @@ from unittest import mock
 import pytest
 from click.testing import CliRunner
 
+from pyspec.refine import saving
+from pyspec.refine.checker.source import Ran, shown
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies import campaign, coverage, live, mutants, report, workers
+from pyspec.refine.strategies.campaign import Found, walk_of
+from pyspec.refine.strategies.shrink import smaller_walk
 from refinement.__main__ import main, protocols
 from refinement.crdt_set import MAPPING as SETS
-from refinement.harness import saving
-from refinement.harness.following.source import Ran, shown
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways import campaign, coverage, live, mutants, report, workers
-from refinement.harness.ways.campaign import Found, walk_of
-from refinement.harness.ways.shrink import smaller_walk
 from refinement.raft import MAPPING as RAFT
 from tests.impl.mutants import crdt_set, raft
 from tests.refinement import hold
@@ -114,7 +114,7 @@ def test_made_up_mistakes_are_planted_and_found() -> None:
     folder = ROOT / "impl" / "crdt_set" / "orset.py"
     change = next(c for c in mutants.changes(folder) if "dot in theirs or dot not in their_context" in c.what)
     code = (
-        "from refinement.__main__ import find\nfrom refinement.harness.ways import mutants\n"
+        "from refinement.__main__ import find\nfrom pyspec.refine.strategies import mutants\n"
         f"change = mutants.Change({change.file!r}, {change.line}, '', {change.source!r})\n"
         "print(mutants.judged(change, lambda: find('crdt_set'), 60.0)[0])\n"
     )

@@ -6,21 +6,21 @@ from random import Random
 import pytest
 
 from impl.pbft.core import Pbft
+from impl.pbft.signed.members import Roster, command_of
+from impl.pbft.signed.messages import Evidence, Operation, Prepare
 from impl.replica_set import ReplicaSet as Core
-from impl.runtime.core.effects import Receive
-from impl.runtime.core.packing import pack
-from impl.runtime.core.protocol import Setup
-from impl.runtime.core.signing import Keys
-from impl.runtime.schedule import Crash, Restart
-from impl.runtime.services.signed.members import Roster, command_of
-from impl.runtime.services.signed.messages import Evidence, Operation, Prepare
-from impl.runtime.simulator import Simulation
+from pyspec.refine.checker.liars import Habits, perhaps_with_liars, with_liars
+from pyspec.refine.checker.refiner import Refiner, whole_run
+from pyspec.refine.checker.scenario import run
+from pyspec.refine.mapping import Step
+from pyspec.refine.strategies.chaos import random_scenario
+from pyspec.runtime.core.effects import Receive
+from pyspec.runtime.core.packing import pack
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.core.signing import Keys
+from pyspec.runtime.schedule import Crash, Restart
+from pyspec.runtime.simulator import Simulation
 from refinement import pbft, replica_set, zab
-from refinement.harness.following.liars import Habits, perhaps_with_liars, with_liars
-from refinement.harness.following.refiner import Refiner, whole_run
-from refinement.harness.following.scenario import run
-from refinement.harness.mapping import Step
-from refinement.harness.ways.chaos import random_scenario
 from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
 from refinement.replica_set.terms import RaftMongo, ReplicaSet

@@ -4,14 +4,14 @@ import time
 
 import pytest
 
-from impl.runtime.core.effects import Receive, Send, Tick
-from impl.runtime.core.protocol import Setup
-from impl.runtime.services.copies import Missing, Part
-from impl.runtime.simulator.world import Bounds
+from impl.shared.copies import Missing, Part
 from impl.zab import Propose
-from refinement.harness.following.worlds import Judged
-from refinement.harness.ways.campaign import walk_of
-from refinement.harness.ways.exhaustive import Search
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.strategies.campaign import walk_of
+from pyspec.refine.strategies.exhaustive import Search
+from pyspec.runtime.core.effects import Receive, Send, Tick
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.simulator.world import Bounds
 from refinement.zab import MAPPING, ZabMapping
 from tests.impl.mutants.zab import MUTANTS
 from tests.refinement import hold

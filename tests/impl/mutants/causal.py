@@ -1,6 +1,6 @@
 """Known mistakes in causal broadcast, whatever the data type."""
 
-from impl.runtime.services.causal.broadcast import Causal
+from impl.shared.causal.broadcast import Causal
 from tests.impl.mutants import edited
 
 SERVICE = (

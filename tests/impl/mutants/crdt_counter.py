@@ -3,7 +3,7 @@
 from typing import Any
 
 from impl.crdt_counter import Counter, Counters
-from impl.runtime.services.joined import State
+from impl.shared.joined import State
 from tests.impl.mutants import Mutant, replaced
 from tests.impl.mutants.joined import SERVICE
 

@@ -4,7 +4,7 @@ from typing import Any
 
 import impl.crdt_map as maps
 from impl.crdt_map import Maps, Row
-from impl.runtime.services.joined import State
+from impl.shared.joined import State
 from tests.impl.mutants import Mutant, replaced
 from tests.impl.mutants.joined import SERVICE
 

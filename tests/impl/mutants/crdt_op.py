@@ -1,7 +1,7 @@
 """Known mistakes in the operation-based map."""
 
 from impl.crdt_op import ObservedRemoveMap
-from impl.runtime.services.causal.broadcast import Causal
+from impl.shared.causal.broadcast import Causal
 from tests.impl.mutants import edited
 from tests.impl.mutants.causal import SERVICE
 

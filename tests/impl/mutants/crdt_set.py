@@ -7,7 +7,7 @@ from impl.crdt_set import commands, core, messages, orset
 from impl.crdt_set.core import Sets
 from impl.crdt_set.orset import NO_DOTS, Context, Delta, Shard
 from impl.crdt_set.state import State
-from impl.runtime.core.effects import Reply, Send
+from pyspec.runtime.core.effects import Reply, Send
 from tests.impl.mutants import Mutant, replaced
 from tests.impl.mutants.joined import silent, unheld, unwritten
 

@@ -3,10 +3,10 @@
 from dataclasses import replace
 from typing import Any
 
-from impl.runtime.core.effects import Persist, Reply, Send
-from impl.runtime.core.turn import Turn
-from impl.runtime.services.gossip import Life
-from impl.runtime.services.joined import Joined
+from impl.shared.gossip import Life
+from impl.shared.joined import Joined
+from pyspec.runtime.core.effects import Persist, Reply, Send
+from pyspec.runtime.core.turn import Turn
 from tests.impl.mutants import Mutant, replaced
 
 ORIGINAL_REQUEST = Joined.request

@@ -5,12 +5,12 @@ from typing import Any
 
 from impl import multi_paxos
 from impl.multi_paxos import Accepted, Ballot, MultiPaxos, Promise, Promised, State, Vote, Voted
-from impl.runtime.core.effects import Persist, Send
-from impl.runtime.core.turn import Turn
-from impl.runtime.services import sessions
-from impl.runtime.services.copies import Copies, Decided, Part, Snapshot
-from impl.runtime.services.ordered import Ask, Ordered
-from impl.runtime.services.sessions import NONE, NOOP
+from impl.shared import sessions
+from impl.shared.copies import Copies, Decided, Part, Snapshot
+from impl.shared.ordered import Ask, Ordered
+from impl.shared.sessions import NONE, NOOP
+from pyspec.runtime.core.effects import Persist, Send
+from pyspec.runtime.core.turn import Turn
 from tests.impl.mutants import Mutant, replaced
 
 ORIGINAL = dict(vars(MultiPaxos))

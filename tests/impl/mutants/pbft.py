@@ -5,13 +5,13 @@ from typing import Any
 
 from impl.pbft import core
 from impl.pbft.core import Accepted, Pbft, Prepared, State, ViewChange
-from impl.runtime.core.effects import Persist
-from impl.runtime.core.signing import digest
-from impl.runtime.core.turn import Turn
-from impl.runtime.services.signed import replica as replicas
-from impl.runtime.services.signed.messages import Commit, Committed, Prepare, Stable
-from impl.runtime.services.signed.replica import Replica
-from refinement.harness.services import signed as mapping
+from impl.pbft.signed import replica as replicas
+from impl.pbft.signed.messages import Commit, Committed, Prepare, Stable
+from impl.pbft.signed.replica import Replica
+from pyspec.runtime.core.effects import Persist
+from pyspec.runtime.core.signing import digest
+from pyspec.runtime.core.turn import Turn
+from refinement.pbft import signed as mapping
 from tests.impl.mutants import Mutant, replaced
 
 ACCEPT, PREPARE, CHANGE_VIEW, PROPOSALS = Pbft.accept, Pbft.prepare, Pbft.change_view, core.proposals

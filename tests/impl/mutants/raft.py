@@ -16,9 +16,9 @@ from impl.raft import (
 )
 from impl.raft.log import Log
 from impl.raft.state import LEADER, State, Turn
-from impl.runtime.core.effects import Reply, Result
-from impl.runtime.services import commands, gateway, sessions
-from impl.runtime.services.keyspace import Draft
+from impl.shared import commands, gateway, sessions
+from impl.shared.keyspace import Draft
+from pyspec.runtime.core.effects import Reply, Result
 from tests.impl.mutants import Mutant, replaced, unheld
 
 

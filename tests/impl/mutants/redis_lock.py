@@ -6,10 +6,10 @@ from typing import Any
 from impl.redis_lock import clients, core, failover, messages, stream
 from impl.redis_lock.messages import Change, Position, Promise, Stream
 from impl.redis_lock.state import LEADER, Pending, State, Turn
-from impl.runtime.core.effects import OK, Result, Rewrite
-from impl.runtime.services import commands
-from impl.runtime.services.commands import COMMANDS, Verb
-from impl.runtime.services.keyspace import Draft, Item, Keyspace
+from impl.shared import commands
+from impl.shared.commands import COMMANDS, Verb
+from impl.shared.keyspace import Draft, Item, Keyspace
+from pyspec.runtime.core.effects import OK, Result, Rewrite
 from tests.impl.mutants import Mutant, replaced, unheld
 
 ORIGINAL_ON_BEAT = failover.on_beat

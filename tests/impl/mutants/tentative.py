@@ -1,6 +1,6 @@
 """Known mistakes in the service on a log whose end may be undone."""
 
-from impl.runtime.services.tentative import Tentative
+from impl.shared.tentative import Tentative
 from tests.impl.mutants import edited
 
 SERVICE = (

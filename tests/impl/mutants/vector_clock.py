@@ -3,8 +3,8 @@
 from dataclasses import replace
 from typing import Any
 
-from impl.runtime.core.effects import Persist, Reply
 from impl.vector_clock import Quorums, Stored, Versions, context, merged
+from pyspec.runtime.core.effects import Persist, Reply
 from tests.impl.mutants import Mutant, edited, replaced, unheld
 
 ORIGINAL_WRITTEN, ORIGINAL_ENOUGH, ORIGINAL_PERFORM = Versions.written, Quorums.enough, Quorums.perform

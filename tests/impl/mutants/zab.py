@@ -4,11 +4,11 @@ from dataclasses import replace
 from typing import Any
 
 from impl import zab
-from impl.runtime.core.effects import Persist, Send
-from impl.runtime.core.turn import Turn
-from impl.runtime.services.copies import Copies, Snapshot
-from impl.runtime.services.sessions import NONE
+from impl.shared.copies import Copies, Snapshot
+from impl.shared.sessions import NONE
 from impl.zab import Ack, AckEpoch, NewEpoch, Promised, Propose, State, Zab
+from pyspec.runtime.core.effects import Persist, Send
+from pyspec.runtime.core.turn import Turn
 from tests.impl.mutants import Mutant, replaced
 
 ORIGINAL = dict(vars(Zab))

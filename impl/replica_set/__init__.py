@@ -1,0 +1,316 @@
+"""A MongoDB replica set: secondaries pull the primary's oplog; elections, the commit point, rollback.
+
+Zhou and Mu, Fault-Tolerant Replication with Pull-Based Consensus in MongoDB, NSDI 2021. The names are those of
+specs/replica_set_messages.pspec. The primary is everybody's sync source.
+"""
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+from immutables import Map
+
+from impl.replica_set.documents.store import CONCERN, DOCUMENTS, LOCAL
+from impl.shared import tentative
+from impl.shared.copies import Part
+from impl.shared.keys import KEYS
+from impl.shared.machine import beside
+from impl.shared.sessions import NONE, NOOP, Entry
+from impl.shared.tentative import Logged, Tentative
+from pyspec.runtime.core.effects import Failure, Request, Tick
+from pyspec.runtime.core.turn import Turn, majority, reached, timer
+
+SECONDARY, DRY_RUN, CANDIDATE, PRIMARY = "follower", "dry run", "candidate", "leader"
+NOT_PRIMARY = Failure("READONLY not primary")
+OpTime = tuple[int, int]
+"""The term of an entry, and its place."""
+Oplog = tuple[OpTime, ...]
+"""The last entry of each term in an oplog, after (0, 0): that tells the terms of all entries."""
+
+
+@dataclass(frozen=True, slots=True)
+class RequestVote:
+    """A candidate and its last entry. A dry run asks about the next term, and binds nobody."""
+
+    term: int
+    last: OpTime
+    dry: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Vote:
+    """Yes."""
+
+    term: int
+    dry: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Pull:
+    """A node has this oplog on its disk, and waits for what follows (replSetUpdatePosition and getMore in one)."""
+
+    term: int
+    oplog: Oplog
+
+
+@dataclass(frozen=True, slots=True)
+class Entries:
+    """The primary's oplog and commit point, with entries from a place on; a heartbeat has none, from place 0."""
+
+    term: int
+    oplog: Oplog
+    commit: int
+    first: int
+    entries: tuple[Entry, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class StepUp:
+    """Election handoff: the primary steps down, and asks a secondary to stand at once."""
+
+    term: int
+
+
+@dataclass(frozen=True, slots=True)
+class Terms:
+    """Record: a node's term, that of its last vote, and those of its entries."""
+
+    term: int
+    voted: int
+    oplog: Oplog
+
+
+@dataclass
+class State(tentative.State):
+    """A node. `source` is the primary's oplog up to its commit point; `heard`: who has pulled from us of late."""
+
+    term: int = 0
+    voted: int = 0
+    oplog: Oplog = ((0, 0),)
+    source: Oplog = ((0, 0),)
+    role: str = SECONDARY
+    votes: frozenset[str] = frozenset()
+    positions: Map[str, int] = NONE
+    heard: frozenset[str] = timer(frozenset())
+
+
+def common(one: Oplog, other: Oplog) -> int:
+    """How many entries two oplogs share."""
+    ends = dict(other)
+    return next(min(end, ends[term]) for term, end in reversed(one) if term in ends)
+
+
+def until(oplog: Oplog, end: int) -> Oplog:
+    """The first entries of an oplog."""
+    whole = tuple([last for last in oplog if last[1] < end])
+    return (*whole, (oplog[len(whole)][0], end))
+
+
+class ReplicaSet(Tentative):
+    """The core."""
+
+    name = "replica_set"
+    state = State
+    options = tentative.Options
+    stored = (Logged, Terms)
+    orders = {**Tentative.orders, "campaign": "stand", "resign": "resign", "heartbeat": "heartbeat"}
+
+    def request(self, turn: Turn[State], event: Request) -> None:
+        """A command with a read or write concern is this node's affair; others go through the primary's oplog."""
+        if event.commands[0][0] != CONCERN:
+            Tentative.request(self, turn, event)
+            return
+        ((_, concern, command),) = event.commands
+        event = replace(event, commands=(command,))
+        if command[0] in self.machine.reads | self.machine.local:
+            self.read(turn, event, turn.s.end if concern == LOCAL else turn.s.executed)
+        elif turn.s.role == PRIMARY:
+            self.execute(turn, event, waits=concern != LOCAL)
+        else:
+            turn.reply(event.ticket, (NOT_PRIMARY,))
+
+    # ------------------------------------------------------------------------------------------ elections
+
+    def update_term(self, turn: Turn[State], term: int) -> bool:
+        """Take a later term from whoever has it; whether the sender is in ours."""
+        if term > turn.s.term:
+            self.step_down(turn)
+            turn.s.term = term
+            self.save(turn)
+        return term == turn.s.term
+
+    def step_down(self, turn: Turn[State]) -> None:
+        """Be a secondary that knows of no primary."""
+        s = turn.s
+        s.role, s.votes, s.positions, s.pulling = SECONDARY, frozenset(), NONE, NONE
+        self.abandon(turn)
+        self.follow(turn, None)
+
+    def stand(self, turn: Turn[State], dry: bool = False) -> None:
+        """Ask everybody for a vote. A dry run comes first, so that a node that was cut off deposes nobody."""
+        s = turn.s
+        if s.role != PRIMARY:
+            self.step_down(turn)
+            self.update_term(turn, s.term if dry else s.term + 1)
+            s.role, s.quiet = DRY_RUN if dry else CANDIDATE, 0
+            for node in s.members:
+                turn.send(node, RequestVote(s.term, s.oplog[-1], dry))
+
+    def on_request_vote(self, turn: Turn[State], sender: str, m: RequestVote) -> None:
+        """One vote in a term, for a candidate that is not behind."""
+        s = turn.s
+        if not self.update_term(turn, m.term) or m.last < s.oplog[-1]:
+            return
+        if m.dry:
+            if s.orderer is None or s.quiet >= s.options.election_ticks:
+                turn.send(sender, Vote(m.term, True))
+        elif s.voted < m.term:
+            s.voted, s.quiet = m.term, 0
+            self.save(turn)
+            turn.send(sender, Vote(m.term, False))
+
+    def on_vote(self, turn: Turn[State], sender: str, m: Vote) -> None:
+        """A new primary writes a no-op: only an entry of its own term moves the commit point."""
+        s = turn.s
+        if m.term != s.term or s.role != (DRY_RUN if m.dry else CANDIDATE):
+            return
+        s.votes |= {sender}
+        if not majority(s.members, s.votes):
+            return
+        if m.dry:
+            self.stand(turn)
+        else:
+            s.role, s.quiet = PRIMARY, 0
+            turn.note("lead", term=s.term)
+            self.order(turn, NOOP)
+            self.heartbeat(turn)
+            self.follow(turn, s.me)
+
+    def resign(self, turn: Turn[State]) -> None:
+        """An operator's order: hand over to the secondary that has most."""
+        s = turn.s
+        if s.role == PRIMARY and s.others:
+            turn.send(max(s.others, key=lambda node: s.positions.get(node, 0)), StepUp(s.term))
+            self.step_down(turn)
+
+    def on_step_up(self, turn: Turn[State], sender: str, m: StepUp) -> None:
+        """The primary wants us to take over."""
+        if m.term == turn.s.term:
+            self.stand(turn)
+
+    # -------------------------------------------------------------------------------------------- primary
+
+    def order(self, turn: Turn[State], entry: Entry) -> None:
+        """Append to the oplog. An entry counts here, and secondaries get it, once it is on this disk."""
+        s = turn.s
+        self.append(turn, (entry,))
+        s.oplog = (*[last for last in s.oplog if last[0] < s.term], (s.term, s.end))
+        self.save(turn)
+        turn.send(s.me, Pull(s.term, s.oplog))
+        self.feed(turn)
+
+    def on_pull(self, turn: Turn[State], sender: str, m: Pull) -> None:
+        """The commit point is the last entry of this term that a majority has reported in this term."""
+        s = turn.s
+        if not self.update_term(turn, m.term) or s.role != PRIMARY:
+            return
+        term, end = m.oplog[-1]
+        s.heard |= {sender}
+        if term == s.term:
+            s.positions = s.positions.set(sender, max(end, s.positions.get(sender, 0)))
+        if sender != s.me:
+            s.pulling = s.pulling.set(sender, common(s.oplog, m.oplog) + 1)
+            self.feed(turn)
+        if (point := reached(s.members, s.positions)) > s.executed:
+            self.commit(turn, point)
+            self.answer(turn, point)
+            self.heartbeat(turn)
+
+    def feed(self, turn: Turn[State]) -> None:
+        """Answer those who wait for entries that are there."""
+        s = turn.s
+        for node, first in sorted(s.pulling.items()):
+            if first <= s.end:
+                s.pulling = s.pulling.delete(node)
+                turn.send(node, Entries(s.term, s.oplog, s.executed, *self.batch(s, first, s.end)))
+
+    def heartbeat(self, turn: Turn[State]) -> None:
+        """The primary is there, and tells its commit point."""
+        s = turn.s
+        for node in s.others if s.role == PRIMARY else ():
+            turn.send(node, Entries(s.term, s.oplog, s.executed, 0, ()))
+
+    # ------------------------------------------------------------------------------------------ secondary
+
+    def on_entries(self, turn: Turn[State], sender: str, m: Entries) -> None:
+        """Roll back to the common point, append, learn the commit point, and pull on."""
+        s = turn.s
+        before = s.oplog
+        if self.update_term(turn, m.term):
+            s.role, s.source, s.quiet = SECONDARY, until(m.oplog, m.commit), 0
+            self.follow(turn, sender)
+            shared = common(s.oplog, m.oplog)
+            if shared < min(s.end, m.oplog[-1][1]):
+                self.truncate(turn, shared)
+            if m.first > s.end + 1:
+                self.fetch(turn, sender)
+            elif fresh := m.entries[s.end + 1 - m.first :]:
+                self.append(turn, fresh)
+            if s.end <= m.oplog[-1][1] and until(m.oplog, s.end) != before:
+                s.oplog = until(m.oplog, s.end)
+                self.save(turn)
+            self.commit(turn, min(m.commit, s.end))
+        if s.oplog != before or not m.first:
+            turn.send(sender, Pull(s.term, s.oplog))
+
+    def on_part(self, turn: Turn[State], sender: str, message: Part) -> None:
+        """Initial sync, for a node that is too stale: a snapshot of the primary, of entries whose terms we know."""
+        if sender == turn.s.orderer and turn.s.end < message.index <= turn.s.source[-1][1]:
+            Tentative.on_part(self, turn, sender, message)
+
+    def caught_up(self, turn: Turn[State]) -> None:
+        """After the snapshot, pull what follows it."""
+        turn.send(turn.s.orderer or turn.s.me, Pull(turn.s.term, turn.s.oplog))
+
+    def covered(self, s: State) -> None:
+        """The entries of another node's snapshot have the terms that they have there."""
+        Tentative.covered(self, s)
+        if s.end > s.oplog[-1][1]:
+            s.oplog = until(s.source, s.end)
+
+    # ------------------------------------------------------------------------------------------- the node
+
+    def tick(self, turn: Turn[State], event: Tick) -> None:
+        """A secondary that hears no primary stands; a primary that hears no majority steps down."""
+        s, patience = turn.s, turn.s.options.election_ticks
+        if s.role != PRIMARY:
+            if s.quiet >= patience + event.random % (2 * patience):
+                self.stand(turn, dry=True)
+        elif majority(s.members, s.heard | {s.me}):
+            s.heard, s.quiet = frozenset(), 0
+        elif s.quiet >= 2 * patience:
+            self.step_down(turn)
+        self.heartbeat(turn)
+
+    def save(self, turn: Turn[State]) -> None:
+        """Write the terms down."""
+        turn.persist(Terms(turn.s.term, turn.s.voted, turn.s.oplog))
+
+    def records(self, s: State) -> tuple[Any, ...]:
+        """What is not committed, and the terms."""
+        return (*Tentative.records(self, s), Terms(s.term, s.voted, s.oplog))
+
+    def restore(self, turn: Turn[State], records: tuple[Any, ...]) -> None:
+        """Every node starts as a secondary."""
+        Tentative.restore(self, turn, records)
+        for record in records:
+            if type(record) is Terms:
+                turn.s.term, turn.s.voted, turn.s.oplog = record.term, record.voted, record.oplog
+
+    def observe(self, s: State) -> dict[str, Any]:
+        """The public fields of a node; the primary knows the `positions` of all members."""
+        positions = [s.positions.get(node, 0) for node in s.members] if s.role == PRIMARY else []
+        return {"role": s.role, "term": s.term, "oplog": s.end, **super().observe(s), "positions": positions}
+
+
+MACHINE = beside(KEYS, DOCUMENTS)
+PROTOCOL = replace(ReplicaSet(MACHINE).protocol(), front=f"{__name__}.front.mongodb", alone=frozenset({CONCERN}))

@@ -1,1 +1,0 @@
-"""What carries any protocol: effects, simulator, storage, the asyncio host, the RESP front; no protocol is named."""

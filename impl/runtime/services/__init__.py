@@ -1,1 +1,0 @@
-"""What the Redis commands mean, over an immutable keyspace."""

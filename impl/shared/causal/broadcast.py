@@ -1,0 +1,244 @@
+"""Causal broadcast for operation-based data types: every operation is applied once everywhere, after its causes.
+
+Birman, Schiper, Stephenson, Lightweight Causal and Atomic Group Multicast (1991): a packet carries the vector of what
+its sender had delivered. Every node keeps a packet until all have it, and passes it on to those that lack it, so the
+loss of its sender loses nothing that another node has seen. See specs/lib/causal_broadcast.pspec.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from operator import le
+from typing import Any, ClassVar
+
+from immutables import Map
+
+from impl.shared.joined import NONE, DataType, Item
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
+from pyspec.runtime.core.packing import pack
+from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
+from pyspec.runtime.core.turn import Core, Turn, timer, untimed
+
+Vector = tuple[int, ...]
+"""For each member, in their order, a number of its packets."""
+
+Packet = tuple[int, Vector, int, bytes, Any]
+"""The place of the sender among the members, what it had delivered before, its Lamport time, a key, an operation."""
+
+
+class Operations(DataType):
+    """A data type whose `run` gives an operation, and has the Lamport time for `now`. It needs no `join`."""
+
+    def effect(self, held: Any, operation: Any) -> Any:
+        """What a key holds after an operation; None: nothing. Concurrent operations must commute."""
+        raise NotImplementedError
+
+
+@dataclass(frozen=True)
+class Options:
+    """What an operator may set: ticks between two rounds of gossip, about how many bytes an answer to it has."""
+
+    gossip_ticks: int = 4
+    gossip_bytes: int = 1 << 20
+    compact_records: int = 5000
+
+
+@dataclass(frozen=True, slots=True)
+class Packets:
+    """Message and record: packets, causes first."""
+
+    packets: tuple[Packet, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Have:
+    """Gossip: what the sender has on its disk. The answer is what it lacks."""
+
+    delivered: Vector
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """Record: the outcome of all earlier ones."""
+
+    delivered: Vector
+    time: int
+    data: tuple[tuple[bytes, Any], ...]
+    kept: tuple[Packet, ...]
+
+
+@dataclass
+class State:
+    """A replica. `kept` has packets by sender and number, from 0; `known` is what others have said to have."""
+
+    me: str
+    members: tuple[str, ...]
+    options: Options
+    delivered: Vector
+    time: int = 0
+    data: Map[bytes, Any] = NONE
+    kept: Map[tuple[int, int], Packet] = NONE
+    known: Map[str, Vector] = NONE
+    records: int = timer()
+    clock: int = timer()
+    quiet: int = timer()
+
+    def items(self) -> Iterable[Item]:
+        """Everything that is held."""
+        return self.data.items()
+
+    @property
+    def others(self) -> list[str]:
+        """The other members."""
+        return [node for node in self.members if node != self.me]
+
+
+class Causal(Core):
+    """The service of one data type."""
+
+    orders: ClassVar[Mapping[str, str]] = {"gossip": "gossip", "compact": "compact"}
+
+    def __init__(self, kind: Operations) -> None:
+        super().__init__()
+        self.kind = kind
+
+    def protocol(self, name: str) -> Protocol:
+        """What the hosts run."""
+        return Protocol(
+            name=name,
+            codec=Codec((Packets, Have, Snapshot)),
+            boot=self.boot,
+            step=self.step,
+            observe=self.observe,
+            reads=self.kind.reads,
+            writes=self.kind.writes,
+            messages=(Packets, Have),
+            records=(Packets, Snapshot),
+            check=self.kind.check,
+            workload=self.kind.workload,
+            canonical=untimed,
+            orders=tuple(self.orders),
+        )
+
+    def boot(self, setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Stepped:
+        """Numbers go on where the disk ends: no packet has left before it was durable."""
+        s = State(setup.node, setup.members, Options(**setup.options), (0,) * len(setup.members), clock=clock)
+        for record in records:
+            if type(record) is Snapshot:
+                s.delivered, s.time, s.data = record.delivered, record.time, Map(record.data)
+                s.kept = Map({(p[0], p[1][p[0]]): p for p in record.kept})
+            else:
+                for packet in record.packets:
+                    self.deliver(s, packet)
+        s.records = len(records)
+        return s, (Peers(tuple([(node, "") for node in setup.members])),)
+
+    def request(self, turn: Turn[State], event: Request) -> None:
+        """Commands take effect here at once, and are answered when that is durable."""
+        s, made = turn.s, list[Packet]()
+        results = self.kind.results(event.commands, s.items, lambda some: self.each(s, some, made))
+        self.write(turn, made)
+        for node in s.others if made else ():
+            turn.send(node, Packets(tuple(made)))
+        turn.reply(event.ticket, tuple(results), held=True)
+
+    def each(self, s: State, commands: Iterable[Command], made: list[Packet]) -> list[Result]:
+        """The results of commands on one key each."""
+        me, results = s.members.index(s.me), []
+        for command in commands:
+            result, operation = self.kind.run(s.data.get(command[1]), s.me, command, s.time + 1)
+            results.append(result)
+            if operation is not None:
+                made.append(packet := (me, s.delivered, s.time + 1, command[1], operation))
+                self.deliver(s, packet)
+        return results
+
+    def ready(self, s: State, packet: Packet) -> bool:
+        """Whether it is the next one of its sender, and nothing is missing before it."""
+        sender, needs = packet[:2]
+        return needs[sender] == s.delivered[sender] and all(map(le, needs, s.delivered))
+
+    def deliver(self, s: State, packet: Packet) -> None:
+        """Apply a packet that is ready."""
+        sender, needs, time, key, operation = packet
+        held = self.kind.effect(s.data.get(key), operation)
+        if held is not None:
+            s.data = s.data.set(key, held)
+        elif key in s.data:
+            s.data = s.data.delete(key)
+        delivered = list(s.delivered)
+        delivered[sender] = needs[sender] + 1
+        s.delivered, s.time = tuple(delivered), max(s.time, time)
+        if len(s.members) > 1:
+            s.kept = s.kept.set((sender, needs[sender]), packet)
+
+    def on_packets(self, turn: Turn[State], sender: str, message: Packets) -> None:
+        """What comes too early is dropped: gossip brings it again, behind its causes."""
+        size, fresh = len(turn.s.members), []
+        for packet in message.packets:
+            if not (0 <= packet[0] < size == len(packet[1]) and self.kind.valid(packet[4])):
+                raise ValueError("a packet that is not of this cluster")
+            if self.ready(turn.s, packet):
+                self.deliver(turn.s, packet)
+                fresh.append(packet)
+        self.write(turn, fresh)
+
+    def on_have(self, turn: Turn[State], sender: str, message: Have) -> None:
+        """Pass on what another node lacks, and forget what all have."""
+        s = turn.s
+        before = s.known.get(sender, message.delivered)
+        s.known = s.known.set(sender, tuple([max(pair) for pair in zip(before, message.delivered, strict=True)]))
+        if missing := self.missing(s, s.known[sender]):
+            turn.send(sender, Packets(missing))
+        self.prune(s)
+
+    def missing(self, s: State, have: Vector) -> tuple[Packet, ...]:
+        """The packets beyond a vector, as many as a message holds: by Lamport time, which puts causes first."""
+        at, found, size = list(have), [], 0
+        while size < s.options.gossip_bytes and (heads := [s.kept[n] for n in enumerate(at) if n in s.kept]):
+            found.append(min(heads, key=lambda packet: packet[2]))
+            at[found[-1][0]] += 1
+            size += len(pack(found[-1]))
+        return tuple(found)
+
+    def prune(self, s: State) -> None:
+        """Forget the packets that every member has on its disk."""
+        if all(node in s.known for node in s.others):
+            for sender, counts in enumerate(zip(s.delivered, *s.known.values(), strict=True)):
+                number = min(counts) - 1
+                while (sender, number) in s.kept:
+                    s.kept, number = s.kept.delete((sender, number)), number - 1
+
+    def ticked(self, turn: Turn[State], event: Tick) -> None:
+        """From time to time, ask some other node."""
+        s = turn.s
+        s.quiet += 1
+        if not s.others:
+            self.prune(s)
+        elif s.quiet >= s.options.gossip_ticks:
+            s.quiet = 0
+            turn.send(s.others[event.random % len(s.others)], Have(s.delivered))
+
+    def gossip(self, turn: Turn[State]) -> None:
+        """An order: ask every other node."""
+        for node in turn.s.others:
+            turn.send(node, Have(turn.s.delivered))
+
+    def write(self, turn: Turn[State], packets: list[Packet]) -> None:
+        """Write down what was delivered; a snapshot follows once that outweighs the state."""
+        if packets:
+            turn.persist(Packets(tuple(packets)))
+            turn.s.records += len(packets)
+            if turn.s.records >= turn.s.options.compact_records + len(turn.s.data) + len(turn.s.kept):
+                self.compact(turn)
+
+    def compact(self, turn: Turn[State]) -> None:
+        """Write everything anew, in place of many records."""
+        s = turn.s
+        kept = tuple([s.kept[name] for name in sorted(s.kept)])
+        turn.out.append(Rewrite((Snapshot(s.delivered, s.time, tuple(sorted(s.data.items())), kept),)))
+        s.records = 0
+
+    def observe(self, s: State) -> dict[str, Any]:
+        """The public fields of a node."""
+        return {"role": "replica", "delivered": sum(s.delivered), "kept": len(s.kept), "keys": len(s.data)}

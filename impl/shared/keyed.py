@@ -1,0 +1,94 @@
+"""Data types with the commands that Redis has for keys of every type: DEL, EXISTS, TYPE, KEYS, SCAN, DBSIZE, FLUSHDB.
+
+A type says what clients see under a key, what it knows of itself is `impl.shared.joined`'s.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, ClassVar
+
+from impl.shared.joined import FIRST, DataType, Item, Parts
+from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
+from pyspec.runtime.fronts.patterns import matcher
+
+Usage = tuple[int, int | None, bool]
+"""The least and the most arguments of a command, and whether it writes."""
+
+GENERAL: dict[bytes, Usage] = {
+    b"DEL": (1, None, True),
+    b"UNLINK": (1, None, True),
+    b"FLUSHDB": (0, 1, True),
+    b"FLUSHALL": (0, 1, True),
+    b"EXISTS": (1, None, False),
+    b"TYPE": (1, 1, False),
+    b"KEYS": (1, 1, False),
+    b"SCAN": (1, None, False),
+    b"DBSIZE": (0, 0, False),
+}
+SYNTAX = Failure("ERR syntax error")
+
+
+class Keyed(DataType):
+    """A type of which clients see one value under a key, or nothing."""
+
+    word: ClassVar[str]
+    """What TYPE says."""
+    usages: ClassVar[Mapping[bytes, Usage]]
+    """The type's own commands."""
+    compound = frozenset(GENERAL) - {b"TYPE"}
+
+    def __init_subclass__(cls) -> None:
+        """Know which commands write."""
+        cls.usages = {**GENERAL, **cls.usages}
+        cls.reads = frozenset(name for name, (_, _, writes) in cls.usages.items() if not writes)
+        cls.writes = frozenset(cls.usages) - cls.reads
+
+    def shown(self, held: Any) -> Any:
+        """What clients see; None where there is nothing."""
+        raise NotImplementedError
+
+    def removed(self, held: Any, actor: str, now: int) -> Any:
+        """What makes a key go, as it is seen here."""
+        raise NotImplementedError
+
+    def answer(self, held: Any, actor: str, command: Command, now: int) -> tuple[Result, Any]:
+        """The type's own commands: see `run`."""
+        raise NotImplementedError
+
+    def run(self, held: Any, actor: str, command: Command, now: int) -> tuple[Result, Any]:
+        """Commands for keys of every type, and the type's own."""
+        if command[0] not in GENERAL:
+            return self.answer(held, actor, command, now)
+        there = held is not None and self.shown(held) is not None
+        if command[0] == b"TYPE":
+            return Status(self.word if there else "none"), None
+        return int(there), self.removed(held, actor, now) if there and command[0] == b"DEL" else None
+
+    def parts(self, command: Command, items: Callable[[], Iterable[Item]]) -> Parts:
+        """A command on several keys, or on all of them, is one on each."""
+        if command[0] not in GENERAL or command[0] == b"TYPE":
+            return (command,), FIRST
+        name, *words = command
+        if name in (b"DEL", b"UNLINK", b"EXISTS"):
+            return [(b"EXISTS" if name == b"EXISTS" else b"DEL", key) for key in words], sum
+        keys = sorted([key for key, held in items() if self.shown(held) is not None])
+        if name in (b"FLUSHDB", b"FLUSHALL"):
+            return [(b"DEL", key) for key in keys], lambda results: OK
+        result = len(keys) if name == b"DBSIZE" else self.listed(name, words, keys)
+        return (), lambda results: result
+
+    def listed(self, name: bytes, words: list[bytes], keys: list[bytes]) -> Result:
+        """The keys that KEYS or SCAN asks for. SCAN gives all at once, under cursor 0: no other one is ever given."""
+        if name == b"KEYS":
+            return tuple(filter(matcher(words[0]), keys))
+        options = {word.upper(): value for word, value in zip(words[1::2], words[2::2], strict=False)}
+        if len(words) % 2 == 0 or not options.keys() <= {b"MATCH", b"COUNT", b"TYPE"}:
+            return SYNTAX
+        wanted = words[0] == b"0" and options.get(b"TYPE", b"").lower() in (b"", self.word.encode())
+        return (b"0", tuple(filter(matcher(options.get(b"MATCH", b"*")), keys if wanted else ())))
+
+    def check(self, command: Command) -> str | None:
+        """What is wrong with a client's command."""
+        least, most, _ = self.usages[command[0]]
+        if (count := len(command) - 1) < least or (most is not None and count > most):
+            return f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
+        return None

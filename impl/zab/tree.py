@@ -1,0 +1,494 @@
+"""A tree of nodes with sessions, as ZooKeeper has it, as a state machine: what is changed, and who has to hear of it.
+
+ZooKeeper Programmer's Guide (data model, sessions, access control lists); errors are those of ZooKeeper 3.8. A command
+is `(TREE, session, identities, name, arguments...)`, or `(LOOK, identities, name, path)` for reads, which each node
+answers alone. A result is the number of the last transaction, an error (0: none), and a value.
+"""
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from enum import IntEnum
+from ipaddress import ip_address, ip_network
+from random import Random
+from typing import Any
+
+from immutables import Map
+
+from impl.shared.machine import Results, StateMachine
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.packing import pack, unpack
+
+TREE, LOOK = b"TREE", b"LOOK"
+CREATED, DELETED, CHANGED, CHILD, CLOSED = 1, 2, 3, 4, -1
+"""Events: what has become of a node, or, with CLOSED, of a session."""
+
+READ, WRITE, CREATE, DELETE, ADMIN = 1, 2, 4, 8, 16
+EPHEMERAL, SEQUENTIAL = 1, 2
+ANYONE = ((31, "world", "anyone"),)
+NOTHING: Map[Any, Any] = Map()
+BAD = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff]|//|/\\.\\.?(/|$)|./$")
+"""What no path may have in it."""
+
+NOTICED = 500
+"""Milliseconds by which wall clocks must have moved against the time of the order to be told to all."""
+
+Identity = tuple[str, str]
+Event = tuple[int, str | int]
+
+
+class Code(IntEnum):
+    """The numbers of errors."""
+
+    INCONSISTENT = -2
+    UNIMPLEMENTED = -6
+    BAD_ARGUMENTS = -8
+    NO_NODE = -101
+    NO_AUTH = -102
+    BAD_VERSION = -103
+    NO_CHILDREN_FOR_EPHEMERALS = -108
+    NODE_EXISTS = -110
+    NOT_EMPTY = -111
+    SESSION_EXPIRED = -112
+    INVALID_ACL = -114
+
+
+class Refused(Exception):
+    """An operation that is not done."""
+
+    def __init__(self, code: Code) -> None:
+        super().__init__(code.name)
+        self.code = code
+
+
+@dataclass(frozen=True, slots=True)
+class Node:
+    """A node. `born` counts the children that were ever created, `owner` is the session of an ephemeral one."""
+
+    data: bytes | None
+    acl: tuple[tuple[int, str, str], ...]
+    created: int
+    ctime: int
+    owner: int
+    changed: int
+    mtime: int
+    touched: int
+    version: int = 0
+    born: int = 0
+    rights: int = 0
+    children: Map[str, None] = NOTHING
+
+    def stat(self) -> tuple[int, ...]:
+        """What clients are told of it, in the order of ZooKeeper's Stat."""
+        children, changes = len(self.children), 2 * self.born - len(self.children)
+        times = (self.created, self.changed, self.ctime, self.mtime)
+        return (*times, self.version, changes, self.rights, self.owner, len(self.data or b""), children, self.touched)
+
+
+@dataclass(frozen=True, slots=True)
+class Session:
+    """A client: it ends when nothing was heard of it for `timeout` milliseconds, and its ephemeral nodes with it."""
+
+    password: bytes
+    timeout: int
+    heard: int
+    nodes: Map[str, None] = NOTHING
+
+
+@dataclass(frozen=True, slots=True)
+class Tree:
+    """All nodes and sessions after some transactions, and the events of the last commands.
+
+    Wall clocks are `ahead` of the time of the order.
+    """
+
+    nodes: Map[str, Node]
+    sessions: Map[int, Session] = NOTHING
+    zxid: int = 0
+    ahead: int = 0
+    events: tuple[Event, ...] = field(default=(), compare=False)
+
+
+def split(path: str) -> tuple[str, str]:
+    """A node's parent, and its name there."""
+    parent, _, name = path.rpartition("/")
+    return parent or "/", name
+
+
+def permits(acl: tuple[tuple[int, str, str], ...], wanted: int, identities: tuple[Identity, ...]) -> bool:
+    """Whether a list gives one of these rights to somebody with these identities."""
+    return any(rights & wanted and _is(scheme, who, identities) for rights, scheme, who in acl)
+
+
+def _is(scheme: str, who: str, identities: tuple[Identity, ...]) -> bool:
+    if scheme == "ip":
+        return any(kind == "ip" and ip_address(own) in ip_network(who, strict=False) for kind, own in identities)
+    return (scheme, who) in (("world", "anyone"), *identities)
+
+
+def _address(who: str) -> bool:
+    try:
+        ip_network(who, strict=False)
+    except ValueError:
+        return False
+    return True
+
+
+class Draft:
+    """Commands at work on a tree. Its parts are immutable: what is not to be done is forgotten."""
+
+    def __init__(self, tree: Tree, now: int) -> None:
+        self.nodes, self.sessions, self.zxid, self.ahead, self.now = (
+            tree.nodes,
+            tree.sessions,
+            tree.zxid,
+            tree.ahead,
+            now,
+        )
+        self.events: list[Event] = []
+        self.session, self.identities = 0, tuple[Identity, ...]()
+
+    def freeze(self) -> Tree:
+        """The tree that has come of it."""
+        return Tree(self.nodes, self.sessions, self.zxid, self.ahead, tuple(self.events))
+
+    @property
+    def date(self) -> int:
+        """What wall clocks show: milliseconds since 1970."""
+        return self.now + self.ahead
+
+    def run(self, session: int, identities: tuple[Identity, ...], name: str, *arguments: Any) -> Any:
+        """One command, which is done whole or not at all."""
+        self.session, self.identities = session, identities
+        before = (self.nodes, self.sessions, len(self.events))
+        self.zxid += 1
+        try:
+            if name not in FREE and session not in self.sessions:
+                raise Refused(Code.SESSION_EXPIRED)
+            value = WRITES[name](self, *arguments)
+        except Refused as problem:
+            self.nodes, self.sessions = before[:2]
+            del self.events[before[2] :]
+            return (self.zxid, int(problem.code), None)
+        return (self.zxid, 0, value)
+
+    # ------------------------------------------------------------------------------------------ sessions
+
+    def open(self, password: bytes, timeout: int) -> None:
+        """A new session, under a number that nobody has."""
+        if self.session in self.sessions:
+            raise Refused(Code.SESSION_EXPIRED)
+        self.sessions = self.sessions.set(self.session, Session(password, timeout, self.now))
+
+    def resume(self, password: bytes) -> int:
+        """A client is back with its session: for how long that lasts."""
+        if self.sessions[self.session].password != password:
+            raise Refused(Code.SESSION_EXPIRED)
+        self.touch(self.session)
+        return self.sessions[self.session].timeout
+
+    def clock(self, ahead: int) -> None:
+        """Wall clocks are ahead by so much."""
+        self.ahead = ahead
+
+    def touch(self, *sessions: int) -> None:
+        """These clients are alive."""
+        for number in sessions:
+            if number in self.sessions:
+                self.sessions = self.sessions.set(number, replace(self.sessions[number], heard=self.now))
+
+    def close(self) -> None:
+        """The session ends, and its nodes go."""
+        for path in sorted(self.sessions[self.session].nodes):
+            self.remove(path)
+        self.sessions = self.sessions.delete(self.session)
+        self.events.append((CLOSED, self.session))
+
+    def expire(self) -> None:
+        """Sessions of which nothing was heard end."""
+        for number in overdue(self.sessions, self.now):
+            self.session = number
+            self.close()
+
+    # --------------------------------------------------------------------------------------------- nodes
+
+    def find(self, path: str, version: int = -1, wanted: int = 0) -> Node:
+        """A node that must be there, with this version unless it is -1, and give one of these rights."""
+        node = self.nodes.get(path)
+        if node is None:
+            raise Refused(Code.NO_NODE)
+        if wanted and not permits(node.acl, wanted, self.identities):
+            raise Refused(Code.NO_AUTH)
+        if version not in (-1, node.version):
+            raise Refused(Code.BAD_VERSION)
+        return node
+
+    def listed(self, acl: tuple[tuple[int, str, str], ...]) -> tuple[tuple[int, str, str], ...]:
+        """A list of rights as it is kept: `auth` stands for all that the client has proved to be."""
+        found: list[tuple[int, str, str]] = []
+        for rights, scheme, who in acl:
+            proved = [one for one in self.identities if one[0] != "ip"]
+            known = (scheme, who) == ("world", "anyone") or (scheme == "digest" and who.count(":") == 1)
+            if scheme == "auth" and proved:
+                found += [(rights, *one) for one in proved]
+            elif known or (scheme == "ip" and _address(who)):
+                found.append((rights, scheme, who))
+            else:
+                raise Refused(Code.INVALID_ACL)
+        if not found:
+            raise Refused(Code.INVALID_ACL)
+        return tuple(dict.fromkeys(found))
+
+    def create(self, path: str, data: bytes | None, acl: tuple[tuple[int, str, str], ...], flags: int) -> Any:
+        """A new node: its path and what is known of it."""
+        if not 0 <= flags <= EPHEMERAL | SEQUENTIAL:
+            raise Refused(Code.UNIMPLEMENTED)
+        if not path.startswith("/") or path == "/" or BAD.search(path + "1" if flags & SEQUENTIAL else path):
+            raise Refused(Code.BAD_ARGUMENTS)
+        acl, above = self.listed(acl), split(path)[0]
+        parent = self.find(above, wanted=CREATE)
+        if flags & SEQUENTIAL:
+            path += f"{parent.born:010d}"
+        if path in self.nodes:
+            raise Refused(Code.NODE_EXISTS)
+        if parent.owner:
+            raise Refused(Code.NO_CHILDREN_FOR_EPHEMERALS)
+        owner = self.session if flags & EPHEMERAL else 0
+        node = Node(data, acl, self.zxid, self.date, owner, self.zxid, self.date, self.zxid)
+        children = parent.children.set(split(path)[1], None)
+        parent = replace(parent, children=children, born=parent.born + 1, touched=self.zxid)
+        self.nodes = self.nodes.set(path, node).set(above, parent)
+        if owner:
+            session = self.sessions[owner]
+            self.sessions = self.sessions.set(owner, replace(session, nodes=session.nodes.set(path, None)))
+        self.events += [(CREATED, path), (CHILD, above)]
+        return path, node.stat()
+
+    def delete(self, path: str, version: int) -> None:
+        """A node goes."""
+        if path == "/" or not path.startswith("/"):
+            raise Refused(Code.BAD_ARGUMENTS)
+        if split(path)[0] in self.nodes:
+            self.find(split(path)[0], wanted=DELETE)
+        if self.find(path, version).children:
+            raise Refused(Code.NOT_EMPTY)
+        self.remove(path)
+
+    def remove(self, path: str) -> None:
+        """Take a node without children out."""
+        owner, (above, name) = self.nodes[path].owner, split(path)
+        parent = self.nodes[above]
+        parent = replace(parent, children=parent.children.delete(name), touched=self.zxid)
+        self.nodes = self.nodes.delete(path).set(above, parent)
+        if owner:
+            session = self.sessions[owner]
+            self.sessions = self.sessions.set(owner, replace(session, nodes=session.nodes.delete(path)))
+        self.events += [(DELETED, path), (CHILD, above)]
+
+    def set(self, path: str, data: bytes | None, version: int) -> tuple[int, ...]:
+        """Other data."""
+        node = self.find(path, version, WRITE)
+        node = replace(node, data=data, version=node.version + 1, changed=self.zxid, mtime=self.date)
+        self.nodes = self.nodes.set(path, node)
+        self.events.append((CHANGED, path))
+        return node.stat()
+
+    def set_acl(self, path: str, acl: tuple[tuple[int, str, str], ...], version: int) -> tuple[int, ...]:
+        """Other rights."""
+        acl = self.listed(acl)
+        node = self.find(path, wanted=ADMIN)
+        if version not in (-1, node.rights):
+            raise Refused(Code.BAD_VERSION)
+        node = replace(node, acl=acl, rights=node.rights + 1)
+        self.nodes = self.nodes.set(path, node)
+        return node.stat()
+
+    def check(self, path: str, version: int) -> None:
+        """A node has this version."""
+        self.find(path, version, READ)
+
+    def multi(self, *commands: tuple[Any, ...]) -> Any:
+        """All of these, or none: for each its name and value, or its error."""
+        before, results = (self.nodes, self.sessions, len(self.events)), list[tuple[Any, ...]]()
+        for place, (name, *arguments) in enumerate(commands):
+            try:
+                results.append((name, WRITES[name](self, *arguments)))
+            except Refused as problem:
+                self.nodes, self.sessions = before[:2]
+                del self.events[before[2] :]
+                after = [int(Code.INCONSISTENT)] * (len(commands) - place - 1)
+                return tuple([("error", code) for code in (*[0] * place, int(problem.code), *after)])
+        return tuple(results)
+
+
+WRITES: dict[str, Callable[..., Any]] = {
+    "open": Draft.open,
+    "resume": Draft.resume,
+    "touch": Draft.touch,
+    "close": Draft.close,
+    "expire": Draft.expire,
+    "clock": Draft.clock,
+    "create": Draft.create,
+    "delete": Draft.delete,
+    "set": Draft.set,
+    "set_acl": Draft.set_acl,
+    "check": Draft.check,
+    "multi": Draft.multi,
+}
+FREE = frozenset(("open", "touch", "expire", "clock"))
+INNER = frozenset(("create", "delete", "set", "check"))
+"""What a transaction may have in it."""
+
+SHAPES: dict[str, tuple[type, ...]] = {
+    "open": (bytes, int),
+    "resume": (bytes,),
+    "close": (),
+    "expire": (),
+    "clock": (int,),
+    "create": (str, bytes, tuple, int),
+    "delete": (str, int),
+    "set": (str, bytes, int),
+    "set_acl": (str, tuple, int),
+    "check": (str, int),
+}
+
+
+def overdue(sessions: Map[int, Session], now: int) -> list[int]:
+    """The sessions that have ended by now."""
+    return sorted([number for number, session in sessions.items() if session.heard + session.timeout < now])
+
+
+def look(tree: Tree, identities: tuple[Identity, ...], name: str, path: str) -> Any:
+    """Read a node: its data, children, rights, or only whether it is there, with what else is known of it."""
+    node = tree.nodes.get(path)
+    if node is None:
+        return (tree.zxid, int(Code.NO_NODE), None)
+    if name != "exists" and not permits(node.acl, READ | ADMIN if name == "acl" else READ, identities):
+        return (tree.zxid, int(Code.NO_AUTH), None)
+    value: Any = None
+    if name == "data":
+        value = node.data
+    elif name == "children":
+        value = tuple(sorted(node.children))
+    elif name == "acl":
+        open_ = permits(node.acl, ADMIN, identities)
+        value = tuple([(rights, scheme, who if open_ else _masked(scheme, who)) for rights, scheme, who in node.acl])
+    return (tree.zxid, 0, (value, node.stat()))
+
+
+def _masked(scheme: str, who: str) -> str:
+    """Who may not change the rights does not see the others' passwords."""
+    return who.partition(":")[0] + ":x" if scheme == "digest" else who
+
+
+def random_command(random: Random) -> Command:
+    """A command of one of two clients, on few nodes; many cannot be done."""
+    session, path = random.choice((1, 2)), random.choice(("/a", "/b", "/a/c"))
+    create = ("create", path, b"1", ANYONE, random.randrange(4))
+    commands: tuple[tuple[Any, ...], ...] = (
+        ("open", b"secret", 3000),
+        ("touch", session),
+        ("close",),
+        create,
+        create,
+        ("set", path, b"%d" % random.randrange(9), random.choice((-1, 0, 1))),
+        ("delete", path, random.choice((-1, 0))),
+        ("multi", ("check", "/a", random.choice((-1, 0))), create, ("delete", path, -1)),
+    )
+    return (TREE, session, (), *random.choice(commands))
+
+
+def execute(tree: Tree, commands: tuple[Command, ...], time: int, clock: int | None) -> tuple[Tree, Results]:
+    """Run commands."""
+    if not commands and not tree.events:
+        return tree, ()
+    draft = Draft(tree, time)
+    results = [draft.run(*rest) if name == TREE else look(draft.freeze(), *rest) for name, *rest in commands]
+    return draft.freeze(), tuple(results)
+
+
+def valid(command: Any) -> bool:
+    """Whether something is a command."""
+    if type(command) is not tuple or len(command) < 4:
+        return False
+    if command[0] == LOOK:
+        return (
+            len(command) == 4 and type(command[1]) is tuple and all(map(_identity, command[1])) and _look(*command[2:])
+        )
+    if command[0] != TREE or type(command[1]) is not int:
+        return False
+    identities, name, *arguments = command[2:]
+    sound = type(identities) is tuple and all(map(_identity, identities))
+    if name == "multi":
+        return sound and all(type(one) is tuple and one and one[0] in INNER and _fits(*one) for one in arguments)
+    return sound and type(name) is str and _fits(name, *arguments)
+
+
+def _look(name: Any, path: Any) -> bool:
+    return name in ("data", "children", "acl", "exists") and type(path) is str
+
+
+def _identity(value: Any) -> bool:
+    return type(value) is tuple and tuple(map(type, value)) == (str, str)
+
+
+def _fits(name: str, *arguments: Any) -> bool:
+    if name == "touch":
+        return all(type(one) is int for one in arguments)
+    shape = SHAPES.get(name)
+    if shape is None or len(arguments) != len(shape):
+        return False
+    fits = all(type(a) is kind or (a is None and kind is bytes) for a, kind in zip(arguments, shape, strict=True))
+    lists = [one for one in arguments if type(one) is tuple]
+    return fits and all(
+        type(row) is tuple and tuple(map(type, row)) == (int, str, str) for rows in lists for row in rows
+    )
+
+
+def dump(tree: Tree, same: bool) -> Iterator[bytes]:
+    """A tree as bytes. Children are found again by their paths."""
+    rows = sorted(tree.nodes.items()) if same else tree.nodes.items()
+    sessions = tuple([(n, s.password, s.timeout, s.heard) for n, s in sorted(tree.sessions.items())])
+    yield pack((tree.zxid, tree.ahead, sessions, tuple([(path, *_row(node)) for path, node in rows])))
+
+
+def _row(node: Node) -> tuple[Any, ...]:
+    return tuple([getattr(node, name) for name in Node.__dataclass_fields__ if name != "children"])
+
+
+def load(data: bytes) -> Tree:
+    """The tree that `dump` described."""
+    zxid, ahead, sessions, rows = unpack(data)
+    children: dict[str, dict[str, None]] = {}
+    owned: dict[int, dict[str, None]] = {}
+    for path, *row in rows:
+        if path != "/":
+            children.setdefault(split(path)[0], {})[split(path)[1]] = None
+        if row[4]:
+            owned.setdefault(row[4], {})[path] = None
+    nodes = {path: replace(Node(*row), children=Map(children.get(path, {}))) for path, *row in rows}
+    known = {n: Session(secret, timeout, heard, Map(owned.get(n, {}))) for n, secret, timeout, heard in sessions}
+    return Tree(Map(nodes), Map(known), zxid, ahead)
+
+
+def _empty() -> Tree:
+    draft = Draft(Tree(Map({"/": Node(b"", ANYONE, 0, 0, 0, 0, 0, 0)})), 0)
+    for path in ("/zookeeper", "/zookeeper/quota", "/zookeeper/config"):
+        draft.create(path, b"", ANYONE, 0)
+    return replace(draft.freeze(), events=())
+
+
+ZNODES = StateMachine(
+    empty=_empty(),
+    execute=execute,
+    valid=valid,
+    dump=dump,
+    load=load,
+    reads=frozenset(),
+    writes=frozenset(),
+    example=lambda text: (TREE, 0, (), "expire"),
+    local=frozenset((LOOK,)),
+    tell=lambda tree, ahead: (TREE, 0, (), "clock", ahead) if abs(ahead - tree.ahead) >= NOTICED else None,
+    due=lambda tree, time: (TREE, 0, (), "expire") if overdue(tree.sessions, time) else None,
+    events=lambda tree: tree.events,
+)

@@ -1,0 +1,1 @@
+"""Checks that an implementation refines its specification. Nothing here imports a protocol."""

@@ -1,0 +1,140 @@
+"""Drills: simulated runs on a good network in which nothing goes wrong, or one thing. Much more is demanded of them.
+
+Among dense faults, retries and elections hide a message that is never sent, or a timer that never ends. Here a call is
+answered before any timer could help, and a leader stays unless it is the one that is cut off or told to resign.
+"""
+
+from bisect import bisect_left
+from collections.abc import Iterator
+from operator import itemgetter
+from typing import Any
+
+from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.runtime.core.effects import Failure, Request
+from pyspec.runtime.schedule import Crash, Heal, OneWay, Order, Partition, Restart, Schedule, Weather
+from pyspec.runtime.simulator import SECOND, Operation
+
+IN_ORDER = Weather(fastest=1.0, slowest=1.0)
+FAULT, HEALED = 6.0, 10.0
+"""Seconds at which the fault of a drill begins, and ends."""
+BLINK = 0.15
+"""Seconds in which all messages are lost: too few for anybody to miss a leader."""
+SETTLED, PROMPT = 1.0, 0.06
+"""Seconds after the first leader from which on calls count; and how long one may take: less than a tick."""
+LAX = 0.35
+"""In place of PROMPT where no entries are kept, so that being one behind takes a snapshot, and perhaps a heartbeat."""
+RECOVERED = 3.5
+"""Seconds after the end of a fault, and after the election that it has caused, from which on calls count again."""
+Problem = tuple[float, str]
+"""The moment at which it shows, and what is wrong."""
+
+
+def drills(mapping: ProtocolMapping, node: str) -> tuple[Schedule, ...]:
+    """Nothing; a node resigns; is cut off; stops for good; starts again; hears nobody; all links fail for a moment."""
+    others = tuple(other for other in mapping.nodes if other != node)
+    faults: tuple[Schedule, ...] = (
+        (),
+        ((FAULT, Order(node, "resign")),),
+        ((FAULT, Partition(((node,), others))), (HEALED, Heal())),
+        ((FAULT, Crash(node)),),
+        ((FAULT, Crash(node)), (HEALED, Restart(node))),
+        (*((FAULT, OneWay(other, node)) for other in others), (HEALED, Heal())),
+        ((FAULT, Partition(())), (FAULT + BLINK, Heal())),
+    )
+    return tuple(((0.0, IN_ORDER), *events) for events in faults)
+
+
+class Leaders:
+    """Whom each node has taken for the leader, over time."""
+
+    def __init__(self, mapping: ProtocolMapping, steps: list[tuple[float, Step]]) -> None:
+        self.told: list[tuple[float, str, str | None]] = []
+        last: dict[str, str | None] = {}
+        for at, step in steps:
+            leader = mapping.protocol.observe(step.after).get("leader", "")
+            if last.get(step.node, ()) != leader:
+                last[step.node] = leader
+                self.told.append((at, step.node, leader))
+
+    def at(self, moment: float) -> dict[str, str | None]:
+        """For each node."""
+        return {node: leader for at, node, leader in self.told if at <= moment}
+
+    def changes(self, begin: float, end: float, without: str = "") -> Iterator[Problem]:
+        """Where a node turns from its leader."""
+        known = self.at(begin)
+        for at, node, leader in self.told:
+            if begin < at < end and node != without and leader != known[node]:
+                yield at, f"{node} turns from the leader {known[node]} to {leader} at {at:.3f} s, for no reason"
+
+
+def problems(
+    mapping: ProtocolMapping, schedule: Schedule, steps: list[tuple[float, Step]], history: list[Operation]
+) -> Iterator[Problem]:
+    """What is wrong with a run, if it is a drill."""
+    node = next((node for node in mapping.nodes if schedule in drills(mapping, node)), None)
+    if node is None or mapping.faulty or steps[-1][0] < HEALED:
+        return
+    leaders, end = Leaders(mapping, steps), steps[-1][0]
+    begin = SETTLED + next((at for at, _, leader in leaders.told if leader is not None), end)
+    if begin > FAULT:  # elections may fail several times
+        return
+    leader, fault = leaders.at(begin)[node], schedule[1][1] if schedule[1:] else None
+    yield from leaders.changes(begin, FAULT if fault else end)
+    yield from _prompt(mapping, history, begin, FAULT if fault else end, leader, "nothing has gone wrong")
+    yield from _spread(mapping, steps, mapping.nodes, begin, FAULT if fault else end)
+    if fault == Partition(()):
+        yield from leaders.changes(FAULT, end)
+    elif node != leader:
+        yield from leaders.changes(FAULT, end, without=node)
+        others = [call for call in history if call.node != node]
+        yield from _prompt(mapping, others, FAULT, HEALED, leader, f"only {node} is in trouble, which does not lead")
+    elif isinstance(fault, Order) and mapping.hands_over and leaders.at(FAULT + PROMPT)[node] in (node, None):
+        yield FAULT + PROMPT, f"{node} was told to resign, and nobody has taken over at once"
+    elif isinstance(fault, Partition | OneWay) and mapping.steps_down and leaders.at(HEALED)[node] == node:
+        yield HEALED, f"{node} still leads, {HEALED - FAULT:g} s after it was cut off"
+    away = isinstance(schedule[-1][1], Crash) or mapping.liars()  # or it has left a leader that the others keep
+    well = tuple([other for other in mapping.nodes if other != node or not away])
+    calm = RECOVERED + max(schedule[-1][0], leaders.told[-1][0], begin)
+    calls = [call for call in history if call.node in well]
+    yield from _prompt(mapping, calls, calm, end, leaders.told[-1][2], f"all has been well for {RECOVERED} s")
+    yield from _spread(mapping, steps, well, calm, end)
+
+
+def _soon(mapping: ProtocolMapping) -> float:
+    return LAX if mapping.options.get("keep_entries") == 0 else PROMPT
+
+
+def _spread(
+    mapping: ProtocolMapping, steps: list[tuple[float, Step]], nodes: tuple[str, ...], begin: float, end: float
+) -> Iterator[Problem]:
+    """What one node has, all have before gossip or a heartbeat could bring it."""
+    soon = _soon(mapping)
+    own = {node: [(at, step) for at, step in steps if step.node == node] for node in nodes}
+
+    def copies(moment: float) -> dict[str, Any]:
+        last = {node: own[node][bisect_left(own[node], moment, key=itemgetter(0)) - 1][1] for node in nodes}
+        return {node: mapping.replicated(step.after) for node, step in last.items()}
+
+    for at, step in steps:
+        if isinstance(step.event, Request) and begin < at < end - 2 * soon:
+            held = copies(at + soon / 2)
+            if any(one != held[nodes[0]] for one in held.values()) and copies(at + 3 * soon / 2) == held:
+                yield at + soon / 2, f"all is well, but the copies differ for {soon} s from {at:.3f} s on: {held}"
+
+
+def _prompt(
+    mapping: ProtocolMapping, calls: list[Operation], begin: float, end: float, leader: str | None, though: str
+) -> Iterator[Problem]:
+    """Nodes that do not lead may refuse."""
+    soon = _soon(mapping)
+    for call in calls:
+        if begin < call.invoked / SECOND < end - soon:
+            which = f"{though}, but {call.command} at {call.node}, {call.invoked / SECOND:.3f} s,"
+            said = call.result.text if isinstance(call.result, Failure) else ""
+            if call.returned is None or call.returned - call.invoked > soon * SECOND:
+                yield call.invoked / SECOND + soon, f"{which} is not answered within {soon} s"
+            elif said.startswith(("BUSY", "CLUSTERDOWN", "READONLY", "UNKNOWN")) and (
+                call.node == leader or not leader
+            ):
+                yield call.returned / SECOND, f"{which} is refused: {call.result}"

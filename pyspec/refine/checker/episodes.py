@@ -1,0 +1,227 @@
+"""Walks in episodes: one thing happens, and the nodes on one side of a partition work it out, or get only so far.
+
+Choices that are made one by one at random mostly undo each other: an election is disturbed before it ends, an order
+goes to a node that ignores it. An episode gets something done, and what it leaves in the network grows old. The next
+one may begin with such a message. A core is a function, so openings are tried aside first: those that do nothing are
+passed over, and of the others the rarest is the likeliest.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from random import Random
+from typing import Any, TypeVar
+
+from pyspec.refine.checker.situations import situation
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Nudge, Receive
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Call, Choice, Crash, Deliver, Flush, Give, Lose, Pass, Restart, World
+
+HABITS = {
+    Give: (4, 8, 16),
+    Call: (0, 2, 4, 8),
+    Deliver: (0, 2, 4),
+    Pass: (0, 0, 1, 4),
+    Crash: (0, 1, 2),
+    Restart: (4,),
+}
+"""Weights of the kinds of openings, of which each walk draws its own."""
+LIKED = (1, 5, 25)
+"""The same for each order and call, times how often it may still be given."""
+TRIED = 16
+"""Openings that are tried aside for one episode."""
+LONGEST, TICKS = 60, 8
+"""The most choices of an episode, and ticks of an opening."""
+Aside = TypeVar("Aside", bound=Give | Deliver)
+Letter = tuple[str, str, Any]
+"""A message in the network: source, target, message."""
+
+
+class Episodes:
+    """Makes the choices of one walk. `seen` counts the openings of all walks, by what they did."""
+
+    def __init__(self, random: Random, seen: Counter[object]) -> None:
+        self.random, self.seen = random, seen
+        self.habits: dict[Any, int] = {kind: random.choice(weights) for kind, weights in HABITS.items()}
+        self.copying, self.parting = random.choice((0.0, 0.3, 1.0)), random.choice((0.3, 0.6, 0.9))
+        self.finishing, self.staying = random.choice((0.3, 0.6, 0.9)), random.choice((0.0, 0.4, 0.7))
+        self.tricks = [trick for trick in ("crash", "old") if random.random() < 0.5]
+        self.calls: dict[str, Call] = {}
+        self.focus: str | None = None
+        self.side: frozenset[str] = frozenset()
+        self.deaf: type | None = None
+        self.fresh: list[Letter] = []
+        self.delivered: set[Letter] = set()
+        self.earlier: set[Letter] = set()
+        """What was sent to a node, or by it, before it started again."""
+        self.world: World
+        self.script = self.episodes()
+
+    def __call__(self, world: World) -> Choice | None:
+        """The next choice; None if nothing is left."""
+        self.world = world
+        return next(self.script, None)
+
+    def episodes(self) -> Iterator[Choice]:
+        """One after the other; now and then the network falls apart anew, or holds back one kind of message."""
+        nodes, random = self.world.bounds.nodes, self.random
+        while (first := self.opening()) is not None:
+            if random.random() < 0.4:
+                size = random.randint(1, max(1, len(nodes) // 2)) if random.random() < self.parting else 0
+                self.side = frozenset(random.sample(nodes, size))
+            if random.random() < 0.15:
+                kinds = list(dict.fromkeys(type(letter[2]) for letter in self.world.network))
+                self.deaf = random.choice(kinds) if kinds and random.random() < 0.5 else None
+            self.fresh = self.fresh if random.random() < 0.2 else []
+            yield from self.begun(first)
+            short = random.randint(0, random.choice((0, 4, 12)))
+            yield from self.worked_out(LONGEST if random.random() < self.finishing else short)
+
+    def opening(self) -> Choice | None:
+        """Something that does something; often at the node of the last one, as old messages after a restart."""
+        kinds: dict[Any, list[Choice]] = {}
+        self.focus = self.focus if self.random.random() < self.staying else None
+        for choice in (*small.choices(replace(self.world, network=())), *self.old()):
+            if self.habits.get(type(choice)) and self.focus in (None, _node(choice)):
+                kinds.setdefault(type(choice), []).append(choice)
+        while kinds:
+            (kind,) = self.random.choices(list(kinds), [self.habits[kind] for kind in kinds])
+            if (found := self.among(kinds.pop(kind))) is not None:
+                self.focus = _node(found)
+                return found
+        if self.focus is None:  # a world of one core has nothing but orders, of which another one may do something
+            orders = small.choices(self.world) if len(self.world.bounds.nodes) == 1 else ()
+            return self.rarest([one for one in orders if isinstance(one, Give)])
+        self.focus = None
+        return self.opening()
+
+    def old(self) -> list[Deliver]:
+        """Some of the messages in the network, few of a kind for each node: most are heartbeats, or votes."""
+        network = [one for one in self.arriving(self.world.network) if self.focus in (None, one[1])]
+        drawn = self.random.sample(network, min(len(network), 8 * TRIED))
+        some = {(one[1], type(one[2]), at % 3): one for at, one in enumerate(drawn)}
+        return [Deliver(*one) for one in some.values() if self.world.machines[one[1]].state is not None]
+
+    def arriving(self, letters: Sequence[Letter]) -> Sequence[Letter]:
+        """These messages; where links keep their order, the first one on each of theirs."""
+        if not self.world.bounds.ordered:
+            return letters
+        first = {one[:2]: one for one in reversed(self.world.network)}
+        return list(dict.fromkeys([first[one[:2]] for one in letters]))
+
+    def among(self, options: list[Choice]) -> Choice | None:
+        """One of several of a kind. Each walk likes some orders and calls better than others."""
+        given = [("order", one.order) for one in options if isinstance(one, Give)]
+        wanted = [*given, *[("call", one.command) for one in options if isinstance(one, Call)]]
+        if wanted:
+            liked = [self.world.left[one] * self.habits.setdefault(one, self.random.choice(LIKED)) for one in wanted]
+            (chosen,) = self.random.choices(wanted, liked)
+            options = [one for one, what in zip(options, wanted, strict=True) if what == chosen]
+        tried = [one for one in options if isinstance(one, Give | Deliver)]
+        return self.rarest(tried) if tried else self.random.choice(options)
+
+    def rarest(self, options: Sequence[Aside]) -> Aside | None:
+        """One that has an effect; the more seldom that was seen, the likelier."""
+        random = self.random
+        outcomes = {self.outcome(one): one for one in random.sample(options, min(TRIED, len(options)))}
+        outcomes.pop(None, None)
+        if not outcomes:
+            return None
+        (outcome,) = random.choices(list(outcomes), [(1 + self.seen[one]) ** -0.5 for one in outcomes])
+        self.seen[outcome] += 1
+        return outcomes[outcome]
+
+    def outcome(self, choice: Give | Deliver) -> object:
+        """What an order or an old message would do; None if nothing."""
+        letter = (choice.source, choice.target, choice.message) if isinstance(choice, Deliver) else None
+        node = _node(choice)
+        event = Receive(choice.source, choice.message) if isinstance(choice, Deliver) else Nudge(choice.order)
+        before = self.world.machines[node].state
+        try:
+            after, effects = self.world.protocol.step(before, event)
+        except Exception as problem:  # noqa: BLE001  # the walk will take this step, and tell of it
+            return type(problem)
+        if not effects and after == before:
+            return None
+        return situation(Step(node, event, before, after, effects)), letter in self.delivered, letter in self.earlier
+
+    def begun(self, first: Choice) -> Iterator[Choice]:
+        """A node that crashes is mostly back at once; time passes until a node says something."""
+        if isinstance(first, Deliver):
+            yield from self.arrival((first.source, first.target, first.message))
+            return
+        yield from self.taken(first)
+        if isinstance(first, Crash) and self.random.random() < 0.8:
+            yield from self.taken(Restart(first.node))
+        for _ in range(TICKS if isinstance(first, Pass) else 0):
+            if not self.fresh and self.world.left["tick"]:
+                yield from self.taken(first)
+
+    def worked_out(self, most: int) -> Iterator[Choice]:
+        """Disks write, and what was said arrives on its side: in order or not."""
+        random, side, deaf = self.random, self.side, self.deaf
+        shuffled, slow = random.random() < 0.3, random.choice(self.world.bounds.nodes) if random.random() < 0.1 else ""
+        for _ in range(most):
+            machines = self.world.machines
+            disks = [node for node in self.world.bounds.nodes if machines[node].unflushed and node != slow]
+            letters = [one for one in self.fresh if (one[0] in side) == (one[1] in side) and type(one[2]) is not deaf]
+            letters = [one for one in self.arriving(letters) if machines[one[1]].state is not None]
+            if disks and (not letters or random.random() < 0.7):
+                yield from self.taken(Flush(random.choice(disks)))
+            elif letters:
+                letter = random.choice(letters) if shuffled else letters[0]
+                yield from self.crash_before(letter)
+                yield from self.overtaken(letter)
+                yield from self.arrival(letter)
+            else:
+                return
+
+    def seldom(self, what: str, letter: Letter) -> bool:
+        """Whether to do something before a message arrives: the more often before its kind, the less likely."""
+        key = (what, type(letter[2]))
+        if now := what in self.tricks and self.random.random() * (1 + self.seen[key]) ** 0.5 < 0.5:
+            self.seen[key] += 1
+        return now
+
+    def crash_before(self, letter: Letter) -> Iterator[Choice]:
+        """An answer comes to the next life of the node that has asked, whose client may have called again."""
+        node = letter[1]
+        if self.world.left["crash"] and node not in self.world.bounds.faulty and self.seldom("crash", letter):
+            yield from self.taken(Crash(node))
+            yield from self.taken(Restart(node))
+            if (call := self.calls.get(node)) and self.world.left["call", call.command] and self.random.random() < 0.5:
+                yield from self.taken(call)
+
+    def overtaken(self, letter: Letter) -> Iterator[Choice]:
+        """Where a node waits for a message, an old one of that kind comes first."""
+        if self.seldom("old", letter):
+            like = [one for one in self.world.network if one[1] == letter[1] and type(one[2]) is type(letter[2])]
+            old = [Deliver(*one) for one in self.arriving(like) if one != letter]
+            if found := self.rarest(old):
+                yield from self.arrival((found.source, found.target, found.message))
+
+    def arrival(self, letter: Letter) -> Iterator[Choice]:
+        """A message arrives; a copy of it may stay, to come again when it is old."""
+        keep = (
+            self.world.left["duplicate"] > 0 and not self.world.bounds.ordered and self.random.random() < self.copying
+        )
+        if letter in self.fresh:
+            self.fresh.remove(letter)
+        if keep:
+            self.delivered.add(letter)
+        yield from self.taken(Deliver(*letter, keep=keep))
+
+    def taken(self, choice: Choice) -> Iterator[Choice]:
+        """What a choice sends is fresh."""
+        old = len(self.world.network) - (isinstance(choice, Deliver) and not choice.keep)
+        if isinstance(choice, Crash):
+            self.earlier |= {letter for letter in self.world.network if choice.node in letter[:2]}
+        elif isinstance(choice, Call):
+            self.calls[choice.node] = choice
+        yield choice
+        self.fresh += self.world.network[old:]
+
+
+def _node(choice: Choice) -> str:
+    return choice.target if isinstance(choice, Deliver | Lose) else choice.node

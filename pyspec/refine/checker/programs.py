@@ -1,0 +1,100 @@
+"""Clients that take part in a protocol are programs that wait for answers. Here they run in the simulator's time.
+
+Each has a thread, and only one of all threads runs at any moment: the seed decides the order.
+"""
+
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from itertools import count
+from queue import SimpleQueue
+
+from pyspec.refine.checker.refiner import Endless
+from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.simulator import SECOND, Simulation
+
+IDLE = 10_000
+"""Looks at the clock, with no wait between them, after which a program is taken not to end."""
+
+
+class _Ended(BaseException):
+    """The simulation is over."""
+
+
+class Program:
+    """A client beside a node: it is cut off and paused with that node, and outlives its crashes."""
+
+    def __init__(self, simulation: Simulation, node: str, code: Callable[["Program"], None]) -> None:
+        self.nodes, self._simulation, self._node = simulation.nodes, simulation, node
+        self._mine, self._theirs = SimpleQueue[None](), SimpleQueue[None]()
+        self._waits, self._looks = 0, count()
+        self._ended = False
+        self._problem: Exception | None = None
+        threading.Thread(target=self._run, args=(code,), daemon=True).start()
+        self._resume(0)
+
+    def clock(self) -> float:
+        """The true time, in seconds."""
+        if next(self._looks) > IDLE:
+            raise Endless("a client neither waits nor comes to an end")
+        return self._simulation.now / SECOND
+
+    def sleep(self, seconds: float) -> None:
+        """Let others go on."""
+        wait = self._waits + 1
+        self._simulation.after(int(seconds * SECOND), lambda: self._resume(wait))
+        self._waits, self._looks = wait, count()
+        self._theirs.put(None)
+        self._await_turn()
+
+    def ask(self, node: str, command: Command, patience: float) -> Result:
+        """A node's answer. Raises TimeoutError; the request may still arrive."""
+        wait, answers = self._waits + 1, list[Result]()
+
+        def hear(results: tuple[Result, ...]) -> None:
+            answers.extend(results)
+            self._resume(wait)
+
+        def answer(results: tuple[Result, ...]) -> None:
+            self._carry(node, self._node, lambda: hear(results))
+
+        self._carry(self._node, node, lambda: self._simulation.request(node, (command,), answer))
+        self.sleep(patience)
+        if not answers:
+            raise TimeoutError
+        return answers[0]
+
+    def end(self) -> None:
+        """Its thread ends, wherever it is."""
+        self._ended = True
+        self._mine.put(None)
+
+    def _carry(self, source: str, target: str, arrive: Callable[[], None]) -> None:
+        for delay in self._simulation.network.arrivals(source, target)[:1]:  # a connection makes no copies
+            self._simulation.after(delay, arrive)
+
+    def _resume(self, wait: int) -> None:
+        """Unless that wait is over. What the program raises is raised here."""
+        paused = self._simulation.hosts[self._node].paused_until
+        if paused > self._simulation.now:
+            self._simulation.at(paused, lambda: self._resume(wait))
+        elif wait == self._waits and not self._ended:
+            self._mine.put(None)
+            self._theirs.get()
+            if self._problem is not None:
+                raise self._problem
+
+    def _await_turn(self) -> None:
+        self._mine.get()
+        if self._ended:
+            raise _Ended
+
+    def _run(self, code: Callable[["Program"], None]) -> None:
+        with suppress(_Ended):
+            self._await_turn()
+            try:
+                code(self)
+            except Exception as problem:  # noqa: BLE001  # `_resume` raises it
+                self._problem = problem
+            self._ended = True
+            self._theirs.put(None)

@@ -1,0 +1,239 @@
+"""One run of a cluster in the simulator, judged at every step."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import deque
+from dataclasses import dataclass, field
+from itertools import chain
+from typing import Any
+
+from pyspec.refine.checker import drills
+from pyspec.refine.checker.programs import Program
+from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
+from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Move
+from pyspec.runtime.core.effects import Command, Effect, Event, Reply, Request, Result, commands_of
+from pyspec.runtime.core.protocol import Setup, Stepped
+from pyspec.runtime.schedule import Schedule
+from pyspec.runtime.simulator import SECOND, Operation, Simulation
+
+KEPT = 400
+"""How many of the last steps a report can show."""
+STORM = 2000
+"""Steps of a cluster, for each node, in one simulated second, beyond which its messages feed on each other."""
+
+
+@dataclass(frozen=True)
+class Call:
+    """A client's command, or several at once, at a moment, in seconds."""
+
+    at: float
+    client: int
+    node: str
+    command: Command
+
+
+@dataclass(frozen=True)
+class Scenario:
+    """Everything that decides a run: the simulator's seed, faults, calls, how long it lasts, and how many nodes."""
+
+    seed: int
+    seconds: float
+    schedule: Schedule = ()
+    calls: tuple[Call, ...] = ()
+    nodes: int = 3
+
+    @property
+    def size(self) -> int:
+        """How many events there are besides the passing of time."""
+        return len(self.schedule) + len(self.calls)
+
+
+@dataclass
+class Outcome:
+    """What became of a run. `steps` are the last ones, with the moment of each in seconds.
+
+    `cut`: it came further than the specification's sizes reach; its end is judged all the same, the steps before are
+    not.
+    """
+
+    scenario: Scenario
+    rejection: Rejection | None = None
+    count: int = 0
+    moment: float = 0.0
+    cut: bool = False
+    steps: deque[tuple[float, Step]] = field(default_factory=lambda: deque(maxlen=KEPT))
+    history: list[Operation] = field(default_factory=list)
+    moves: list[Move] = field(default_factory=list)
+
+
+class _Run:
+    """A simulation with a judge."""
+
+    def __init__(self, mapping: ProtocolMapping, scenario: Scenario, judged: bool) -> None:
+        self.mapping, self.judged = mapping, judged
+        self.outcome = Outcome(scenario, steps=deque(maxlen=KEPT if judged else None))
+        self.refiner = Refiner(mapping, without=mapping.costly)
+        self.position = self.refiner.start()
+        self.before: dict[str, Any] = {}
+        self.records: dict[str, tuple[Any, ...]] = {}
+        self.steps: list[tuple[float, Step]] = []
+        self.booted: dict[str, int] = {}
+        self.tickets: dict[str, set[int]] = {}
+        self.early: list[tuple[str, Event | None, tuple[Effect, ...], Any]] = []
+        self.programs: list[Program] = []
+        self.simulation: Simulation | None = None
+        protocol = dataclasses.replace(mapping.protocol, boot=self._boot)
+        options = dict(mapping.options)
+        self.simulation = Simulation(protocol, mapping.nodes, scenario.seed, scenario.schedule, options)
+        for item in scenario.calls:
+            self.simulation.at(int(item.at * SECOND), lambda item=item: self._call(item))  # type: ignore[misc]
+        self.simulation.watchers.append(self.watch)
+
+    def _call(self, item: Call) -> None:
+        assert self.simulation is not None
+        if self.mapping.faulty:
+            self._ask_all(self.simulation, item)
+        elif not self.mapping.clustered:
+            self._start(self.simulation, item)
+        else:
+            answers = [(call.command, call.result) for call in self.simulation.history if call.returned is not None]
+            sent = tuple([self.mapping.completed(command, answers) for command in commands_of(item.command)])
+            self.simulation.call(item.client, item.node, sent if len(sent) > 1 else sent[0])
+
+    def _start(self, simulation: Simulation, item: Call) -> None:
+        """A client that is a program."""
+        call = Operation(item.client, item.node, item.command, simulation.now)
+        simulation.history.append(call)
+
+        def code(client: Program) -> None:
+            call.result, call.returned = self.mapping.program(item.command, client), simulation.now
+
+        self.programs.append(Program(simulation, item.node, code))
+
+    def _ask_all(self, simulation: Simulation, item: Call) -> None:
+        """A client that trusts no single node asks all of them, again and again, until enough say the same."""
+        correct = sorted({*self.mapping.nodes} - self.mapping.faulty)
+        made = [Operation(item.client, correct[0], one, simulation.now) for one in commands_of(item.command)]
+        command = self.mapping.signed(f"{item.client} {len(simulation.history)}", item.command)
+        simulation.history += made
+        answers: dict[str, tuple[Result, ...]] = {}
+
+        def ask() -> None:
+            if made[0].returned is None:
+                for node in self.mapping.nodes:
+                    simulation.request(node, (command,), lambda results, node=node: hear(node, results))  # type: ignore[misc]
+                simulation.after(SECOND, ask)
+
+        def hear(node: str, results: tuple[Result, ...]) -> None:
+            answers[node] = results
+            found = self.mapping.believed(answers) if made[0].returned is None else None
+            for operation, result in zip(made, found or (), strict=False):
+                operation.returned, operation.result = simulation.now, result
+
+        ask()
+
+    def _boot(self, setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Stepped:
+        """Boot as the protocol does, and keep what the disk held; the first boots come before any watcher is there."""
+        state, effects = self.mapping.protocol.boot(setup, records, clock, random)
+        self.records[setup.node] = records
+        if self.simulation is None:
+            self.early.append((setup.node, None, effects, state))
+        return state, effects
+
+    def run(self) -> Outcome:
+        """Let it run; a rejection ends it."""
+        outcome, simulation = self.outcome, self.simulation
+        assert simulation is not None
+        try:
+            self._go(simulation)
+        except Rejection as rejection:
+            outcome.rejection = rejection
+        for program in self.programs:
+            program.end()
+        outcome.moment = simulation.now / SECOND
+        outcome.history = simulation.history
+        if outcome.rejection is None and (self.judged or self.programs):
+            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps), calls=simulation.history)
+        outcome.rejection = outcome.rejection or self._finished(simulation)
+        return outcome
+
+    def _go(self, simulation: Simulation) -> None:
+        try:
+            for first in self.early:
+                self.watch(*first)
+            simulation.run(self.outcome.scenario.seconds)
+        except Rejection:
+            raise
+        except Exception as problem:
+            raise stopped(problem) from problem
+
+    def _finished(self, simulation: Simulation) -> Rejection | None:
+        up = {name: host.node.state for name, host in simulation.hosts.items() if host.node is not None}
+        states = {name: state for name, state in up.items() if name not in self.mapping.faulty}
+        whole = self.outcome.scenario.seconds
+        calm = int((whole - self.mapping.calm) * SECOND)
+        left = [call for call in simulation.history if call.returned is None and call.invoked < calm]
+        owed = [call for call in left if call.node in states and call.invoked >= self.booted[call.node]]
+        for moment, title in drills.problems(
+            self.mapping, self.outcome.scenario.schedule, self.steps, simulation.history
+        ):
+            self.outcome.steps = deque([pair for pair in self.steps if pair[0] <= moment], KEPT)  # for the report
+            return Rejection("history", title)
+        problems = chain(
+            self.mapping.finished(states, simulation.history, whole), self.mapping.unanswered(states, owed)
+        )
+        found = next(problems, None)
+        return None if found is None else Rejection("history", found)
+
+    def _answered_once(self, step: Step) -> None:
+        """Ticket 0 is a node's own."""
+        if step.event is None:
+            self.tickets[step.node] = set()
+        waiting = self.tickets[step.node]
+        waiting |= {step.event.ticket} if isinstance(step.event, Request) else set()
+        for ticket in (effect.ticket for effect in step.effects if isinstance(effect, Reply) and effect.ticket):
+            if ticket not in waiting and step.node not in self.mapping.faulty:
+                raise Rejection("demand", f"{step.node} answers ticket {ticket}, for which nobody waits", step=step)
+            waiting.discard(ticket)
+
+    def watch(self, node: str, event: Event | None, effects: tuple[Effect, ...], state: Any) -> None:
+        """One step of one node."""
+        simulation = self.simulation
+        host = simulation.hosts[node].node if simulation is not None else None
+        durable = host.durable if host is not None and event is not None else 0
+        before = None if event is None else self.before.get(node)
+        if event is None:
+            self.booted[node] = simulation.now if simulation is not None else 0
+        now = simulation.now / SECOND if simulation is not None else 0.0
+        step = Step(node, event, before, state, effects, durable, self.records.get(node, ()), moment=now)
+        self.before[node] = state
+        outcome = self.outcome
+        outcome.count += 1
+        outcome.steps.append((now, step))
+        self.steps.append(outcome.steps[-1])
+        self._answered_once(step)
+        most = STORM * len(self.mapping.nodes)
+        if outcome.count > most and self.steps[-1][0] - self.steps[-most][0] < 1 and not self.mapping.faulty:
+            raise Rejection("endless", f"the nodes have taken {most} steps within a second", step=step)
+        if self.judged and not outcome.cut:
+            try:
+                self.position = self.refiner.check(self.position, step, outcome.moves)
+            except Beyond:
+                outcome.cut = True
+            outcome.cut = outcome.cut or self.mapping.beyond(state)
+        elif node not in self.mapping.faulty:
+            self.mapping.glance(step)
+
+
+def run(mapping: ProtocolMapping, scenario: Scenario, judged: bool = True) -> Outcome:
+    """Run a scenario to its end, or to the first step that is wrong. Steps that are not `judged` are all kept."""
+    sized = mapping.of(scenario.nodes)
+    assert sized.abstract  # what is wrong with a specification is not the fault of a core
+    try:
+        begun = _Run(sized, scenario, judged)
+    except Exception as problem:  # noqa: BLE001  # a core that does not even start
+        return Outcome(scenario, stopped(problem))
+    return begun.run()

@@ -1,0 +1,34 @@
+"""What kind of step a step is, whatever its protocol: campaigns look for kinds that they have seldom seen."""
+
+from dataclasses import fields, is_dataclass
+from functools import cache
+from typing import Any, cast
+
+from pyspec.refine.mapping import Step
+
+
+def situation(step: Step) -> tuple[Any, ...]:
+    """What came, whether its numbers were below or above the node's of the same name, what changed, and what left."""
+    came, before = getattr(step.event, "message", step.event), vars(step.before or step.after)
+    kind, state = cast(Any, type(came)), cast(Any, type(step.after))
+    numbers = [(getattr(came, name), before[name]) for name in _shared(kind, state)]
+    order = tuple([(theirs > ours) - (theirs < ours) for theirs, ours in numbers if _ordered(theirs, ours)])
+    changed = tuple([name for name in _compared(state) if getattr(step.after, name) is not before[name]])
+    return kind, order, changed, frozenset([type(getattr(one, "message", one)) for one in step.effects])
+
+
+def _ordered(one: Any, other: Any) -> bool:
+    """Numbers, and ballots or stamps that begin with one."""
+    if type(one) is type(other) is tuple:
+        return bool(one and other) and all(type(a) is type(b) in (int, str) for a, b in zip(one, other, strict=False))
+    return type(one) is type(other) is int
+
+
+@cache
+def _compared(kind: Any) -> tuple[str, ...]:
+    return tuple([one.name for one in fields(kind) if one.compare]) if is_dataclass(kind) else ()
+
+
+@cache
+def _shared(message: Any, state: Any) -> tuple[str, ...]:
+    return tuple([name for name in _compared(message) if name in _compared(state)])

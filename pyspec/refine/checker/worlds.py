@@ -1,0 +1,356 @@
+"""The small world, judged: every choice of the environment explicit, each of its steps followed."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, fields
+from random import Random
+from typing import Any
+
+from immutables import Map
+
+from pyspec.refine.checker.liars import Habits, with_liars
+from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
+from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.refine.mapping.driving import saving_at_once
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Move, Position
+from pyspec.runtime.core.effects import Persist, Rewrite, commands_of
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Bounds, Call, Choice, Deliver, Flush, Give, Machine, Pass, World
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """A world and where the specification is."""
+
+    world: World
+    position: Position
+
+
+class Judged:
+    """A small world with the judge at its side, `without` some invariants."""
+
+    def __init__(self, mapping: ProtocolMapping, bounds: Bounds, without: frozenset[str] = frozenset()) -> None:
+        self.mapping = mapping.of(len(bounds.nodes))
+        if bounds.faulty:
+            self.mapping = with_liars(self.mapping, frozenset(bounds.faulty), 0, Habits(1, silent=1.0))
+        self.bounds = bounds
+        if self.mapping.abstract.links and not bounds.ordered:
+            raise ValueError(f"{self.mapping.spec} has a network fifo: its worlds must be ordered")
+        self.refiner = Refiner(self.mapping, dict(bounds.options), without)
+
+    def start(self) -> Place:
+        """Every node has just started for the first time."""
+        try:
+            world = small.start(saving_at_once(self.mapping.protocol), self.bounds)
+        except Exception as problem:
+            raise stopped(problem) from problem
+        position = self.refiner.start()
+        for place, node in enumerate(self.bounds.nodes):
+            setup = Setup(node, self.bounds.nodes, dict(self.bounds.options))
+            clock = small.clock_at_start(self.bounds, node)
+            state, effects = self.mapping.protocol.boot(setup, (), clock, place + 1)
+            position = self.refiner.check(position, Step(node, None, None, state, effects))
+        return Place(world, position)
+
+    def take(self, place: Place, choice: Choice) -> tuple[Place, tuple[Step, ...]]:
+        """The place after a choice, and the steps on the way; raises Rejection where a step is wrong."""
+        after, steps, _ = self.judge(place, choice)
+        return after, steps
+
+    def judge(self, place: Place, choice: Choice) -> tuple[Place, tuple[Step, ...], tuple[Move, ...]]:
+        """The same, with the moves of the specification that the steps were."""
+        planned = commands_of(choice.command) if isinstance(choice, Call) else ()
+        sent = tuple([self.mapping.completed(command, place.world.answers()) for command in planned])
+        try:
+            world, taken = small.take(place.world, choice, sent)
+        except Exception as problem:
+            raise stopped(problem) from problem
+        position = place.position
+        steps = tuple(self.steps(place.world.machines, position.lives, choice, taken))
+        moves: list[Move] = []
+        for step in steps:
+            position = self.refiner.check(position, step, moves)
+        return Place(world, position), steps, tuple(moves)
+
+    def steps(
+        self, machines: Map[str, Machine], lives: Map[str, Any], choice: Choice, taken: tuple[small.Step, ...]
+    ) -> Iterator[Step]:
+        """The core's steps, with how much was durable before each."""
+        fresh: dict[str, int] = {}
+        for step in taken:
+            machine = machines[step.node]
+            life = lives.get(step.node)
+            written = 0 if life is None or step.event is None else life.written
+            pending = machine.pending
+            if isinstance(choice, Flush):
+                pending -= len(machine.unflushed[0]) if choice.first else pending
+            later = fresh.get(step.node, 0)
+            durable = written - pending + (later if self.bounds.instant else 0)
+            if step.event is None:
+                durable = 0
+            yield Step(step.node, step.event, step.before, step.after, step.effects, durable, machine.durable)
+            fresh[step.node] = later + sum(isinstance(effect, Persist | Rewrite) for effect in step.effects)
+
+
+@dataclass
+class Walked:
+    """A walk through the world: its choices, the steps they caused, and what was wrong."""
+
+    choices: list[Choice]
+    steps: list[tuple[float, Step]]
+    rejection: Rejection | None = None
+
+
+Weights = dict[str, int]
+"""How often each kind of choice is taken, by the name of its class, or `keep` for a delivery that keeps a copy."""
+
+WEIGHTS: Weights = {
+    "Deliver": 8,
+    "keep": 1,
+    "Lose": 1,
+    "Flush": 8,
+    "Crash": 1,
+    "Restart": 4,
+    "Give": 3,
+    "Call": 1,
+    "Pass": 3,
+}
+
+
+def random_weights(random: Random) -> Weights:
+    """Each walk has its own habits: some kinds of choices are rare in it, or do not happen at all."""
+    found = {name: random.choice((0, 1, 2, 4)) for name in WEIGHTS}
+    rest = {"Deliver": random.choice((4, 8, 16)), "Flush": random.choice((2, 6, 12)), "Restart": random.choice((1, 4))}
+    return found | rest | {"Give": random.choice((2, 4)), "Pass": random.choice((0, 0, 0, 2, 8))}
+
+
+def pick(options: list[Choice], weights: Weights, number: int) -> Choice | None:
+    """The choice that a number stands for: first its kind, then one of that kind."""
+    kinds: dict[str, list[Choice]] = {}
+    for choice in options:
+        name = type(choice).__name__ if type(choice) is not Deliver or not choice.keep else "keep"
+        if name in kinds:
+            kinds[name].append(choice)
+        elif weights[name]:
+            kinds[name] = [choice]
+    total = sum(weights[name] for name in kinds)
+    if not total:
+        return None
+    number, left = divmod(number, total)
+    for name, choices in kinds.items():
+        left -= weights[name]
+        if left < 0:
+            return choices[number % len(choices)]
+    raise AssertionError("the weights add up to the total")
+
+
+Jam = Callable[[list[Choice]], list[Choice]]
+"""Of the choices there are, those that are left while something stays in the network or does not happen."""
+
+
+def jams(random: Random, nodes: tuple[str, ...], kinds: tuple[type, ...]) -> Iterator[Jam | None]:
+    """For each choice of a walk what does not arrive then: often everything does; else a node is cut off for a while,
+    some of the nodes from the others, a link in one direction, one kind of message, or all that is on its way already:
+    so that it comes when it is old. A node that is cut off may be the one that everybody turns to. In a third of the
+    time what arrives does so at once, so that much happens on the side that goes on."""
+    while len(nodes) < 2:
+        yield None
+    while True:
+        one, other = random.sample(nodes, 2)
+        found: tuple[Jam | None, ...] = (
+            None,
+            None,
+            _node(one),
+            _alone(one),
+            _busiest(),
+            _split(frozenset(random.sample(nodes, len(nodes) // 2))),
+            _link(one, other),
+            _kind(random.choice(kinds)),
+            _early(),
+        )
+        jam = random.choice(found)
+        if random.random() < 0.33:
+            jam = _prompt(jam)
+        for _ in range(random.choice((10, 30, 60, 120))):
+            yield jam
+
+
+def _prompt(jam: Jam | None) -> Jam:
+    """What else arrives and is written does so at once, before anything else happens."""
+
+    def left(options: list[Choice]) -> list[Choice]:
+        options = reachable(options, jam)
+        return [choice for choice in options if _soon(choice)] or options
+
+    return left
+
+
+def _soon(choice: Choice) -> bool:
+    """Whether a message arrives, once, or everything is written."""
+    return (isinstance(choice, Deliver) and not choice.keep) or (isinstance(choice, Flush) and not choice.first)
+
+
+def _staying(stays: Callable[[Deliver], bool]) -> Jam:
+    return lambda options: [choice for choice in options if not isinstance(choice, Deliver) or not stays(choice)]
+
+
+def _node(one: str) -> Jam:
+    return _staying(lambda choice: one in (choice.source, choice.target))
+
+
+def _alone(one: str) -> Jam:
+    """A node is cut off, and orders, calls and time are its own."""
+    cut = _node(one)
+    return lambda options: [c for c in cut(options) if not isinstance(c, Give | Call | Pass) or c.node == one]
+
+
+def _busiest() -> Jam:
+    """Who has most messages on their way when this begins is cut off: often a leader."""
+    one: str | None = None
+
+    def left(options: list[Choice]) -> list[Choice]:
+        nonlocal one
+        if one is None:
+            sent = Counter(choice.source for choice in options if isinstance(choice, Deliver))
+            one = max(sent, key=lambda node: (sent[node], node), default=None)
+        return options if one is None else _node(one)(options)
+
+    return left
+
+
+def _split(group: frozenset[str]) -> Jam:
+    return _staying(lambda choice: (choice.source in group) != (choice.target in group))
+
+
+def _link(source: str, target: str) -> Jam:
+    return _staying(lambda choice: (choice.source, choice.target) == (source, target))
+
+
+def _kind(kind: type) -> Jam:
+    return _staying(lambda choice: isinstance(choice.message, kind))
+
+
+def _early() -> Jam:
+    """What is on its way when this begins waits until it ends."""
+    early: set[Choice] | None = None
+
+    def left(options: list[Choice]) -> list[Choice]:
+        nonlocal early
+        if early is None:
+            early = {choice for choice in options if isinstance(choice, Deliver)}
+        return [choice for choice in options if choice not in early]
+
+    return left
+
+
+def omitted(random: Random, bounds: Bounds) -> Jam | None:
+    """In half of the walks some orders and calls are never given: what is left happens more often, and by itself."""
+    if random.random() < 0.5:
+        return None
+    given = [order for order, _ in bounds.orders] + [command for command, _ in bounds.calls]
+    never = {what for what in given if random.random() < 0.3}
+    return lambda options: [choice for choice in options if _given(choice) not in never]
+
+
+def _given(choice: Choice) -> Any:
+    return choice.order if isinstance(choice, Give) else choice.command if isinstance(choice, Call) else None
+
+
+def reachable(options: list[Choice], *jams: Jam | None) -> list[Choice]:
+    """The choices that are left."""
+    for jam in jams:
+        options = options if jam is None else jam(options)
+    return options
+
+
+def walk(
+    judged: Judged,
+    numbers: Iterator[int],
+    most: int,
+    weights: Weights = WEIGHTS,
+    jammed: Iterator[Jam | None] | None = None,
+    never: Jam | None = None,
+) -> Walked:
+    """Take choices by number, each from those there are, until the numbers, the choices or the steps run out."""
+    return walk_by(judged, by_numbers(numbers, weights, jammed, never), most)
+
+
+Chooser = Callable[[World], Choice | None]
+"""Gives the next choice of a walk; None ends it."""
+
+
+def by_numbers(
+    numbers: Iterator[int], weights: Weights, jammed: Iterator[Jam | None] | None, never: Jam | None
+) -> Chooser:
+    """Each number stands for one of the choices that are left."""
+
+    def choose(world: World) -> Choice | None:
+        number, jam = next(numbers, None), next(jammed, None) if jammed is not None else None
+        return None if number is None else pick(reachable(small.choices(world), never, jam), weights, number)
+
+    return choose
+
+
+def walk_by(judged: Judged, choose: Chooser, most: int) -> Walked:
+    """Take at most so many choices."""
+    found = Walked([], [])
+    try:
+        place = judged.start()
+        while len(found.choices) < most and (choice := choose(place.world)) is not None:
+            found.choices.append(choice)
+            place, steps = judged.take(place, choice)
+            found.steps += [(float(len(found.choices)), step) for step in steps]
+            if any(judged.mapping.beyond(step.after) for step in steps):
+                break
+    except Rejection as rejection:
+        found.rejection = rejection
+    except Beyond:
+        found.choices.pop()
+    found.rejection = found.rejection or whole_run(judged.mapping, (step for _, step in found.steps))
+    return found
+
+
+def random_numbers(random: Random) -> Iterator[int]:
+    """Choices without end."""
+    while True:
+        yield random.getrandbits(30)
+
+
+def follow(judged: Judged, choices: list[Choice], loosely: bool = False) -> Walked:
+    """Take these choices, leaving out those that are not there. `loosely`: a like message may stand in."""
+    found = Walked([], [])
+    try:
+        place = judged.start()
+        for wanted in choices:
+            options = small.choices(place.world)
+            choice = wanted if wanted in options else _likest(wanted, options) if loosely else None
+            if choice is not None:
+                found.choices.append(choice)
+                place, steps = judged.take(place, choice)
+                found.steps += [(float(len(found.choices)), step) for step in steps]
+    except Rejection as rejection:
+        found.rejection = rejection
+    except Beyond:
+        found.choices.pop()
+    found.rejection = found.rejection or whole_run(judged.mapping, (step for _, step in found.steps))
+    return found
+
+
+def _likest(wanted: Choice, options: list[Choice]) -> Choice | None:
+    """Of the messages of the same kind on the same link the one with most equal fields; of those the latest."""
+    if not isinstance(wanted, Deliver):
+        return None
+    way = (wanted.source, wanted.target, type(wanted.message), wanted.keep)
+    same = [
+        one for one in options if type(one) is Deliver and (one.source, one.target, type(one.message), one.keep) == way
+    ]
+    names = [one.name for one in fields(wanted.message)]
+
+    def equal(one: Deliver) -> int:
+        return sum([getattr(one.message, name) == getattr(wanted.message, name) for name in names])
+
+    return max(reversed(same), key=equal, default=None)

@@ -1,0 +1,158 @@
+"""A failure as a regression test: a file that fails until the code is right, and then guards it."""
+
+from __future__ import annotations
+
+import ast
+import pprint
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, get_args
+
+from pyspec.refine.checker.refiner import Rejection, whole_run
+from pyspec.refine.checker.scenario import Call, Scenario, run
+from pyspec.refine.checker.worlds import Judged
+from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.refine.strategies.campaign import Found
+from pyspec.runtime.core.effects import Command
+from pyspec.runtime.schedule import from_json, to_json
+from pyspec.runtime.simulator import world as small
+from pyspec.runtime.simulator.world import Choice
+
+WALK = '''"""Found by `pyspec refine campaign {protocol}`: {title}."""
+
+{imported}from pyspec.refine.saving import walk_again
+from refinement.{protocol} import MAPPING
+
+CALLS = {calls}
+
+CHOICES = {choices}
+
+
+def test_{name}() -> None:
+    rejection = walk_again({mapping}, {bounds!r}, CHOICES, CALLS{others})
+    assert rejection is None, rejection
+'''
+
+SCENARIO = '''"""Found by `pyspec refine campaign {protocol}`: {title}."""
+
+{imported}from pyspec.refine.saving import run_again
+from refinement.{protocol} import MAPPING
+
+SCHEDULE = {schedule}
+
+CALLS = {calls}
+
+
+def test_{name}() -> None:
+    rejection = run_again({mapping}, {seed}, {seconds}, SCHEDULE, CALLS, {nodes})
+    assert rejection is None, rejection
+'''
+
+VARIED = ("options", "crashes", "duplications", "shuffled")
+"""What campaigns change in the bounds of a walk, besides its calls."""
+
+
+def as_test(mapping: ProtocolMapping, found: Found, path: Path) -> str:
+    """The text of a test file of this name for a failure."""
+    protocol = mapping.protocol.name
+    title = found.rejection.title.replace("\\", " ").replace('"""', "'''")[:90].rstrip(' ."')
+    name = "".join(c if c.isalnum() and c.isascii() else "_" for c in path.stem.removeprefix("test_")).strip("_")
+    head = {"protocol": protocol, "title": title, "name": name, "mapping": mapping.written, "imported": ""}
+    if mapping.faulty:
+        head["imported"] = "from pyspec.refine.checker.liars import Habits, with_liars\n"
+    if found.walked is not None and found.judged is not None:
+        walked, rows = found.judged.bounds, named_bounds(mapping).items()
+        varied = {name: getattr(walked, name) for name in VARIED}
+        like = [(n, b) for n, b in rows if replace(b, calls=walked.calls, **varied) == walked]
+        bounds, named = next((row for row in like if replace(row[1], calls=walked.calls) == walked), like[0])
+        others = "".join(f", {name}={value!r}" for name, value in varied.items() if value != getattr(named, name))
+        choices = pprint.pformat([repr(choice) for choice in found.walked.choices], width=116)
+        calls = pprint.pformat(walked.calls, width=116)
+        text = WALK.format(choices=choices, calls=calls, bounds=bounds, others=others, **head)
+    else:
+        assert found.outcome is not None
+        scenario = found.outcome.scenario
+        made = [(call.at, call.client, call.node, call.command) for call in scenario.calls]
+        text = SCENARIO.format(
+            **head,
+            schedule=pprint.pformat(to_json(scenario.schedule).splitlines(), width=116),
+            calls=pprint.pformat(made, width=116),
+            seed=scenario.seed,
+            seconds=scenario.seconds,
+            nodes=scenario.nodes,
+        )
+    ast.parse(text)
+    return text
+
+
+def named_bounds(mapping: ProtocolMapping) -> dict[str, small.Bounds]:
+    """Every world that a failure may come from."""
+    walks = {f"walk {number}": bounds for number, bounds in enumerate(mapping.walks())}
+    for count in mapping.others:
+        walks |= {f"walk {number} of {count}": bounds for number, bounds in enumerate(mapping.of(count).walks())}
+    return {**walks, **mapping.worlds()}
+
+
+def walk_again(
+    mapping: ProtocolMapping,
+    bounds: str,
+    texts: list[str],
+    calls: tuple[tuple[Command, int], ...] | None = None,
+    **varied: Any,
+) -> Rejection | None:
+    """Take the saved choices, where they are there; what is wrong on the way.
+
+    Raises Outdated where none of them can be made any more: a test that does nothing would hold whatever the code does.
+    """
+    world = named_bounds(mapping).get(bounds)
+    if world is None:
+        raise Outdated(f"there is no {bounds!r} any more")
+    judged = Judged(mapping, replace(world, calls=world.calls if calls is None else calls, **varied))
+    wanted, taken = [choice_of(text, mapping) for text in texts], 0
+    steps: list[Step] = []
+    try:
+        place = judged.start()
+        for one in wanted:
+            choice: Choice | None = next((c for c in small.choices(place.world) if one in (c, repr(c))), None)
+            if choice is not None:
+                taken += 1
+                place, more = judged.take(place, choice)
+                steps += more
+    except Rejection as rejection:
+        return rejection
+    if texts and not taken:
+        raise Outdated("none of the saved choices can be made any more")
+    return whole_run(judged.mapping, steps)
+
+
+class Outdated(Exception):
+    """A saved failure that means nothing to this version: look for it again with a campaign."""
+
+
+def choice_of(text: str, mapping: ProtocolMapping) -> Choice | str:
+    """A choice from its text; fields that its messages did not have then get their defaults.
+
+    What cannot be read back stays text, which is compared with that of today's choices.
+    """
+    known = {kind.__name__: kind for kind in (*get_args(Choice), *mapping.protocol.codec.classes)}
+    try:
+        found: Choice = eval(text, {"__builtins__": {}, **known})
+    except SyntaxError:
+        return text
+    except (NameError, TypeError) as problem:
+        raise Outdated(f"a choice of another version: {problem}") from problem
+    return found
+
+
+def run_again(
+    mapping: ProtocolMapping,
+    seed: int,
+    seconds: float,
+    schedule: list[str],
+    calls: list[tuple[object, ...]],
+    nodes: int = 3,
+) -> Rejection | None:
+    """Run a saved scenario; what is wrong."""
+    faults = from_json("\n".join(schedule))
+    scenario = Scenario(seed, seconds, faults, tuple(Call(*call) for call in calls), nodes)  # type: ignore[arg-type]
+    return run(mapping, scenario).rejection

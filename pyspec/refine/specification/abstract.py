@@ -1,0 +1,195 @@
+"""The specification as the harness uses it: one large instance, its actions by name, what its invariants read."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache, cached_property
+from pathlib import Path
+
+from pyspec.base import implementations
+from pyspec.lang import core, load_spec
+from pyspec.lang.core.types import Bool
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Atom, Rec, Value
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.walk import nodes
+from pyspec.model.interpreter.machine import Machine, Runner
+
+SPECS = implementations.HOME / "specs"
+
+
+_loaded = cache(load_spec)
+"""A specification is read once for all numbers of nodes."""
+
+
+class Beyond(Exception):
+    """A run has come further than the specification's sizes reach: nothing is known of what follows."""
+
+
+class Abstract:
+    """An instance of a specification whose actions are run with given arguments only.
+
+    `refines` is left out: it relates the specification to a more abstract one, which is not the question here.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        model: str | None,
+        sizes: Mapping[str, object],
+        unwatched: frozenset[str] = frozenset(),
+        start: Mapping[str, Value] | None = None,
+        hears: bool = True,
+        watched: frozenset[str] | None = None,
+    ) -> None:
+        spec = _loaded(path)
+        if watched is not None:
+            unwatched |= {prop.name for prop in spec.properties} - watched
+        properties = tuple(prop for prop in spec.properties if prop.kind != "refines" and prop.name not in unwatched)
+        plain = dataclasses.replace(spec, refines=(), properties=properties, actions=tuple(map(_guarded, spec.actions)))
+        self.path = path
+        self.hears = hears
+        self.start = dict(start or {})
+        self.instance: Instance = instantiate(plain, model, dict(sizes), searched=False)
+        self.machine = Machine(self.instance)
+        self.runners: dict[str, Runner] = {runner.name: runner for runner in self.machine.runners}
+        self.attribute = {name: attribute for attribute, name in self.machine.State.NAMES.items()}
+        messages = {info.type.name: info for info in self.instance.spec.messages}
+        self.pools = {name: info.var for name, info in messages.items() if info.network == "set"}
+        self.links = {name: info.var for name, info in messages.items() if info.network == "fifo"}
+        self.stable = frozenset(var.name for var in self.instance.spec.vars if var.stable and var.kind == "field")
+
+    @cached_property
+    def initial(self) -> State:
+        """The initial state in which variables have the values that the mapping asks for; there must be one."""
+        states = self.machine.initial()
+        (state,) = [one for one in states if all(one.values()[name] == value for name, value in self.start.items())]
+        return state
+
+    def atom(self, sort: str, name: str) -> Atom:
+        """An element of a sort or a member of an enum by its name. Raises Beyond where the sort has none of it."""
+        found = self._atoms.get((sort, name))
+        if found is None:
+            raise Beyond(f"{sort} has no element {name}")
+        return found
+
+    @cached_property
+    def _atoms(self) -> dict[tuple[str, str], Atom]:
+        from pyspec.lang.core import types as ty
+
+        named = self.instance.spec.types
+        return {
+            (sort, member): Atom(sort, place, member)
+            for sort, kind in named.items()
+            for place, member in enumerate(_members(kind, ty))
+        }
+
+    @cached_property
+    def invariants(self) -> tuple[tuple[str, frozenset[str]], ...]:
+        """Each invariant with the variables it reads."""
+        return self._properties("invariant")
+
+    @cached_property
+    def step_properties(self) -> tuple[tuple[str, frozenset[str]], ...]:
+        """Each step property with the variables it reads."""
+        return self._properties("step")
+
+    def _properties(self, kind: str) -> tuple[tuple[str, frozenset[str]], ...]:
+        found = [(one.name, self._reads(one.body)) for one in self.instance.spec.properties if one.kind == kind]
+        return tuple([row for row in found if self.hears or row[1].isdisjoint(self.pools.values())])
+
+    def pools_read(self, action: str) -> tuple[str, ...]:
+        """The pools whose messages an action looks at, besides the one that it receives and those that it sends."""
+        if action not in self._pools_read:
+            reads = frozenset[str]().union(*map(self._reads, self.runners[action].action.body))
+            self._pools_read[action] = tuple(pool for pool in self.pools.values() if pool in reads)
+        return self._pools_read[action]
+
+    @cached_property
+    def _pools_read(self) -> dict[str, tuple[str, ...]]:
+        return {}
+
+    @cached_property
+    def steps_read_pools(self) -> bool:
+        """Whether a step property is about messages."""
+        pools = frozenset(self.pools.values())
+        return any(reads & pools for _, reads in self.step_properties)
+
+    def full(self, state: State, pool: Callable[[str], frozenset[Rec]], pools: Iterable[str] | None = None) -> State:
+        """A state with the messages of all pools, or of some."""
+        chosen = self.pools.values() if pools is None else pools
+        return state.but(**{self.attribute[name]: pool(name) for name in chosen})
+
+    def _reads(self, part: core.Expr | core.Stmt) -> frozenset[str]:
+        """The variables that are read; to send a message is not to read the messages that were sent before."""
+        functions = {function.name: function for function in self.instance.spec.functions}
+        found: set[str] = set()
+        seen: set[str] = set()
+        sends: set[int] = set()
+        todo: list[object] = [part]
+        while todo:
+            for node in nodes(todo.pop()):
+                if isinstance(node, core.Assign) and isinstance(node.value, core.Op) and node.value.op == "set.union":
+                    first = node.value.args[0]
+                    sends |= {id(first)} if isinstance(first, core.StateVar) and first.name == node.var else set()
+                if isinstance(node, core.StateVar) and id(node) not in sends:
+                    found.add(node.name)
+                elif isinstance(node, core.Call) and node.name not in seen:
+                    seen.add(node.name)
+                    todo.append(functions[node.name].body)
+        return frozenset(found)
+
+    def broken(self, state: State, changed: frozenset[str], without: frozenset[str] = frozenset()) -> Iterator[str]:
+        """The invariants that are false in a state; only those that read what has changed."""
+        for name, reads in self.invariants:
+            if reads & changed and name not in without and not self.holds(name, state, None):
+                yield name
+
+    def broken_step(self, before: State, after: State, changed: frozenset[str]) -> Iterator[str]:
+        """The step properties that are false from one state to the next; only those that read what has changed."""
+        for name, reads in self.step_properties:
+            if reads & changed and not self.holds(name, before, after):
+                yield name
+
+    def holds(self, name: str, state: State, after: State | None) -> bool:
+        """Whether an invariant holds in a state, or a step property from one state to the next."""
+        try:
+            return self.machine.holds(name, state, after)
+        except EvaluationError:
+            return False
+
+    def property(self, name: str) -> core.Property:
+        """A property by name."""
+        return next(prop for prop in self.instance.spec.properties if prop.name == name)
+
+
+def _guarded(action: core.Action) -> core.Action:
+    """Arguments are given, so the sets that they are to come from are guards. A message is looked up in its pool."""
+    params = [one for one in action.params if not isinstance(one.domain, core.Domain) and action.kind != "handler"]
+    inside = [test for one in params for test in _inside(core.Local(one.type, one.name), one.domain)]
+    return dataclasses.replace(action, body=(*[core.When(one, span=action.span) for one in inside], *action.body))
+
+
+def _inside(value: core.Expr, domain: core.Expr) -> list[core.Expr]:
+    """Ranges may be too large to be listed."""
+    if isinstance(domain, core.Op) and domain.op == "range":
+        return [core.Op(Bool(), "le", pair) for pair in ((domain.args[0], value), (value, domain.args[1]))]
+    return [core.Op(Bool(), "set.in", (value, domain))]
+
+
+def _members(kind: object, ty: object) -> tuple[str, ...]:
+    from pyspec.lang.core import types
+
+    if isinstance(kind, types.Sort):
+        return tuple(kind.elements or ())
+    return kind.members if isinstance(kind, types.Enum) else ()
+
+
+def at(state: State, attribute: str, path: tuple[Value, ...]) -> Value:
+    """The value of a variable, or of one cell of it."""
+    value: Value = getattr(state, attribute)
+    for key in path:
+        value = value[key]  # type: ignore[index]
+    return value

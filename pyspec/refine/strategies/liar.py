@@ -1,0 +1,26 @@
+"""A faulty node among real processes: `python -m pyspec.refine.strategies.liar node n4 --folder DIR`."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from pathlib import Path
+
+from pyspec.refine.checker.liars import Habits, Lying
+from pyspec.runtime.core import protocol
+from pyspec.runtime.core.journal import Journal
+from pyspec.runtime.processes import plan
+from pyspec.runtime.processes.host import Host
+from pyspec.runtime.processes.node import serve
+
+
+def main(name: str, folder: Path) -> None:
+    """Run a node that lies until a signal ends it."""
+    cluster = plan.load(folder)
+    honest = protocol.find(cluster.protocol)
+    lying = Lying(honest, frozenset({name}), 1, Habits(silent=0.05, altered=0.1)).protocol()
+    asyncio.run(serve(Host(lying, cluster.node(folder, name), Journal(name, sys.stdout))))
+
+
+if __name__ == "__main__":
+    main(sys.argv[2], Path(sys.argv[4]))

@@ -1,0 +1,114 @@
+"""Making a failure small: what can be left out without losing it is left out."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import TypeVar
+
+from pyspec.refine.checker import scenario as runs
+from pyspec.refine.checker import worlds
+from pyspec.refine.checker.scenario import Outcome
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.runtime.simulator.world import Choice, Deliver
+
+T = TypeVar("T")
+STEPS = 40_000
+"""Steps that are judged to make one failure small: up to a minute's work, and the same on a busy machine."""
+
+
+class _Attempts:
+    """So many attempts, while they have not taken too many steps."""
+
+    def __init__(self, most: int, kind: str) -> None:
+        self.left, self.steps = 0 if kind == "endless" else most, 0
+
+    def __iter__(self) -> _Attempts:
+        return self
+
+    def __next__(self) -> int:
+        self.left -= 1
+        if self.left < 0 or self.steps > STEPS:
+            raise StopIteration
+        return self.left
+
+
+def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iterator[int]) -> list[T]:
+    """Delta debugging: a sublist, found while there are attempts left, that still fails."""
+    kept = list(items)
+    size = max(1, len(kept) // 2)
+    while size >= 1:
+        place = 0
+        while place < len(kept):
+            if next(attempts, None) is None:
+                return kept
+            rest = kept[:place] + kept[place + size :]
+            if still(rest):
+                kept = rest
+            else:
+                place += size
+        size = size // 2 if size > 1 else 0
+    return kept
+
+
+def smaller_walk(judged: worlds.Judged, walked: worlds.Walked, most: int = 1200) -> worlds.Walked:
+    """The same failure by fewer choices, in so many attempts: a busy machine comes to the same."""
+    kind = walked.rejection.kind if walked.rejection is not None else ""
+    best, attempts = walked, _Attempts(most, kind)
+
+    def still(choices: list[Choice]) -> bool:
+        nonlocal best
+        found = worlds.follow(judged, choices, loosely=True)
+        attempts.steps += len(found.steps)
+        if found.rejection is None or found.rejection.kind != kind:
+            return False
+        best = found
+        return True
+
+    if kind != "endless":
+        still(_without_copies(best.choices))
+    before = len(best.choices) + 1
+    while len(best.choices) < before:
+        before = len(best.choices)
+        smaller(best.choices, still, attempts)
+    if next(attempts, None) is not None:
+        still(_without_copies(best.choices))
+    return best
+
+
+def _without_copies(choices: list[Choice]) -> list[Choice]:
+    """The network keeps no copy of a message that does not come again."""
+    once = [replace(choice, keep=False) if isinstance(choice, Deliver) else choice for choice in choices]
+    return [choice if once[at] in once[at + 1 :] else once[at] for at, choice in enumerate(choices)]
+
+
+def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150) -> Outcome:
+    """The same kind of failure by fewer faults and calls, in a shorter run."""
+    assert outcome.rejection is not None
+    kind = outcome.rejection.kind
+    best, attempts = outcome, _Attempts(most, kind)
+    judged = kind != "history"
+    base = outcome.scenario
+    if judged:
+        base = replace(base, seconds=round(outcome.moment + 0.001, 3))
+
+    healing = tuple(event for event in base.schedule if kind == "history" and event[0] >= base.seconds - mapping.calm)
+
+    def still(events: list[object]) -> bool:
+        nonlocal best
+        faults = (*(event for event in events if isinstance(event, tuple)), *healing)
+        calls = tuple(event for event in events if not isinstance(event, tuple))
+        found = runs.run(mapping, replace(base, schedule=faults, calls=calls), judged)  # type: ignore[arg-type]
+        attempts.steps += found.count if judged else found.count // 10
+        if found.rejection is None or found.rejection.kind != kind:
+            return False
+        best = found
+        return True
+
+    def moment(event: object) -> float:
+        return event[0] if isinstance(event, tuple) else event.at  # type: ignore[attr-defined,no-any-return]
+
+    loose = [event for event in base.schedule if event not in healing]
+    before = [event for event in (*loose, *base.calls) if moment(event) <= base.seconds]
+    smaller(before, still, attempts)
+    return best

@@ -1,0 +1,119 @@
+"""Walks that go on from where something rare has happened: a branch of the code, or a move of the specification.
+
+A mistake deep in a protocol needs several rare things in a row. Each of them is kept with the place that it has led to,
+and walks begin there the more often, the rarer it still is (as in Go-Explore: Ecoffet and others, Nature 590, 2021).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from dataclasses import dataclass
+from itertools import pairwise
+from pathlib import Path
+from random import Random
+
+from pyspec.refine.checker import source, worlds
+from pyspec.refine.checker.episodes import Episodes
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.checker.situations import situation
+from pyspec.refine.checker.worlds import Judged, Place, Walked
+from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Move
+from pyspec.runtime.simulator import world as small
+
+LONGEST = 700
+"""Choices that lead to a place that is kept."""
+Line = tuple[str, int]
+
+
+@dataclass(frozen=True)
+class Start:
+    """A place, and the way there."""
+
+    judged: Judged
+    place: Place
+    choices: tuple[small.Choice, ...] = ()
+
+
+class Steering:
+    """What the walks of one campaign have come to."""
+
+    def __init__(self) -> None:
+        self.counts: Counter[object] = Counter()
+        self.openings: Counter[object] = Counter()
+        self.starts: dict[object, Start] = {}
+        self.tried: set[Line | str] = set()
+        self.steps = 0
+
+    def start(self, fresh: Judged, random: Random) -> Start:
+        """Where the next walk begins: now and then in a fresh world."""
+        if not self.starts or random.random() < 0.2:
+            return Start(fresh, fresh.start())
+        (rare,) = random.choices(list(self.starts), [self.counts[one] ** -2 for one in self.starts])
+        self.counts[rare] += 1
+        return self.starts[rare]
+
+    def walk(self, start: Start, random: Random) -> Walked | None:
+        """Go on with new habits; the whole way, taken again, if it ends in something wrong."""
+        judged, place, choices = start.judged, start.place, start.choices
+        choose, met = self.chooser(judged, random), set[object]()
+        for _ in range(random.choice((30, 80, 200))):
+            if (choice := choose(place.world)) is None:
+                break
+            choices += (choice,)
+            try:
+                place, steps, moves = judged.judge(place, choice)
+            except Rejection:
+                return worlds.follow(judged, list(choices))
+            except Beyond:
+                break
+            self.steps += len(steps)
+            if any(judged.mapping.beyond(step.after) for step in steps):
+                break
+            for seen in self.situations(judged.mapping, steps, moves):
+                if seen not in met:
+                    met.add(seen)
+                    self.counts[seen] += 1
+                    if len(choices) < LONGEST and random.random() * self.counts[seen] < 1:
+                        self.starts[seen] = Start(judged, place, choices)
+        return None
+
+    def chooser(self, judged: Judged, random: Random) -> worlds.Chooser:
+        """Episodes, or choices one by one."""
+        if random.random() < 0.5:
+            return Episodes(random, self.openings)
+        jams = worlds.jams(random, judged.bounds.nodes, judged.mapping.protocol.messages)
+        return worlds.by_numbers(worlds.random_numbers(random), worlds.random_weights(random), jams, None)
+
+    def situations(self, mapping: ProtocolMapping, steps: tuple[Step, ...], moves: tuple[Move, ...]) -> list[object]:
+        """The branches that each function has taken together, what each step has changed, and the moves."""
+        found: list[object] = [frozenset((move.action, move.changed) for move in moves)]
+        self.tried.update(move.action for move in moves if move.action)
+        for step in steps:
+            if step.node in mapping.faulty:
+                continue
+            for call in source.ran(mapping, step):
+                self.tried.update((call.file, line) for line in call.lines)
+                if call.file not in source.MACHINE:
+                    found.append((call.file, call.line, frozenset(pairwise(call.lines))))
+            found.append(situation(step))
+        return found
+
+
+def never_tried(mapping: ProtocolMapping, tried: set[Line | str]) -> list[str]:
+    """The actions that were never taken, and the branches of the protocol's own code that were passed by."""
+    found = [name for name in mapping.abstract.runners if name not in tried and name not in mapping.elsewhere]
+    for file in source.own_files(mapping):
+        found += [f"{file.relative_to(source.ROOT)}:{line}" for line in sorted(_passed_by(file, tried))]
+    return found
+
+
+def _passed_by(file: Path, tried: set[Line | str]) -> list[int]:
+    def ran(node: ast.stmt) -> bool:
+        return any((str(file), line) in tried for line in range(node.lineno, (node.end_lineno or 0) + 1))
+
+    tree = ast.parse(file.read_text(encoding="utf-8"))
+    forks = [node for node in ast.walk(tree) if isinstance(node, ast.If | ast.For | ast.While) and ran(node)]
+    return [block[0].lineno for fork in forks for block in (fork.body, fork.orelse) if block and not ran(block[0])]

@@ -1,0 +1,44 @@
+"""A core whose step does not end is stopped where it is, so that the report names the loop."""
+
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import FrameType
+
+from pyspec.refine.checker.refiner import Endless
+from pyspec.refine.checker.source import IMPL, ROOT
+
+CORES = (IMPL, str(ROOT / "refinement"))
+"""The world of a client is a core that stands beside its mapping."""
+SECONDS = 2.0
+"""Of the processor, between two looks; a step takes a ten thousandth of that."""
+
+
+def _step(frame: FrameType | None) -> FrameType | None:
+    while frame and not (frame.f_code.co_name in ("step", "boot") and frame.f_code.co_filename.startswith(CORES)):
+        frame = frame.f_back
+    return frame
+
+
+@contextmanager
+def watchdog(seconds: float = SECONDS) -> Iterator[None]:
+    """Raises Endless in a step that is seen twice. Only the main thread gets signals."""
+    last: FrameType | None = None
+
+    def look(number: int, frame: FrameType | None) -> None:
+        nonlocal last
+        before, last = last, _step(frame)
+        if last is not None and last is before:
+            raise Endless(f"the step has not ended after {seconds:g} s")
+
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    old = signal.signal(signal.SIGVTALRM, look)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds, seconds)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, old)

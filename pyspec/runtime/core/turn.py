@@ -1,0 +1,150 @@
+"""Tools for cores: `Turn` is one step in the making, `Core` finds the method for an event.
+
+Fields of a state that only measure time are declared with `timer()`: they do not make two states different.
+"""
+
+import typing
+from collections.abc import Collection, Mapping
+from dataclasses import field, fields
+from functools import cache
+from typing import Any, ClassVar, Generic, TypeVar
+
+from pyspec.runtime.core.effects import (
+    Effect,
+    Event,
+    Note,
+    Nudge,
+    Persist,
+    Receive,
+    Reply,
+    Request,
+    Result,
+    Saved,
+    Send,
+    Tick,
+)
+from pyspec.runtime.core.protocol import Stepped
+
+S = TypeVar("S")
+
+
+class Turn(Generic[S]):
+    """One step: the working copy `s` of the state, whose values are immutable, and the effects so far."""
+
+    __slots__ = ("out", "s")
+
+    def __init__(self, state: S) -> None:
+        self.s = object.__new__(type(state))
+        self.s.__dict__.update(state.__dict__)
+        self.out: list[Effect] = []
+
+    def send(self, to: str, message: Any, held: bool = True) -> None:
+        """Send a message; a held one waits for what has been persisted."""
+        self.out.append(Send(to, message, held))
+
+    def broadcast(self, message: Any, held: bool = True) -> None:
+        """Send a message to all other `members` of the state."""
+        s: Any = self.s
+        self.out += [Send(node, message, held) for node in s.members if node != s.me]
+
+    def persist(self, *records: Any) -> None:
+        """Write records."""
+        self.out.append(Persist(records))
+
+    def reply(self, ticket: int, results: tuple[Result, ...], held: bool = False) -> None:
+        """Answer a client."""
+        self.out.append(Reply(ticket, results, held))
+
+    def note(self, name: str, **about: Any) -> None:
+        """Tell the trace and the node's log."""
+        self.out.append(Note(name, tuple(about.items())))
+
+
+class Core:
+    """A protocol as methods: `on_...` for each message, which it finds by the message's class.
+
+    They take the turn of a step; those for messages take the sender and the message besides. A core that has no use for
+    a message of its service sets the method to None. The state has a field `clock`: the latest reading of the node's
+    steady clock.
+    """
+
+    orders: ClassVar[Mapping[str, str]] = {}
+    """What an operator, or an explorer without clocks, may order, and the name of the method that does it."""
+    parts: ClassVar[tuple[object, ...]] = ()
+    """Modules and objects that have further handlers `on_...`, where a protocol is more than one file."""
+    turn: ClassVar[type[Turn[Any]]] = Turn
+
+    def __init__(self) -> None:
+        self.handlers = self._find_handlers()
+
+    def request(self, turn: Any, event: Request) -> None:
+        """Commands of this node's clients."""
+        raise NotImplementedError
+
+    def ticked(self, turn: Any, event: Tick) -> None:
+        """A tick has passed."""
+
+    def nudged(self, turn: Any, order: str) -> None:
+        """An order; one that is not known does nothing."""
+        if order in self.orders:
+            getattr(self, self.orders[order])(turn)
+
+    def saved(self, turn: Any, event: Saved) -> None:
+        """What a Save asked for is durable."""
+
+    def finish(self, turn: Any) -> None:
+        """The end of a step."""
+
+    def _find_handlers(self) -> dict[type, tuple[object, str]]:
+        """Who has the handler for each class of messages, and its name. Its last argument is annotated with that."""
+        found = {}
+        for part in (self, *self.parts):
+            for name in dir(part):
+                if name.startswith("on_") and getattr(part, name) is not None:
+                    hints = typing.get_type_hints(getattr(part, name))
+                    hints.pop("return", None)
+                    found[list(hints.values())[-1]] = (part, name)
+        return found
+
+    def step(self, state: Any, event: Event) -> Stepped:
+        """The state after an event, and what the host must do, in order. `state` itself stays as it is."""
+        turn = self.turn(state)
+        turn.s.clock = max(turn.s.clock, event.clock)
+        if type(event) is Receive:
+            getattr(*self.handlers[type(event.message)])(turn, event.sender, event.message)
+        elif type(event) is Tick:
+            self.ticked(turn, event)
+        elif type(event) is Request:
+            self.request(turn, event)
+        elif type(event) is Nudge:
+            self.nudged(turn, event.order)
+        elif type(event) is Saved:
+            self.saved(turn, event)
+        self.finish(turn)
+        return turn.s, tuple(turn.out)
+
+
+def timer(default: Any = 0) -> Any:
+    """A field that only measures time: states that differ in it alone are one to an exploration."""
+    return field(default=default, compare=False)
+
+
+def untimed(state: Any, **others: Any) -> tuple[Any, ...]:
+    """A state as a hashable value, without its timers; with other values for some fields."""
+    values = state.__dict__ | others
+    return tuple([values[name] for name in _compared(state.__class__)])
+
+
+@cache
+def _compared(kind: Any) -> tuple[str, ...]:
+    return tuple([one.name for one in fields(kind) if one.compare])
+
+
+def majority(members: tuple[str, ...], nodes: Collection[str]) -> bool:
+    """Whether these nodes are more than half of the members."""
+    return 2 * sum([node in nodes for node in members]) > len(members)
+
+
+def reached(members: tuple[str, ...], numbers: Mapping[str, int], default: int = 0) -> int:
+    """The greatest number that a majority of the members has reached."""
+    return sorted([numbers.get(node, default) for node in members], reverse=True)[len(members) // 2]

@@ -1,0 +1,230 @@
+"""The Redis wire protocol, versions 2 and 3: commands in, replies out.
+
+The parser is strict and bounded, because what it reads comes from strangers. (Ready-made reply parsers reserve memory
+for whatever count a header announces, so a short message could claim gigabytes.)
+"""
+
+import re
+from collections.abc import Container
+from dataclasses import dataclass
+from typing import Any
+
+from pyspec.runtime.core.effects import OK, Command, Failure, Status
+
+END = b"\r\n"
+COUNTS = {b"*%d" % count: count for count in range(1, 64)}
+LONG_PIPELINE = 32  # lines
+HEADS = {length: b"$%d" % length for length in range(1024)}
+
+
+class ProtocolError(Exception):
+    """Bytes that are not a command, or more than is allowed. The connection must be closed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """How much one command may hold; `stranger` begins the messages for a client that has not shown a password yet."""
+
+    arguments: int = 1 << 20
+    bulk: int = 16 << 20
+    total: int = 32 << 20
+    inline: int = 1 << 16
+    stranger: str = ""
+
+
+STRANGER = Limits(arguments=10, bulk=1 << 14, total=1 << 15, inline=1 << 12, stranger="unauthenticated ")
+"""For a client that has not shown a password yet."""
+
+
+class Parser:
+    """Turns a stream of bytes into commands. Names (all, or those `known`) come in capitals, others as they were."""
+
+    def __init__(self, limits: Limits, known: Container[bytes] | None = None) -> None:
+        self.limits = limits
+        self._known = known
+        self._rest = b""
+        self._arguments: list[bytes] = []
+        self._missing = 0
+        self._size = 0
+
+    def feed(self, data: bytes) -> list[Command]:
+        """The commands that are complete with these bytes."""
+        commands: list[Command] = []
+        self.take(data, commands)
+        return commands
+
+    def take(self, data: bytes, commands: list[Command]) -> None:
+        """Add the commands that are complete with these bytes; after a ProtocolError, those before it are there."""
+        buffer = self._rest + data if self._rest else data
+        position = 0 if self._missing else self._usual(buffer, commands)
+        while True:
+            if self._missing:
+                position, complete = self._bulks(buffer, position)
+                if not complete:
+                    break
+                self._finish(commands)
+            counted = buffer[position : position + 1] == b"*"
+            end = buffer.find(END if counted else b"\n", position, position + self.limits.inline)
+            if end < 0:
+                break
+            if counted:
+                self._count(buffer[position + 1 : end])
+            else:
+                self._words(buffer[position:end], commands)
+            position = end + (2 if counted else 1)
+        self._rest = buffer[position:]
+        if not self._missing and len(self._rest) >= self.limits.inline:
+            raise ProtocolError("too big mbulk count string" if self._rest[:1] == b"*" else "too big inline request")
+
+    def _usual(self, buffer: bytes, commands: list[Command]) -> int:
+        """The quick way, as far as commands are whole and short and no argument has a line end; the bytes taken."""
+        if len(buffer) > min(self.limits.bulk, self.limits.total):
+            return 0
+        lines, at = buffer.split(END), 0
+        if len(lines) > LONG_PIPELINE and self._alike(lines, commands):
+            return len(buffer)
+        heads = list(map(HEADS.get, map(len, lines)))
+        while 0 < (count := COUNTS.get(lines[at], 0)) <= self.limits.arguments:
+            end = at + 1 + 2 * count
+            if end >= len(lines) or lines[at + 1 : end : 2] != heads[at + 2 : end : 2]:
+                break
+            words, at = lines[at + 2 : end : 2], end
+            if words[0].isupper():
+                commands.append(tuple(words))
+            else:
+                self._arguments = words
+                self._finish(commands)
+        return sum(map(len, lines[:at])) + 2 * at
+
+    def _alike(self, lines: list[bytes], commands: list[Command]) -> bool:
+        """Quicker still, column by column: whole commands with the same name, in capitals, and as many arguments."""
+        count = COUNTS.get(lines[0], 0)
+        rows, rest = divmod(len(lines) - 1, step := 2 * count + 1)
+        if rest or lines[-1] or not 0 < count <= self.limits.arguments or lines[::step].count(lines[0]) != rows:
+            return False
+        words = [lines[at::step] for at in range(2, step, 2)]
+        heads = (list(map(HEADS.get, map(len, column))) == lines[2 * n + 1 :: step] for n, column in enumerate(words))
+        if alike := lines[2].isupper() and words[0].count(lines[2]) == rows and all(heads):
+            commands += zip(*words, strict=True)
+        return alike
+
+    def _finish(self, commands: list[Command]) -> None:
+        arguments = self._arguments
+        name = arguments[0].upper()
+        if self._known is None or name in self._known:
+            arguments[0] = name
+        commands.append(tuple(arguments))
+        self._arguments, self._size = [], 0
+
+    def _count(self, digits: bytes) -> None:
+        """The count of a command's arguments; a command of none is none."""
+        if not digits.startswith(b"-") or not number(digits[1:], "multibulk length"):
+            self._missing = number(digits, "multibulk length")
+            if self._missing > self.limits.arguments:
+                raise ProtocolError(f"{self.limits.stranger or 'invalid '}multibulk length")
+
+    def _words(self, line: bytes, commands: list[Command]) -> None:
+        """A whole command on a line, as a person types it."""
+        words = quoted(line) if b'"' in line or b"'" in line else line.split()
+        if len(words) > self.limits.arguments:
+            raise ProtocolError("too many arguments")
+        if words:
+            self._arguments = words
+            self._finish(commands)
+
+    def _bulks(self, buffer: bytes, position: int) -> tuple[int, bool]:
+        """Arguments up to the command's end or the buffer's; the new position and whether the command is complete."""
+        arguments, length = self._arguments, len(buffer)
+        while self._missing:
+            if position >= length:
+                return position, False
+            if buffer[position] != 36:  # $
+                raise ProtocolError(f"expected '$', got '{chr(buffer[position])}'")
+            end = buffer.find(END, position, position + 24)
+            if end < 0:
+                if length - position >= 24:
+                    raise ProtocolError("invalid bulk length")
+                return position, False
+            size = number(buffer[position + 1 : end], "bulk length")
+            if size > self.limits.bulk:
+                raise ProtocolError(f"{self.limits.stranger or 'invalid '}bulk length")
+            stop = end + 2 + size
+            if self._size + size > self.limits.total:
+                raise ProtocolError("command too large")
+            if stop + 2 > length:
+                return position, False
+            arguments.append(buffer[end + 2 : stop])
+            self._size += size
+            self._missing -= 1
+            position = stop + 2
+        return position, True
+
+
+def number(digits: bytes, what: str) -> int:
+    """A length, or ProtocolError if it is no number."""
+    if not digits.isdigit() or len(digits) > 10 or (digits[:1] == b"0" and len(digits) > 1):
+        raise ProtocolError(f"invalid {what}")
+    return int(digits)
+
+
+WORD = re.compile(
+    rb"""\s*+(?!\Z)([^\s"']*)(?:"((?:[^"\\]|\\.)*+)"|'((?:\\'|[^'])*+)')?(?=\s|\Z)""",
+    re.DOTALL,
+)
+ESCAPE = re.compile(rb"\\(x[0-9a-fA-F]{2}|.)", re.DOTALL)
+MEANT = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
+
+
+def quoted(line: bytes) -> list[bytes]:
+    """The words of a line in which some are quoted: with escapes in double quotes, as they are in single ones."""
+    words: list[bytes] = []
+    position, line = 0, line.rstrip()
+    while position < len(line):
+        found = WORD.match(line, position)
+        if found is None:
+            raise ProtocolError("unbalanced quotes in request")
+        plain, double, single = found.groups(b"")
+        end = single.replace(b"\\'", b"'") if not double else ESCAPE.sub(_meant, double)
+        words.append(plain + end)
+        position = found.end()
+    return words
+
+
+def _meant(escape: re.Match[bytes]) -> bytes:
+    """What an escape in double quotes stands for."""
+    code = escape[1]
+    return bytes([int(code[1:], 16)]) if len(code) == 3 else MEANT.get(code, code)
+
+
+NULL = {2: b"$-1\r\n", 3: b"_\r\n"}
+NO_ARRAY = {2: b"*-1\r\n", 3: b"_\r\n"}
+"""In place of the replies of a transaction that was not carried out."""
+
+
+def encode(value: Any, version: int = 2) -> bytes:
+    """The bytes of a reply."""
+    if value is OK:
+        return b"+OK\r\n"
+    kind = type(value)
+    if kind is Status:
+        return b"+%s\r\n" % value.text.encode()
+    if kind is bytes:
+        return b"$%d\r\n%s\r\n" % (len(value), value)
+    if kind is int:
+        return b":%d\r\n" % value
+    if value is None:
+        return NULL[version]
+    if kind is Failure:
+        text = value.text.replace("\r", " ").replace("\n", " ")
+        return b"-%s\r\n" % text.encode("utf-8", "surrogateescape")
+    if kind is str:
+        return encode(value.encode(), version)
+    if kind is frozenset:
+        members = [encode(item, version) for item in sorted(value)]
+        return b"%s%d\r\n%s" % (b"~" if version == 3 else b"*", len(members), b"".join(members))
+    if kind is dict:
+        flat = [encode(item, version) for pair in value.items() for item in pair]
+        return (b"%%%d\r\n" % len(value) if version == 3 else b"*%d\r\n" % len(flat)) + b"".join(flat)
+    if kind is tuple or kind is list:
+        return b"*%d\r\n%s" % (len(value), b"".join([encode(item, version) for item in value]))
+    raise TypeError(f"no reply form for {value!r}")

@@ -1,0 +1,301 @@
+"""Clusters of processes on this machine: start, watch, break, heal, stop."""
+
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from pyspec.runtime.fronts.resp import encode
+from pyspec.runtime.processes import certs, plan
+from pyspec.runtime.processes.plan import ClusterPlan, PlanError
+
+NODE = "pyspec.runtime.processes.node"
+PROC = Path("/proc")
+READ_PER_SECOND = 10 << 20
+"""Bytes of data that a node reads at its start, on a busy machine."""
+
+
+class NoAnswer(PlanError):
+    """A node that runs, but does not answer."""
+
+
+def free_ports(count: int) -> list[int]:
+    """Ports of this machine that nobody listens on."""
+    sockets = [socket.socket() for _ in range(count)]
+    for item in sockets:
+        item.bind(("127.0.0.1", 0))
+    ports = [item.getsockname()[1] for item in sockets]
+    for item in sockets:
+        item.close()
+    return ports
+
+
+def taken(cluster: ClusterPlan) -> list[str]:
+    """The addresses of a cluster on which somebody listens already."""
+    found = []
+    for address in (*cluster.clients.values(), *cluster.peers.values()):
+        with socket.socket() as item:
+            item.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            try:
+                item.bind(plan.parse_address(address))
+            except OSError:
+                found.append(address)
+    return found
+
+
+def create(
+    folder: Path,
+    protocol: str,
+    nodes: int,
+    port: int,
+    password: str = "",
+    traces: bool = False,
+    exact: bool = False,
+    options: Mapping[str, Any] | None = None,
+    tick_ms: int = 50,
+) -> ClusterPlan:
+    """A plan with certificates for a new cluster. Ports count up from `port`; 0 takes free ones."""
+    names = tuple(f"n{number}" for number in range(1, nodes + 1))
+    ports = list(range(port, port + 2 * nodes)) if port else free_ports(2 * nodes)
+    addresses = [f"127.0.0.1:{number}" for number in ports]
+    made = ClusterPlan(
+        protocol=protocol,
+        members=names,
+        clients=dict(zip(names, addresses[:nodes], strict=True)),
+        peers=dict(zip(names, addresses[nodes:], strict=True)),
+        password=password,
+        tick_ms=tick_ms,
+        options=dict(options or {}),
+        traces=traces or exact,
+        exact=exact,
+    )
+    certs.make(folder / "certs", names)
+    plan.save(made, folder)
+    return made
+
+
+def grow(folder: Path, member: bool = False) -> str:
+    """Add a node to the plan of a cluster, with a certificate; where it is no `member`, the protocol makes it one."""
+    old = plan.load(folder)
+    name = next(
+        name for name in map("n{}".format, count(1)) if name not in old.clients and not (folder / name).exists()
+    )
+    client, peer = free_ports(2)
+    certs.make(folder / "certs", (name,))
+    made = replace(
+        old,
+        clients={**old.clients, name: f"127.0.0.1:{client}"},
+        peers={**old.peers, name: f"127.0.0.1:{peer}"},
+        members=(*old.members, name) if member else old.members,
+    )
+    plan.save(made, folder)
+    return name
+
+
+def drop(folder: Path, name: str, member: bool = False) -> None:
+    """Take a node that does not run out of the plan, and out of the members; its folder stays."""
+    old = plan.load(folder)
+    old.node(folder, name)
+    if pid_of(folder, name) is not None:
+        raise PlanError(f"{name} is running: stop it first, with `kill {name}`")
+    left = [{node: address for node, address in known.items() if node != name} for known in (old.clients, old.peers)]
+    members = tuple([node for node in old.members if node != name]) if member else old.members
+    plan.save(replace(old, clients=left[0], peers=left[1], members=members), folder)
+
+
+def start(folder: Path, name: str, program: str = NODE) -> subprocess.Popen[bytes]:
+    """Start one node's process. Tests have nodes of their own: another `program` with the same arguments."""
+    plan.load(folder).node(folder, name)
+    if pid_of(folder, name) is not None:
+        raise PlanError(f"{name} is running already")
+    home = folder / name
+    home.mkdir(parents=True, exist_ok=True)
+    root = Path(__file__).resolve().parents[3]
+    search = filter(None, [str(root), os.environ.get("PYTHONPATH")])
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(search)}
+    # -P: a file in the working directory must not hide one of our modules.
+    command = [sys.executable, "-P", "-m", program, "node", name, "--folder", str(folder.resolve())]
+    with (home / "log.jsonl").open("ab") as log:
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True
+        )
+    (home / "pid").write_text(f"{process.pid}\n", encoding="utf-8")
+    return process
+
+
+def pid_of(folder: Path, name: str) -> int | None:
+    """The process of a node, if it runs."""
+    try:
+        pid = int((folder / name / "pid").read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        return None
+    runs = _in_proc if (PROC / "self" / "stat").exists() else _in_ps
+    return pid if pid > 0 and runs(pid, name, str(folder.resolve())) else None
+
+
+def _in_proc(pid: int, name: str, folder: str) -> bool:
+    """Whether a process is this node, and not a zombie or another program that got its number."""
+    try:
+        state = (PROC / f"{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
+        command = (PROC / f"{pid}/cmdline").read_bytes().split(b"\0")
+    except (OSError, ValueError, IndexError):
+        return False
+    return state != "Z" and name.encode() in command and os.fsencode(folder) in command
+
+
+def _in_ps(pid: int, name: str, folder: str) -> bool:
+    """The same without /proc, as on macOS."""
+    asked = ["/bin/ps", "-ww", "-o", "stat=", "-o", "args=", "-p", str(pid)]
+    line = subprocess.run(asked, capture_output=True, text=True, errors="replace", check=False).stdout.strip()
+    # How ps prints other characters than printable ASCII depends on the system and the locale.
+    plain = re.split(r"[^ -\[\]-~]+", f" node {name} --folder {folder}")
+    return not line.startswith("Z") and re.search(".+".join(map(re.escape, plain)) + "$", line) is not None
+
+
+def kill(folder: Path, name: str) -> None:
+    """Kill a node, and wait until it is gone."""
+    send_signal(folder, name, signal.SIGKILL)
+    while pid_of(folder, name) is not None:
+        time.sleep(0.005)
+
+
+def send_signal(folder: Path, name: str, number: signal.Signals) -> None:
+    """Send a signal to a node's process."""
+    pid = pid_of(folder, name)
+    if pid is None:
+        raise PlanError(f"{name} is not running")
+    os.kill(pid, number)
+
+
+def stop(folder: Path, seconds: float = 5.0) -> list[str]:
+    """Ask every node to stop, wait, and kill those that do not; their names."""
+    names = [name for name in plan.load(folder).clients if pid_of(folder, name) is not None]
+    for name in names:
+        send_signal(folder, name, signal.SIGTERM)
+    limit = time.monotonic() + seconds
+    while time.monotonic() < limit and any(pid_of(folder, name) is not None for name in names):
+        time.sleep(0.02)
+    left = [name for name in names if pid_of(folder, name) is not None]
+    for name in left:
+        send_signal(folder, name, signal.SIGKILL)
+    return left
+
+
+def call(address: str, password: str, *words: str, seconds: float = 2.0) -> str:
+    """The reply to one command over a plain socket; OSError if there is no answer, PlanError if it is refused."""
+    greeting = encode(("AUTH", password)) if password else b""
+    with socket.create_connection(plan.parse_address(address), timeout=seconds) as link:
+        link.sendall(greeting + encode(words))
+        with link.makefile("rb") as replies:
+            if password:
+                _reply(replies.readline(), replies)
+            return _reply(replies.readline(), replies)
+
+
+def _reply(line: bytes, stream: Any) -> str:
+    if not line:
+        raise OSError("the connection was closed")
+    text = line[1:].strip().decode()
+    if line[:1] == b"-":
+        raise PlanError(text)
+    if line[:1] == b"$" and text != "-1":
+        data: bytes = stream.read(int(text) + 2)
+        return data[:-2].decode()
+    return text
+
+
+def order(folder: Path, name: str, *words: str) -> str:
+    """One command to a node of a cluster."""
+    cluster = plan.load(folder)
+    if name not in cluster.clients:
+        raise PlanError(f"no node {name!r}; there are: {', '.join(sorted(cluster.clients))}")
+    try:
+        return call(cluster.clients[name], cluster.password, *words)
+    except OSError as problem:
+        raise NoAnswer(f"{name} does not answer: {problem}") from problem
+
+
+def partition(folder: Path, groups: list[list[str]]) -> None:
+    """Let only nodes of the same group talk; nodes in no group talk to nobody."""
+    cluster = plan.load(folder)
+    known = set(cluster.clients)
+    strangers = {name for group in groups for name in group} - known
+    if strangers:
+        raise PlanError(f"no node {', '.join(sorted(strangers))}; there are: {', '.join(sorted(known))}")
+    friends = {name: {friend for group in groups if name in group for friend in group} for name in known}
+    _order_all(folder, {name: ("FAULT", "BLOCK", *sorted(known - friends[name] - {name})) for name in sorted(known)})
+
+
+def heal(folder: Path) -> None:
+    """End every fault of the network."""
+    _order_all(folder, dict.fromkeys(plan.load(folder).clients, ("FAULT", "HEAL")))
+
+
+def _order_all(folder: Path, orders: dict[str, tuple[str, ...]]) -> None:
+    """An order to each node that runs; NoAnswer names those that do not answer, once all others have it."""
+    silent = [name for name, words in orders.items() if pid_of(folder, name) and not _done(folder, name, words)]
+    if silent:
+        raise NoAnswer(f"{', '.join(silent)} did not answer (paused?); done at all other nodes")
+
+
+def _done(folder: Path, name: str, words: tuple[str, ...]) -> bool:
+    try:
+        order(folder, name, *words)
+    except NoAnswer:
+        return False
+    return True
+
+
+def status(folder: Path) -> dict[str, dict[str, Any]]:
+    """What each node says of itself; `down` for those that do not answer."""
+    cluster = plan.load(folder)
+    with ThreadPoolExecutor(len(cluster.clients)) as pool:
+        views = pool.map(lambda name: view(folder, cluster, name), cluster.clients)
+        return dict(zip(cluster.clients, views, strict=True))
+
+
+def view(folder: Path, cluster: ClusterPlan, name: str) -> dict[str, Any]:
+    """What one node says of itself."""
+    address = cluster.clients[name]
+    try:
+        said: dict[str, Any] = json.loads(call(address, cluster.password, "STATUS", seconds=1.0))
+    except (OSError, ValueError, PlanError):
+        said = {"role": "down" if pid_of(folder, name) is None else "no answer"}
+    return said | {"address": address}
+
+
+def patience(folder: Path) -> float:
+    """Seconds that a start may take: nodes read their data first."""
+    size = sum(path.stat().st_size for path in folder.glob("*/data/**/*") if path.is_file())
+    return 10.0 + size / READ_PER_SECOND
+
+
+def wait_answer(folder: Path, name: str, seconds: float | None = None) -> bool:
+    """Wait until a node answers; False if it ends or takes too long."""
+    limit = time.monotonic() + (patience(folder) if seconds is None else seconds)
+    while time.monotonic() < limit and pid_of(folder, name) is not None:
+        if "node" in view(folder, plan.load(folder), name):
+            return True
+        time.sleep(0.05)
+    return False
+
+
+def wait_ready(folder: Path, seconds: float | None = None, but: int = 0) -> bool:
+    """Wait until every node answers and, if its protocol has leaders, all `but` so many know where to send requests."""
+    limit = time.monotonic() + (patience(folder) if seconds is None else seconds)
+    while time.monotonic() < limit:
+        views = status(folder).values()
+        if all("node" in view for view in views) and sum(view.get("leader", "") is None for view in views) <= but:
+            return True
+        time.sleep(0.05)
+    return False

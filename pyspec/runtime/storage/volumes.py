@@ -1,0 +1,143 @@
+"""A node's records in several stores, so that large data is written anew beside the work, not in its way.
+
+The first store is the folder itself, and for small data the only one. To save large data, what is written from now on
+goes to a new volume, while another thread writes an image: all that the volumes before it amount to, in pieces. Once
+the image is whole, it takes their place.
+
+    log-*, snapshot-*    the first volume
+    volume-00000002/     what was written since image 2 was begun
+    image-00000002/      all before; `part-00000002/` until it is whole
+    snapshot-of-a-later-version-2    there are volumes: see `pyspec.runtime.storage.store`
+"""
+
+import os
+import shutil
+import time
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.storage.claim import OWNER
+from pyspec.runtime.storage.disk import FileDisk
+from pyspec.runtime.storage.store import VOLUMES, Store, Write
+
+BREATH = 0.0005
+"""Seconds between two pieces of an image, in which others can work."""
+
+
+class Volumes:
+    """The records of one node in one folder. One thread writes; another may save an image meanwhile."""
+
+    def __init__(self, folder: Path, codec: Codec) -> None:
+        self._folder = folder
+        self._codec = codec
+        self._first = self._last = 0
+        self._ended = False
+        self._disk = FileDisk(folder)
+        self._store = Store(self._disk, codec)
+
+    def load(self) -> tuple[Any, ...]:
+        """Every durable record, in order: those of the last whole image, and what was written since."""
+        self._first = max(self._numbers("image"), default=0)
+        numbers = [number for number in self._numbers("volume") if number >= self._first]
+        if self._first:
+            records = Store(FileDisk(self._path("image", self._first)), self._codec).load()
+        else:
+            records = self._store.load()
+        for number in numbers:
+            self._open(number)
+            records += self._store.load()
+        if self._first or numbers:
+            self._mark()
+        self._tidy()
+        return records
+
+    def write(self, write: Write) -> None:
+        """Carry out one flush; what it wrote is durable on return. A fresh start makes all before it superfluous."""
+        if write.fresh is None or not self._last:
+            self._store.write(write)
+            return
+        number = self.begin()
+        self._store.write(Write((*write.fresh, *write.records)))
+        self._path("image", number).mkdir()
+        self._sync()
+        self._first = number
+        self._tidy()
+
+    def begin(self) -> int:
+        """Write to a new volume from now on; its number, under which an image of all before may be saved."""
+        number = max(self._last, self._first) + 1
+        self._mark()
+        shutil.rmtree(self._path("volume", number), ignore_errors=True)
+        self._open(number)
+        self._store.load()
+        self._sync()
+        return number
+
+    def save(self, number: int, pieces: Iterable[tuple[Any, ...]]) -> tuple[Any, ...]:
+        """Write the records of an image, piece by piece, and put it in place; the records, or none if it was left."""
+        part = self._path("part", number)
+        written: list[Any] = []
+        shutil.rmtree(part, ignore_errors=True)
+        disk = FileDisk(part)
+        store = Store(disk, self._codec)
+        store.load()
+        for records in pieces:
+            if self._ended or number <= self._first:  # a fresh start was written meanwhile
+                break
+            if records:
+                store.write(Write(records))
+                written.extend(records)
+            time.sleep(BREATH)
+        else:
+            disk.close()
+            part.rename(self._path("image", number))
+            self._sync()
+            self._first = number
+            self._tidy()
+            return tuple(written)
+        disk.close()
+        return ()
+
+    def end(self) -> None:
+        """Leave an image that is being saved: the next start does without it."""
+        self._ended = True
+
+    def _open(self, number: int) -> None:
+        self._disk.close()
+        self._disk = FileDisk(self._path("volume", number))
+        self._store = Store(self._disk, self._codec)
+        self._last = number
+
+    def _mark(self) -> None:
+        """Let no program read this folder that knows nothing of volumes."""
+        if not (self._folder / VOLUMES).exists():
+            (self._folder / VOLUMES).touch()
+            self._sync()
+
+    def _path(self, kind: str, number: int) -> Path:
+        return self._folder / f"{kind}-{number:08d}"
+
+    def _numbers(self, kind: str) -> list[int]:
+        return sorted(int(path.name[len(kind) + 1 :]) for path in self._folder.glob(f"{kind}-*/"))
+
+    def _sync(self) -> None:
+        """Wait until the names in the folder are durable."""
+        folder = os.open(self._folder, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+
+    def _tidy(self) -> None:
+        """Remove what a whole image has taken the place of, and images that never became whole."""
+        if not self._first:
+            return
+        for kind in ("volume", "image", "part"):
+            for number in self._numbers(kind):
+                if number < self._first + (kind == "part"):
+                    shutil.rmtree(self._path(kind, number), ignore_errors=True)
+        for path in self._folder.iterdir():
+            if path.is_file() and path.name not in (VOLUMES, OWNER):
+                path.unlink(missing_ok=True)

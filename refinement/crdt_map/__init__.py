@@ -1,0 +1,136 @@
+"""How impl/crdt_map.py reads as specs/crdt_map.pspec.
+
+A field of a key is a key of the specification. What an actor does to a field is done by a replica of its own, from
+which the node takes it at once: others may know some updates of a node and not the rest. A packet holds a message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from impl.crdt_map import PROTOCOL, Held, Maps, Row
+from impl.shared.joined import State
+from pyspec.model.data.values import Atom, Map, Rec
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Request
+from refinement.crdt_map.hashes import HashesMapping
+
+
+class MapMapping(HashesMapping):
+    """The mapping."""
+
+    protocol, kind = PROTOCOL, Maps()
+    spec, role = "crdt_map.pspec", "Replica"
+    sizes = {"Replica": 48, "Key": 4, "MAX": 99, "Packet": 1, "capacity set": 1 << 14}
+    small_sizes = {"Replica": 2, "Key": 1, "MAX": 1, "Packet": 1}
+    unwatched = frozenset({"strong_convergence"})
+    free = frozenset(f"{role}.{name}" for role in ("Replica", "Packet") for name in ("store", "incremented", "reset"))
+    changes = ((b"HINCRBY", b"h0", b"f0", b"2"), (b"HSET", b"h0", b"f0", b"5"), (b"HDEL", b"h0", b"f0"))
+    stable = frozenset({"Replica.store"})
+
+    def giver(self, walk: Walk, key: bytes, row: Row) -> Atom:
+        """The replica that does what an actor does to a field."""
+        if ("giver", key, row.field, row.actor) not in walk.facts:
+            raise Refused(f"{row.actor} has never changed {row.field!r} of {key!r}", [])
+        return self.abstract.atom("Replica", f"Replica{walk.facts['giver', key, row.field, row.actor]}")
+
+    def parts(self, walk: Walk, rows: Iterable[tuple[bytes, Row]]) -> tuple[Rec, Any, Any]:
+        """Rows as a store, with all updates that were ever seen, and those that were undone."""
+        context, seen, undone = dict[Any, Any](dict.fromkeys(walk.get("Replica.store"), 0)), set(), set()
+        for key, row in rows:
+            giver, field = self.giver(walk, key, row), self.field(key, row.field)
+            context[giver] = row.updates
+            self.compare(walk, key, row)
+            for number in range(1, row.updates + 1):
+                entry = Rec("Entry", ("item", "dot"), (field, Rec("Dot", ("site", "count"), (giver, number))))
+                seen.add(entry)
+                undone |= {entry} if number <= row.undone else set()
+        store = (frozenset(seen - undone), Map(context))
+        return Rec("Store", ("entries", "context"), store), frozenset(seen), frozenset(undone)
+
+    def field(self, key: bytes, field: bytes) -> Atom:
+        """A field of a key."""
+        return self.abstract.atom("Key", f"Key{self.keys.index(key) * len(self.fields) + self.fields.index(field) + 1}")
+
+    def compare(self, walk: Walk, key: bytes, row: Row) -> None:
+        """What a row says of an actor is what that has done."""
+        done = [(0, None), *(walk.facts[key, row.field, row.actor, n] for n in range(1, row.updates + 1))]
+        at = max([n for n in range(row.undone + 1, row.updates + 1) if done[n][1]], default=0)
+        wanted = (done[-1][0], done[row.undone][0], at, done[at][1] or (0, b""))
+        if (row.added, row.less, row.at, (row.stamp, row.text)) != wanted:
+            raise Refused(f"{row} is not what {row.actor} has done", [f"that is {wanted}"])
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """All that a node knows."""
+        return {("Replica.store", self.atom(node)): self.parts(walk, self.rows(state))[0]}
+
+    def rows(self, state: State) -> list[tuple[bytes, Row]]:
+        """The rows of all keys."""
+        return [(key, row) for key, held in state.items() for rows in held.values() for row in rows]
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """Clients' changes, field by field; what others know."""
+        me = self.atom(step.node)
+        for key, data in self.persisted(step) if isinstance(step.event, Request) else ():
+            rows = [Row(*row) for row in data]
+            for row in rows:
+                self.undone(walk, me, key, row)
+            for row in [row for row in rows if row.actor == step.after.actor]:
+                self.updated(walk, me, key, row)
+        packet = self.abstract.atom("Packet", "Packet1")
+        for key, data in self.arrived(step):
+            self.know(walk, "Packet", packet, [(key, Row(*row)) for row in data])
+            walk.take("receive", me, packet)
+
+    def undone(self, walk: Walk, me: Atom, key: bytes, row: Row) -> None:
+        """What has been seen of a field is undone, all of it."""
+        field, there = self.field(key, row.field), walk.get("Replica.store", me).entries
+        dots = [entry.dot for entry in there if entry.item == field]
+        if row.undone and any(dot.site == self.giver(walk, key, row) and dot.count <= row.undone for dot in dots):
+            walk.take("remove", me, field)
+
+    def updated(self, walk: Walk, me: Atom, key: bytes, row: Row) -> None:
+        """A node has changed a field."""
+        if ("giver", key, row.field, row.actor) not in walk.facts:
+            number = walk.facts.get("givers", len(self.nodes)) + 1
+            walk.facts = walk.facts.set("givers", number).set(("giver", key, row.field, row.actor), number)
+        giver, field = self.giver(walk, key, row), self.field(key, row.field)
+        if row.updates > walk.get("Replica.store", me).context[giver]:
+            text = (row.stamp, row.text) if row.at == row.updates else None
+            walk.facts = walk.facts.set((key, row.field, row.actor, row.updates), (row.added, text))
+            walk.take("increment", giver, frozenset({field}))
+            walk.take("merge_from", me, giver)
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Also what fields show."""
+        yield from super().demands(walk, step)
+        yield from (f"{step.node} {wrong}" for _, held in step.after.items() for wrong in self.misread(held))
+
+    def stamps(self, more: Any) -> list[int]:
+        """Of the values that are set."""
+        return [row.stamp for row in map(Row._make, more) if row.at]
+
+    def misread(self, held: Held) -> Iterator[str]:
+        """A field shows the value that was set last, with the increments that are not undone."""
+        for field, shown in (self.kind.shown(held) or {}).items():
+            rows = sorted(held[field], key=lambda row: (bool(row.at), row.stamp, row.actor))
+            text, added = rows[-1].text if rows[-1].at else b"0", sum(row.added - row.less for row in rows)
+            if shown != (b"%d" % (int(text) + added) if text.lstrip(b"-").isdigit() else text):
+                yield f"shows {shown!r} for {rows}"
+
+    def know(self, walk: Walk, role: str, who: Atom, rows: Iterable[tuple[bytes, Row]]) -> None:
+        """Somebody knows these rows, and nothing else."""
+        parts = zip(("store", "incremented", "reset"), self.parts(walk, rows), strict=True)
+        cells = {f"{role}__{name}": walk.cell(f"{role}.{name}", who, value) for name, value in parts}
+        walk.choose("what a message says, or a disk held", **cells)
+
+    def restarted(self, walk: Walk, step: Step) -> None:
+        """What the disk held is what is known. A life of which nothing was durable is lived again."""
+        for name in [name for name in walk.facts if name[0] == "giver" and name[3] == step.after.actor]:
+            walk.facts = walk.facts.delete(name)
+        self.know(walk, "Replica", self.atom(step.node), self.rows(step.after))
+
+
+MAPPING = MapMapping()

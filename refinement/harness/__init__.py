@@ -1,1 +1,0 @@
-"""The ways to hold code against a specification; nothing here knows a protocol."""

@@ -1,1 +1,0 @@
-"""What mappings of one kind of service have in common."""

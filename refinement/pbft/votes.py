@@ -1,0 +1,122 @@
+"""How the votes and decisions of `impl.pbft.signed` read in a specification.
+
+It has a role Replica with `executed` and `execute`, a `primary` for each view, a message Ask of clients, and a message
+for each kind of vote. It forgets nothing. A replica forgets what a stable checkpoint covers, and may get the state in
+place of operations: then it has executed what the others have. Checkpoints are in the implementation only, as are
+numbers that hold a client's operation a second time, without effect.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, ClassVar
+
+from impl.pbft.signed.messages import Checkpoint, Committed, Evidence, Operation, Vote
+from pyspec.model.data.values import Atom, Map, Rec, Value
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.abstract import SPECS, Abstract, Beyond
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Persist, Reply
+from refinement.pbft.signed import SignedMapping
+from refinement.shared import redis_model
+
+EXECUTED = "Replica.executed"
+VOTE = ("view", "number", "request", "from")
+"""The fields of a vote."""
+
+
+class VotesMapping(SignedMapping):
+    """A mapping gives `recorded`, and adds what its core has to `view` and `statements`."""
+
+    role = "Replica"
+    symmetric = False  # the primary of a view is found by its place
+    speaks_for: ClassVar[Mapping[type, tuple[str, ...]]]
+    """The stable variables behind each kind of the core's messages."""
+
+    def load(self) -> Abstract:
+        """The specification, large enough for a campaign."""
+        return self.sized(self.sizes, self.unwatched, self.hears)
+
+    def small(self) -> Abstract:
+        """The specification in a model small enough to list its states."""
+        return self.sized(self.small_sizes, frozenset(), True)
+
+    def sized(self, sizes: Mapping[str, Any], unwatched: frozenset[str], hears: bool) -> Abstract:
+        """The specification in which the nodes are primaries in their order."""
+        order = [Atom("Replica", place, f"Replica{place + 1}") for place in range(sizes["Replica"])]
+        turns: dict[Any, Any] = {view: order[view % len(order)] for view in range(sizes["VIEWS"])}
+        return Abstract(SPECS / self.spec, self.model, sizes, unwatched, {"primary": Map(turns)}, hears)
+
+    def log(self, walk: Walk, node: str, variable: str, low: int, entries: dict[int, tuple[int, Operation]]) -> Map:
+        """What a replica has for each number; what it has forgotten is what it was."""
+        known = walk.get(variable, self.atom(node))
+        if max(entries, default=0) > len(known):
+            raise Beyond("the numbers of the specification end")
+        return Map({n: known[n] if n <= low else self.entry(walk, entries.get(n)) for n in known})
+
+    def entry(self, walk: Walk, entry: tuple[int, Operation] | None) -> Value:
+        """An operation in a view."""
+        return entry and Rec("Entry", ("view", "request"), (entry[0], self.request(walk, entry[1])))
+
+    def ordered(self, walk: Walk, number: int) -> Value:
+        """The request that was committed under a number; if nobody did, one that no client has."""
+        return walk.facts.get(("order", number), "nobody's")
+
+    def view(self, walk: Walk, node: str, state: Any) -> View:
+        """What was executed."""
+        numbers = range(1, state.replica.applied + 1)
+        return {(EXECUTED, self.atom(node)): tuple([self.ordered(walk, number) for number in numbers])}
+
+    def kept(self, node: str, state: Any) -> View:
+        """Against whom it has evidence."""
+        return {("faulty",): tuple(sorted(state.evidence))}
+
+    def says(self, walk: Walk, node: str, to: str, message: Any) -> tuple[Rec, ...]:
+        """All that is signed in a message."""
+        return tuple(self.statements(walk, message))
+
+    def statements(self, walk: Walk, m: Any) -> Iterator[Rec]:
+        """The votes in a message, or in several."""
+        if isinstance(m, Vote) and not isinstance(m, Checkpoint) and m.by in self.nodes:
+            yield Rec(type(m).__name__, VOTE, (m.view, m.number, self.named(walk, m.digest), self.atom(m.by)))
+        elif isinstance(m, Committed | Evidence):
+            yield from self.statements(walk, m.votes if isinstance(m, Committed) else (m.one, m.other))
+        elif isinstance(m, tuple):
+            for one in m:
+                yield from self.statements(walk, one)
+
+    def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
+        """A checkpoint and an answer speak for what was executed, a refusal for nothing."""
+        answer = isinstance(message, Reply) and not all(map(redis_model.unserved, message.results))
+        executed = answer or isinstance(message, Checkpoint)
+        return frozenset((EXECUTED,) if executed else self.speaks_for.get(type(message), ()))
+
+    def asked(self, walk: Walk, operation: Operation) -> Value:
+        """The request of an operation. If its client has signed it, that has asked, where ever."""
+        request = self.request(walk, operation)
+        if self.signing.genuine(operation) and not walk.was_sent(Rec("Ask", ("request",), (request,))):
+            walk.take("ask", request)
+        return request
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """Everything that a replica does is written down, in the order in which it does it."""
+        if step.after.handovers:
+            raise Beyond("the specification has one configuration")
+        if step.node not in step.after.members:
+            return
+        me, s = self.atom(step.node), step.after
+        for record in [one for effect in step.effects if isinstance(effect, Persist) for one in effect.records]:
+            if isinstance(record, Committed):
+                vote = record.votes[0]
+                walk.remember(("order", vote.number), self.request(walk, record.operation))
+                views = walk.facts.get(("views", vote.number), frozenset())
+                walk.facts = walk.facts.set(("views", vote.number), views | {vote.view})
+            else:
+                self.recorded(walk, me, s, record)
+        for number in range(len(walk.get(EXECUTED, me)) + 1, s.replica.applied + 1):
+            # a certificate may have been lost in a crash, with the last of its votes; a later view has another one
+            *earlier, last = sorted(walk.facts.get(("views", number), {0}))
+            ordered = self.ordered(walk, number)
+            walk.take("execute", me, next((v for v in earlier if walk.can("execute", me, v, ordered)), last), ordered)
+
+    def recorded(self, walk: Walk, me: Atom, s: Any, record: Any) -> None:
+        """Take the action that a record of the core tells of."""
+        raise NotImplementedError

@@ -1,0 +1,57 @@
+"""What runs do not come to, or a specification has no step for. A core is a function, so that is tried aside."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import NoReturn
+
+from pyspec.refine.checker.refiner import Rejection
+from pyspec.refine.mapping import Step
+from pyspec.runtime.core.effects import Command, Failure, Persist, Receive, Reply, Request, Result, Send
+from pyspec.runtime.core.protocol import Protocol
+
+NO_AMOUNTS = (b"x", b"%d" % (1 << 63), b"%d" % -(1 << 64))
+"""No counter takes these."""
+HUGE = b"%d" % (3 << 60)
+"""A counter takes this once."""
+
+
+def tried(protocol: Protocol, step: Step, commands: Iterable[Command]) -> Iterator[tuple[Command, Step, Reply]]:
+    """After a client's, each command with the step that it would be, and its answer."""
+    if isinstance(step.event, Request):
+        for command in commands:
+            event = replace(step.event, commands=(command,), reads=command[0] in protocol.reads)
+            made = Step(step.node, event, step.after, *protocol.step(step.after, event))
+            _acceptable(protocol, made)
+            yield command, made, next(effect for effect in made.effects if isinstance(effect, Reply))
+
+
+def _acceptable(protocol: Protocol, made: Step) -> None:
+    """What it sends is no message that a node refuses, as a core does by ValueError."""
+    for sent in [effect for effect in made.effects if isinstance(effect, Send)][:1]:
+        event = Receive(sent.to, sent.message, made.before.clock)
+        try:
+            protocol.step(made.before, event)
+        except ValueError:
+            refused = Step(made.node, event, made.before, made.before, ())
+            refuse(refused, f"after {made.event} {made.node} would send {sent.message}, which other nodes refuse")
+
+
+def refuse(made: Step, title: str) -> NoReturn:
+    """What is wrong with a step that was tried: a report shows the code of that one."""
+    raise Rejection("demand", title, step=made)
+
+
+def answers(protocol: Protocol, step: Step, results: Mapping[Command, Result]) -> None:
+    """Commands, one after the other, get these results."""
+    for command, wanted in results.items():
+        for _, made, reply in tried(protocol, step, [command]):
+            if reply.results != (wanted,):
+                refuse(made, f"of {[*results]} {step.node} would answer {command} with {reply.results}, not {wanted}")
+            step = made
+
+
+def not_refused(protocol: Protocol, step: Step, commands: Iterable[Command]) -> Iterator[str]:
+    """Those that do not get an error, or change something."""
+    for command, made, reply in tried(protocol, step, commands):
+        if not isinstance(reply.results[0], Failure) or any(isinstance(one, Persist) for one in made.effects):
+            yield f"after this step {step.node} would carry out {command}, and answer {reply.results[0]}"

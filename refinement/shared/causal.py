@@ -1,0 +1,144 @@
+"""The part of a mapping that all types on causal broadcast share: it reads as specs/lib/causal_broadcast.pspec."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, ClassVar
+
+from impl.shared.causal.broadcast import Have, Packet, Packets, State, Vector
+from pyspec.model.data.values import Map, Rec, Value, show
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Command, Persist, Reply, Request, Result, Send
+from pyspec.runtime.simulator.world import Bounds
+
+
+class CausalMapping(ProtocolMapping):
+    """A mapping gives `payload`, `make`, `answered`, and its data in `view`. The specification delivers by `apply`."""
+
+    role = "Site"
+    symmetric = False
+    free = frozenset({"sent", "delivered", "got"})
+    elsewhere = {"crash": "a node that starts again knows all that it has said"}
+    options = {"compact_records": 4, "gossip_ticks": 2, "gossip_bytes": 200}
+    keys: ClassVar[tuple[bytes, ...]]
+    """The keys that clients use."""
+    changes: ClassVar[tuple[Command, ...]]
+    """Changes of one key, for small worlds."""
+
+    def payload(self, packet: Packet) -> Value:
+        """The operation of a packet in the specification."""
+        raise NotImplementedError
+
+    def make(self, walk: Walk, node: str, packet: Packet) -> None:
+        """Take the action that broadcasts a packet."""
+        raise NotImplementedError
+
+    def answered(self, step: Step, commands: tuple[Command, ...], results: tuple[Result, ...]) -> bool:
+        """Whether results, and what clients see afterwards, are those of a single server with this node's data."""
+        raise NotImplementedError
+
+    def vector(self, counts: Vector) -> Map:
+        """A vector of the specification."""
+        return Map(zip(map(self.atom, self.nodes), counts, strict=True))
+
+    def sent(self, walk: Walk, packet: Packet) -> Rec:
+        """The packet of the specification, which must have been broadcast."""
+        sender, needs = packet[:2]
+        values = (self.atom(self.nodes[sender]), needs[sender] + 1, self.vector(needs), self.payload(packet))
+        found = Rec("Packet", ("sender", "number", "needs", "payload"), values)
+        if found not in walk.get("sent"):
+            raise Refused(f"the specification has not broadcast {show(found)}", [])
+        return found
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """What a node has delivered."""
+        return {("delivered", self.atom(node)): self.vector(state.delivered)}
+
+    def kept(self, node: str, state: State) -> View:
+        """That, the data and the Lamport time survive a crash."""
+        data = tuple(sorted(state.data.items()))
+        return {("what was delivered",): state.delivered, ("the data",): data, ("the time",): state.time}
+
+    def durable(self, node: str, to: str, message: Any) -> frozenset[str]:
+        """Packets, gossip and answers all speak for the disk."""
+        return frozenset({"what was delivered"})
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """Each packet that is written down was made here, or is applied here."""
+        for packet in (p for e in step.effects if isinstance(e, Persist) for p in e.records[0].packets):
+            if isinstance(step.event, Request):
+                self.make(walk, step.node, packet)
+                self.sent(walk, packet)
+            else:
+                walk.take("apply", self.atom(step.node), self.sent(walk, packet))
+
+    def restarted(self, walk: Walk, step: Step) -> None:
+        """Nobody has heard of what was not durable."""
+        me, have = self.atom(step.node), self.vector(step.after.delivered)
+        walk.choose(
+            "what was not durable was neither sent nor delivered",
+            sent=frozenset(p for p in walk.get("sent") if p.sender != me or p.number <= have[me]),
+            delivered=walk.cell("delivered", me, have),
+            got=walk.cell("got", me, frozenset(one for one in walk.get("got", me) if one[1] <= have[one[0]])),
+        )
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Clients and peers are told the truth, and a packet is kept as long as somebody lacks it."""
+        for effect in step.effects:
+            if isinstance(effect, Send) and isinstance(effect.message, Packets):
+                for packet in effect.message.packets:
+                    self.sent(walk, packet)
+            elif isinstance(effect, Send) and effect.message != Have(step.after.delivered):
+                yield f"{step.node} says {effect.message}, but has {step.after.delivered}"
+        if isinstance(step.event, Request):
+            told = [effect.results for effect in step.effects if isinstance(effect, Reply)]
+            if len(told) != 1 or not self.answered(step, step.event.commands, told[0]):
+                yield f"{step.node} has {dict(step.before.data)} and answers {step.event.commands} with {told}"
+        for sender, count in enumerate(step.after.delivered):
+            least = min(walk.get("delivered", self.atom(node), self.atom(self.nodes[sender])) for node in self.nodes)
+            if least < count and (sender, least) not in step.after.kept:
+                yield f"{step.node} has forgotten packet {least + 1} of {self.nodes[sender]}, which not all have"
+            heard = (
+                isinstance(getattr(step.event, "message", None), Have) and len(step.after.known) == len(self.nodes) - 1
+            )
+            if (
+                heard
+                and (sender, min(count, *(have[sender] for have in step.after.known.values())) - 1) in step.after.kept
+            ):
+                yield f"{step.node} keeps a packet of {self.nodes[sender]} that all have said to have"
+
+    def beyond(self, state: State) -> bool:
+        """Clocks and counts are bounded in the specification."""
+        return sum(state.delivered) >= self.size("MAX")
+
+    def replicated(self, state: State) -> Any:
+        """What is delivered."""
+        return state.delivered
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """In the end all replicas that are up have delivered the same, and hold the same."""
+        if len({(state.delivered, state.data) for state in states.values()}) > 1:
+            yield "the replicas still differ long after the last fault"
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Changes anywhere, gossip, crashes."""
+        calls, orders = tuple((command, 8) for command in self.changes), (("gossip", 20), ("compact", 6))
+        return (Bounds(self.nodes, orders, calls, 5, 30, 30, 20, False, options=tuple(self.options.items())),)
+
+    def worlds(self) -> dict[str, Bounds]:
+        """Each change once, anywhere; and the first with gossip and a crash."""
+        calls = tuple((command, 1) for command in self.changes)
+        return {
+            "changes": Bounds(self.nodes, (), calls),
+            "gossip": Bounds(self.nodes, (("gossip", 2),), calls[:1], crashes=1),
+        }
+
+    def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
+        """Every key, at every node."""
+        return [(node, (b"MGET", *self.keys)) for node in nodes]
+
+    def live_problems(self, history: list[Any]) -> list[str]:
+        """The last answers agree."""
+        last = {call.node: str(call.result) for call in history if call.client >= 10_000}
+        return [f"the replicas differ: {last}"] if len(set(last.values())) > 1 else []

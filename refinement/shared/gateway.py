@@ -1,0 +1,180 @@
+"""What clients of `impl.shared.gateway` are told, by dumb models of the keys and the sessions."""
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from impl.shared.sessions import Batch, Entry, Kind, decode_batch
+from pyspec.refine.mapping import Step
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Reply, Request, Send
+from refinement.shared import redis_model
+
+KeysOf = Callable[[Any], Any]
+"""Finds the key-value store in the value of a machine."""
+
+
+def replies(step: Step) -> list[Reply]:
+    """What a step answers to clients."""
+    return [effect for effect in step.effects if isinstance(effect, Reply)]
+
+
+def sent(step: Step, kind: type) -> list[Send]:
+    """Its messages of one kind."""
+    return [effect for effect in step.effects if isinstance(effect, Send) and isinstance(effect.message, kind)]
+
+
+def demands(walk: Walk, step: Step, entries: list[Entry], decided: int, keys: KeysOf) -> Iterator[str]:
+    """What is wrong with a step that has executed `entries`, as far as they were kept, when so many are `decided`."""
+    if len(entries) < step.after.replica.applied - step.before.replica.applied:
+        yield from told(step, {})
+    elif entries:
+        yield from applied(step, entries, keys)
+    yield from opened(step)
+    yield from numbered(step)
+    yield from fresh(walk, step, decided, keys)
+    yield from denied_too_early(step)
+
+
+def applied(step: Step, entries: list[Entry], keys: KeysOf) -> Iterator[str]:
+    """What entries do to keys and sessions, and what their clients are told."""
+    before, after = step.before.replica, step.after.replica
+    now, model, sessions = before.time, redis_model.model_of(keys(before.value), before.time), Sessions(step.before)
+    results: dict[tuple[int, int], tuple[Any, ...]] = {}
+    for place, entry in enumerate(entries, before.applied + 1):
+        now = max(now, entry.time)
+        if entry.kind == Kind.OPEN:
+            sessions.open(place, now)
+        elif entry.kind == Kind.BATCH:
+            batch = decode_batch(entry.data)
+            if batch.session and batch.acked >= batch.seq:
+                yield f"batch {batch.seq} of session {batch.session} says that the answer to {batch.acked} has come"
+            if batch.session == 0 or sessions.takes(batch, now):
+                answers = tuple(redis_model.execute(model, command, now) for command in batch.commands)
+                results[batch.session, batch.seq] = answers
+    wrong = redis_model.difference(model, keys(after.value), now)
+    if wrong is not None:
+        yield f"after entries {before.applied + 1} to {after.applied}: {wrong}"
+    yield from sessions.wrong(step.after)
+    if model.sure:
+        yield from told(step, results)
+
+
+class Sessions:
+    """A dumb model of the sessions: the last batch of each, its use, and the answers that its owner may still want."""
+
+    def __init__(self, state: Any) -> None:
+        held = state.replica.sessions
+        self.most = state.options.most_sessions
+        self.last = {number: session.last for number, session in held.items()}
+        self.used = {number: session.used for number, session in held.items()}
+        self.answers = {number: set(session.answers) for number, session in held.items()}
+
+    def open(self, number: int, time: int) -> None:
+        """A new session; if there are too many, the one that was not used for longest goes."""
+        if len(self.last) >= self.most:
+            oldest = min(self.used, key=lambda number: (self.used[number], number))
+            del self.last[oldest], self.used[oldest], self.answers[oldest]
+        self.last[number], self.used[number], self.answers[number] = 0, time, set()
+
+    def takes(self, batch: Batch, time: int) -> bool:
+        """Whether a batch is the next of its session."""
+        number = batch.session
+        if self.last.get(number) != batch.seq - 1:
+            return False
+        self.last[number], self.used[number] = batch.seq, time
+        self.answers[number] = {seq for seq in self.answers[number] | {batch.seq} if seq > batch.acked}
+        return True
+
+    def wrong(self, state: Any) -> Iterator[str]:
+        """Where the sessions of a node are others."""
+        held = state.replica.sessions
+        if set(held) != set(self.last):
+            yield f"there are the sessions {sorted(held)}, there should be {sorted(self.last)}"
+        for number in set(held) & set(self.last):
+            session = held[number]
+            if session.used != self.used[number]:
+                yield f"session {number} was used at {session.used}, should be at {self.used[number]}"
+            if session.last != self.last[number]:
+                yield f"session {number} is at {session.last}, should be at {self.last[number]}"
+            if not self.answers[number] <= set(session.answers):
+                yield f"session {number} has the answers {sorted(session.answers)}, not {sorted(self.answers[number])}"
+
+
+def opened(step: Step) -> Iterator[str]:
+    """A session that a node takes for its own was opened by it, in this life, and has seen no batch yet."""
+    number = step.after.clients.session
+    session = step.after.replica.sessions.get(number) if number != step.before.clients.session else None
+    if session is None:
+        return
+    if (session.owner, session.nonce) != (step.node, step.before.clients.nonce):
+        yield f"{step.node} takes session {number}, which {session.owner} opened as its {session.nonce}"
+    if session.last:
+        yield f"{step.node} takes session {number} for a new one, which has seen {session.last} batches"
+
+
+def numbered(step: Step) -> Iterator[str]:
+    """Batches under way are numbered on from the last that their session has executed; a lost session never returns."""
+    before, mine = step.before.clients, step.after.clients
+    if before.session is not None and mine.session is None and mine.nonce == before.nonce:
+        yield f"{step.node} has lost session {before.session}, and asks for the next as its {mine.nonce} again"
+    sessions = step.after.replica.sessions
+    if mine.session is not None and mine.session not in sessions:
+        return  # forgotten, which its owner has not heard
+    last = sessions[mine.session].last if mine.session is not None else 0
+    if sorted(mine.writes) != list(range(last + 1, mine.seq + 1)):
+        under, told = sorted(mine.writes), f"has executed {last} batches"
+        yield f"session {mine.session} of {step.node} {told}, under way are {under} of {mine.seq}"
+
+
+def caught_up(step: Step, seq: int) -> tuple[Any, ...] | None:
+    """The answer to a batch that a snapshot brings."""
+    session = step.after.replica.sessions.get(step.before.clients.session)
+    return session.answers.get(seq) if session is not None and session.last >= seq else None
+
+
+def told(step: Step, results: dict[tuple[int, int], tuple[Any, ...]]) -> Iterator[str]:
+    """The answers to the writes of the node's own clients."""
+    mine = step.before.clients
+    for effect in replies(step):
+        for seq, call in mine.writes.items():
+            wanted = results.get((mine.session, seq), caught_up(step, seq))
+            if call.ticket == effect.ticket and wanted is not None and not redis_model.fits(effect.results, wanted):
+                yield f"{step.node} answers {effect.results} to {call.commands}, not {redis_model.shown(wanted)}"
+
+
+def fresh(walk: Walk, step: Step, decided: int, keys: KeysOf) -> Iterator[str]:
+    """A read sees everything that was decided when it was asked for, and waits no longer than for that."""
+    replica = step.after.replica
+    if isinstance(step.event, Request):
+        walk.facts = walk.facts.set(("read", step.node, step.event.ticket), decided)
+    if (number := step.after.clients.read) != step.before.clients.read:
+        if ("read number", step.node, number) in walk.facts:
+            yield f"{step.node} has given a read the number {number} before: it would take a late answer to that one"
+        walk.remember(("read number", step.node, number), True)
+    late = [
+        n for n, call in step.after.clients.reads.items() if call.index is not None and call.index <= replica.applied
+    ]
+    if late:
+        yield f"{step.node} leaves the reads {late} waiting, though it has executed {replica.applied} entries"
+    asked = {call.ticket: call for call in step.before.clients.reads.values()}
+    for effect in replies(step):
+        call = asked.get(effect.ticket)
+        if call is None or any(map(redis_model.unserved, effect.results)):
+            continue
+        least = walk.facts.get(("read", step.node, call.ticket), 0)
+        if replica.applied < least:
+            yield f"{step.node} answers a read after {replica.applied} entries; {least} were decided when it came"
+        model = redis_model.model_of(keys(replica.value), replica.time)
+        wanted = tuple(redis_model.execute(model, command, replica.time) for command in call.commands)
+        if not redis_model.fits(effect.results, wanted):
+            yield f"{step.node} answers {effect.results} to {call.commands}, not {redis_model.shown(wanted)}"
+
+
+def denied_too_early(step: Step) -> Iterator[str]:
+    """No client is told "not done" of what may still be executed: a batch that has a number in a session."""
+    mine = step.before.clients
+    for effect in replies(step) if mine.session is not None else ():
+        denied = any(redis_model.unserved(one) and not one.text.startswith("UNKNOWN ") for one in effect.results)
+        for call in mine.writes.values():
+            if denied and call.ticket == effect.ticket and not call.reads:
+                yield f"{step.node} says {effect.results} to {call.commands}, which may be executed, now or later"

@@ -1,0 +1,106 @@
+"""What clients of an ordered service have seen: a linearizable store."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from random import Random
+from typing import Any
+
+from pyspec.conform.linear import MODELS, check_history
+from pyspec.conform.linear.history import make_history
+from pyspec.runtime.core.effects import Command, Failure
+from refinement.shared import redis_model
+
+
+def command(random: Random) -> Command:
+    """Counters and texts that do not expire: `operations` can be judged."""
+    key, value = b"k%d" % random.randrange(3), b"%d" % random.randrange(1000)
+    commands: tuple[Command, ...] = (
+        (b"INCR", b"counter%d" % random.randrange(2)),
+        (b"GET", b"counter%d" % random.randrange(2)),
+        (b"SET", key, value),
+        (b"GET", key),
+    )
+    return random.choice(commands)
+
+
+def counted(history: list[Any]) -> Iterator[str]:
+    """The counter is linearizable."""
+    rows = []
+    for number, call in enumerate(history):
+        if call.command[1:2] == (b"counter",):
+            row = {
+                "process": f"{call.client}.{number}",
+                "f": call.command[0].decode().lower(),
+                "key": "counter",
+            }
+            result = call.result.decode() if isinstance(call.result, bytes) else call.result
+            if isinstance(result, Failure) and not result.text.startswith("UNKNOWN "):
+                continue  # all other errors say that nothing was done
+            sure = call.returned is not None and not isinstance(result, Failure)
+            end = (
+                {"type": "ok", "end": call.returned, "result": result}
+                if sure
+                else {"type": "info", "end": call.invoked}
+            )
+            rows.append({**row, "start": call.invoked, **end})
+    if not any(row["type"] == "ok" for row in rows):
+        return  # nobody was told anything
+    verdict = check_history(make_history(list(enumerate(rows, 1))), MODELS["kv"](), 1.0)
+    if verdict.failure is not None:
+        yield f"the counter is not linearizable: {verdict.failure}"
+
+
+def operations(history: list[Any]) -> list[dict[str, Any]]:
+    """What clients of real processes called, as lines of a history."""
+    rows = []
+    for call in history:
+        name, key, *rest = (word.decode() for word in call.command)
+        row = {"process": call.client, "f": name.lower(), "key": key, "start": call.invoked}
+        row |= {"value": rest[0]} if rest else {}
+        if call.returned is None:
+            rows.append({**row, "type": "info", "end": call.invoked})
+        else:
+            result = None if call.result == "-1" else call.result
+            rows.append({**row, "type": "ok", "end": call.returned, "result": result})
+    return rows
+
+
+class StoreClients:
+    """The clients of a live cluster that is a key-value store: a part of its mapping."""
+
+    def live_command(self, random: Random) -> Command:
+        """Counters and texts that do not expire."""
+        return command(random)
+
+    def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
+        """Every key, at every node: what was acknowledged must be there."""
+        keys = sorted({call.command[1] for call in history})
+        return [(node, (b"GET", key)) for node in nodes for key in keys]
+
+    def live_operations(self, history: list[Any]) -> list[dict[str, Any]]:
+        """All of them."""
+        return operations(history)
+
+
+def served_in_the_end(history: list[Any], nodes: Container[str], seconds: float) -> Iterator[str]:
+    """Calls at these nodes that got no answer, though the run had long been calm."""
+    for call in history:
+        late = 0.84 * seconds < call.invoked / 1_000_000 < 0.88 * seconds and call.node in nodes
+        if late and (call.returned is None or redis_model.unserved(call.result)):
+            yield f"{call.command} at {call.node} is not served long after the last fault: {call.result}"
+
+
+def never_back(history: list[Any], name: bytes) -> Iterator[str]:
+    """Where a number that a command answers is smaller than one that was answered before the call began."""
+    by_key: dict[bytes, list[Any]] = {}
+    for seen in history:
+        if seen.command[0] == name and seen.returned is not None and str(seen.result).isdigit():
+            by_key.setdefault(seen.command[1], []).append(seen)
+    for key, calls in by_key.items():
+        for call in calls:
+            higher = [
+                other for other in calls if other.returned < call.invoked and int(other.result) > int(call.result)
+            ]
+            if higher:
+                yield f"{name.decode()} {key.decode()} goes back from {higher[0].result} to {call.result}"

@@ -1,0 +1,76 @@
+"""Clients of a database: transactions that append to lists and read them, and what they have seen."""
+
+from collections.abc import Iterator
+from random import Random
+from typing import Any, ClassVar
+
+from pyspec.conform.operations import make_calls
+from pyspec.conform.transactions import Checker, transactions
+from pyspec.runtime.core.effects import Command, Failure
+
+LISTS = (b"list0", b"list1", b"list2")
+
+
+class ListClients:
+    """A part of a mapping. Histories must have the `isolation`, if there is one; what was acknowledged stays."""
+
+    isolation: ClassVar[str | None] = None
+
+    def live_command(self, random: Random) -> Command:
+        """One step of a transaction."""
+        key = random.choice(LISTS)
+        return (b"GET", key) if random.random() < 0.5 else (b"APPEND", key, b"%d " % random.getrandbits(40))
+
+    def workload(self, random: Random) -> Command:
+        """A transaction of one step or of three; now and then a key beside the lists is written or deleted."""
+        kind = random.random()
+        if kind < 0.15:
+            return random.choice(((b"DEL", b"a"), (b"SET", b"a", b""), (b"MSET", b"a", b"1", b"b", b"2")))
+        steps = tuple(self.live_command(random) for _ in range(3))
+        return steps[0] if kind < 0.6 else (b"EXEC", (), steps)
+
+    def live_operations(self, history: list[Any]) -> list[dict[str, Any]]:
+        """Reads may be stale: nothing is linearizable."""
+        return []
+
+    def live_problems(self, history: list[Any]) -> list[str]:
+        """Judged by the longest lists that the nodes show at the end."""
+        asked = history[-len(LISTS) * len({call.node for call in history}) :]
+        told = sorted(asked, key=lambda call: len(_items(call.result)))
+        return list(self.wrong_lists(history, {call.command[1]: call.result for call in told}))
+
+    def live_questions(self, history: list[Any], nodes: tuple[str, ...]) -> list[tuple[str, Command]]:
+        """Every list, at every node."""
+        return [(node, (b"GET", key)) for node in nodes for key in LISTS]
+
+    def wrong_lists(self, history: list[Any], final: dict[bytes, Any]) -> Iterator[str]:
+        """What was acknowledged is there once, what was refused is not; nobody has seen an anomaly."""
+        rows = [_row(call) | {"process": n} for n, call in enumerate(history) if call.command[1] in ((), *LISTS)]
+        lists = {key.decode(): _items(final.get(key)) for key in LISTS}
+        for row in rows:
+            allowed = {"ok": (1,), "fail": (0,), "info": (0, 1)}[row["type"]]
+            for kind, key, item in row["value"]:
+                if kind == "append" and (count := lists[key].count(item)) not in allowed:
+                    yield f"{item} is in {key} {count} times at the end; its transaction ended with '{row['type']}'"
+        if self.isolation and any(row["type"] == "ok" for row in rows):
+            verdict = Checker(transactions(make_calls(enumerate(rows, 1), "history"))).check(self.isolation)
+            if verdict.verdict == "violated":
+                yield f"the history violates {self.isolation}: {verdict.anomalies[0]}"
+
+
+def _items(text: Any) -> list[int]:
+    return [] if text in (None, "-1") else [int(item) for item in text.split()]
+
+
+def _row(call: Any) -> dict[str, Any]:
+    failed = isinstance(call.result, Failure)
+    unknown = call.returned is None or (failed and call.result.text.startswith("UNKNOWN "))
+    steps, results = (call.command[2], call.result) if call.command[0] == b"EXEC" else ([call.command], [call.result])
+    value = [
+        ["append", step[1].decode(), int(step[2])]
+        if step[0] == b"APPEND"
+        else ["r", step[1].decode(), None if failed or unknown else _items(results[place])]
+        for place, step in enumerate(steps)
+    ]
+    kind = "info" if unknown else "fail" if failed else "ok"
+    return {"f": "txn", "type": kind, "value": value, "start": call.invoked, "end": call.returned or call.invoked}

@@ -1,0 +1,168 @@
+"""The part of a mapping that all protocols on `impl.shared.ordered` share: their clients, and what those are
+told.
+
+A protocol's own part is the order of the entries. What follows from it is judged here: all replicas are the same after
+the same entries, and clients are told what `gateway` demands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from random import Random
+from typing import Any, ClassVar
+
+from impl.shared.copies import ENTRY_BYTES, Part
+from impl.shared.ordered import Answer, State
+from impl.shared.sessions import Entry, Replica
+from pyspec.model.data.values import Atom
+from pyspec.refine.mapping import ProtocolMapping, Step, View
+from pyspec.refine.specification.abstract import Beyond
+from pyspec.refine.specification.walk import Walk
+from pyspec.runtime.core.effects import Command, Receive
+from pyspec.runtime.core.turn import untimed
+from pyspec.runtime.simulator.world import Bounds
+from refinement.shared import aside, gateway, histories, redis_model
+
+SHORT_LOGS = {"compact_entries": 3, "keep_entries": 0, "chunk_bytes": 60}
+"""A node that was away at all needs a snapshot, in several pieces."""
+
+
+class OrderedMapping(histories.StoreClients, ProtocolMapping):
+    """A mapping gives `view`, `says` and `follow` besides, and calls `executed` for the entries of a step."""
+
+    options = {"compact_entries": 30, "keep_entries": 8, "chunk_bytes": 400, "give_up_ticks": 30}
+    unusual: ClassVar[tuple[Mapping[str, Any], ...]] = ({"small_bytes": 0}, {"compact_bytes": 300}, SHORT_LOGS)
+    limits: ClassVar[tuple[Mapping[str, Any], ...]] = ({"most_pending": 2}, {"keep_entries": 0})
+    calm = 6.0
+    steps_down = hands_over = True
+    others = (4, 5)
+    contend: ClassVar[str] = "campaign"
+    """The order by which a node takes over."""
+    length: ClassVar[str] = "SLOTS"
+    """The constant of the specification that says how long the order can be."""
+    hurried: ClassVar[Mapping[str, Any]] = {}
+    """Options of the protocol's own with which much happens in a walk."""
+    deep = frozenset({"small"})
+
+    def __init__(self) -> None:
+        self._numbers: dict[Entry, int] = {}
+
+    def value(self, entry: Entry) -> Atom:
+        """Every entry is its own element of the sort Value, as long as there are enough."""
+        number = self._numbers.setdefault(entry, len(self._numbers)) % self.size("Value")
+        return self.abstract.atom("Value", f"Value{number + 1}")
+
+    def place(self, number: int) -> int:
+        """A place in the order, as far as the specification's reaches."""
+        if number > self.size(self.length):
+            raise Beyond(f"the order of the specification ends before {number}")
+        return number
+
+    def keys(self, value: Any) -> Any:
+        """The key-value store in the value of the machine."""
+        return value
+
+    def kept(self, node: str, state: State) -> View:
+        """The snapshot; the machine in it is judged when it is taken."""
+        return {("last snapshot",): state.copy.snapshot.index}
+
+    def alike(self, state: State) -> Any:
+        """Without timers, and without the random numbers of a node whose clients have asked for nothing."""
+        return untimed(state, clients=None if state.clients.idle else state.clients)
+
+    # ---------------------------------------------------------------------------------------- every step
+
+    def executed(self, step: Step) -> Iterator[tuple[int, Entry]]:
+        """The entries that a node has executed in a step, with their places, as far as it has kept them."""
+        log = step.after.copy.log
+        for place in range(step.before.executed + 1, step.after.executed + 1):
+            if place in log:
+                yield place, log[place]
+
+    def demands(self, walk: Walk, step: Step) -> Iterator[str]:
+        """Everything that clients depend on."""
+        replica: Replica = step.after.copy.replica
+        if walk.remember(("replica", replica.applied), replica) != replica:
+            yield f"{step.node} is not what another node was after {replica.applied} entries"
+        if step.before is None:
+            return
+        if replica.applied < step.before.executed:
+            yield f"{step.node} goes back from {step.before.executed} entries to {replica.applied}"
+        walk.facts = walk.facts.set(("most",), max(replica.applied, walk.facts.get(("most",), 0)))
+        yield from self.taken_for(step)
+        self.stray_pieces(step)
+        entries = [entry for _, entry in self.executed(step)]
+        yield from gateway.demands(walk, step, entries, walk.facts[("most",)], self.keys)
+
+    def taken_for(self, step: Step) -> Iterator[str]:
+        """An answer is for the reads that were there when it was asked for."""
+        message, old, new = getattr(step.event, "message", None), step.before, step.after
+        if isinstance(message, Answer):
+            for number, call in old.clients.reads.items():
+                told = call.index is None and new.clients.reads.get(number) != call
+                if told and not number <= message.number <= old.clients.read:
+                    yield f"{step.node} takes {message} for its read {number}; the last is {old.clients.read}"
+
+    def stray_pieces(self, step: Step) -> None:
+        """Tried aside: a piece that would fit but is of another snapshot or node, and a snapshot that is too old."""
+        old, s = step.before, step.after
+        other, known = next(node for node in self.nodes if node not in (step.node, s.copy.donor)), s.copy.received
+        stray: list[tuple[str, Part]] = []
+        if known.parts and known != old.copy.received:
+            piece = Part(known.index, known.size, known.size + 2, b"?")
+            stray += [(other, piece), (s.copy.donor, replace(piece, index=known.index + 1))]
+        if s.executed > old.executed > 0 and s.executed % 8 == 0:
+            stray += [(other, Part(old.executed, 0, 2, b"?"))]
+        for sender, piece in stray:
+            event = Receive(sender, piece, s.clock)
+            made = Step(step.node, event, s, *self.protocol.step(s, event))
+            if made.after.copy.received.parts[-1:] == (b"?",):
+                has = f"{s.executed} entries, and {known.size} bytes of snapshot {known.index} from {s.copy.donor!r}"
+                aside.refuse(made, f"{step.node} would keep {piece} from {sender}, though it has {has}")
+
+    # ------------------------------------------------------------------------------------- whole runs
+
+    def replicated(self, state: State) -> Any:
+        """How much is executed."""
+        return state.executed
+
+    def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
+        """In the end one node leads, logs are short, and those who ask are answered."""
+        for node, s in states.items():
+            if s.executed - s.copy.snapshot.index > s.options.compact_entries + s.copy.snapshot.size // ENTRY_BYTES:
+                yield f"{node} has executed {s.executed} entries, with no snapshot since {s.copy.snapshot.index}"
+        yield from histories.counted(history)
+        if len({state.orderer for state in states.values()}) != 1:
+            yield "the nodes do not agree who orders, long after the last fault"
+        yield from histories.served_in_the_end(history, states, seconds)
+
+    def workload(self, random: Random) -> Command:
+        """One counter, keys that expire, any command now and then."""
+        kind = random.random()
+        if kind < 0.2:
+            return redis_model.random_command(random)
+        if kind < 0.5:
+            return (b"INCR", b"counter")
+        if kind < 0.9:
+            return (b"GET", b"counter")
+        return (b"SET", b"lease%d" % random.randrange(3), b"1", b"NX", b"PX", b"%d" % random.randrange(50, 1500))
+
+    def walks(self) -> tuple[Bounds, ...]:
+        """Everything in any order; only elections and entries; elections and clients whose reads need no entry."""
+        rare = {self.contend: 12, "propose": 24, "compact": 8, "resign": 4}
+        orders = tuple((order, rare.get(order, 12)) for order in self.protocol.orders if order != "retry")
+        calls = (((b"INCR", b"counter"), 12), ((b"GET", b"counter"), 12), ((b"SET", b"a", b"1", b"PX", b"500"), 4))
+        options = {"compact_entries": 4, "keep_entries": 6, "chunk_bytes": 50, "most_sessions": 3, **self.hurried}
+        soon = {"election_ticks": 3, "retry_ticks": 3, "give_up_ticks": 12}
+        whole = Bounds(self.nodes, orders, calls, 10, 40, 40, 300, False, options=tuple({**options, **soon}.items()))
+        elections = Bounds(self.nodes, ((self.contend, 24), ("propose", 24)), (), 6, 20, 20, instant=False)
+        return whole, elections, Bounds(self.nodes, ((self.contend, 24),), calls[:2], 2, 20, 20, instant=False)
+
+    def worlds(self) -> dict[str, Bounds]:
+        """Three nodes: elections, entries, a crash."""
+        return {
+            "elections": Bounds(self.nodes, ((self.contend, 2),), crashes=1),
+            "entries": Bounds(self.nodes, ((self.contend, 1), ("propose", 2))),
+            "small": Bounds(self.nodes, ((self.contend, 2), ("propose", 1))),
+        }

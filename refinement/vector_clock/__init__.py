@@ -1,0 +1,120 @@
+"""How impl/vector_clock.py reads as specs/vector_clock.pspec: each key at each node is a replica.
+
+The writes of all lives of a node are numbered there as one row. What a client presents as its context is what it has
+read, and a packet holds what a message says: `demands` sees to it that both are what somebody knew.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from impl.vector_clock import PROTOCOL, Clock, Siblings, State, Version, Versions, context, parsed
+from pyspec.model.data.values import Atom, Map, Rec
+from pyspec.refine.mapping import Step, View
+from pyspec.refine.specification.walk import Refused, Walk
+from pyspec.runtime.core.effects import Command, Receive
+from refinement.vector_clock.quorums import QuorumMapping
+
+
+class VersionMapping(QuorumMapping):
+    """The mapping."""
+
+    protocol, kind = PROTOCOL, Versions()
+    spec = "vector_clock.pspec"
+    sizes = {"Replica": 6, "Client": 1, "Packet": 1, "MAX": 200, "capacity set": 1 << 16}
+    small_sizes = {"Replica": 2, "Client": 1, "Packet": 1, "MAX": 1}
+    free = frozenset({"Session.context", "Session.known", "Packet.siblings", "Packet.seen", "Replica.seen"})
+    costly = live_unwatched = frozenset({"no_lost_update", "no_false_concurrency", "clock_soundness"})
+    elsewhere = {**QuorumMapping.elsewhere, **dict.fromkeys(("sync", "send_state", "forget"), "see `free`")}
+    options = {**QuorumMapping.options, "patience_ms": 600}
+    limits = ({"reads": 3, "writes": 1}, {"reads": 1, "writes": 3})
+    keys = (b"k0", b"k1")
+    changes = ((b"SET", b"k0", b"a"), (b"GETSET", b"k0", b"b"), (b"DEL", b"k0"))
+    stable = frozenset({"Replica.siblings"})
+
+    def site(self, key: bytes, node: str) -> Atom:
+        """A key at a node."""
+        return self.abstract.atom("Replica", f"Replica{self.nodes.index(node) * 2 + self.keys.index(key) + 1}")
+
+    def dot(self, walk: Walk, key: bytes, actor: str, count: int) -> Rec:
+        """A write."""
+        if (key, actor, count) not in walk.facts:
+            raise Refused(f"{actor} has never made its write {count} of {key!r}", [])
+        return Rec("Dot", ("site", "count"), (self.site(key, actor.split(".")[0]), walk.facts[key, actor, count]))
+
+    def clock(self, walk: Walk, key: bytes, clock: Clock) -> Map:
+        """A version vector, by nodes."""
+        found: dict[Any, Any] = dict.fromkeys(walk.get("Replica.counter"), 0)
+        for dot in [self.dot(walk, key, *entry) for entry in clock]:
+            found[dot.site] = max(found[dot.site], dot.count)
+        return Map(found)
+
+    def past(self, walk: Walk, key: bytes, clock: Clock) -> frozenset[Rec]:
+        """All writes that a version vector stands for."""
+        return frozenset(self.dot(walk, key, *write) for write in self.covered(walk, key, clock))
+
+    def versions(self, walk: Walk, key: bytes, siblings: Siblings) -> frozenset[Rec]:
+        """Siblings, each with the value that was written."""
+        found = set()
+        for actor, count, past, value in siblings:
+            dot = self.dot(walk, key, actor, count)
+            found.add(Rec("Version", ("dot", "past"), (dot, self.clock(walk, key, past))))
+            if walk.facts["value", dot] != value:
+                raise Refused(f"{actor} has written {walk.facts['value', dot]!r}, not {value!r}", [])
+        return frozenset(found)
+
+    def view(self, walk: Walk, node: str, state: State) -> View:
+        """The siblings of each key."""
+        known = [(key, state.held(key) or ()) for key in self.keys]
+        return {("Replica.siblings", self.site(key, node)): self.versions(walk, key, held) for key, held in known}
+
+    def follow(self, walk: Walk, step: Step) -> None:
+        """What others know, then the writes of clients."""
+        packet = self.abstract.atom("Packet", "Packet1")
+        for key, siblings in getattr(step.event.message, "items", ()) if isinstance(step.event, Receive) else ():
+            said, seen = self.versions(walk, key, siblings), self.past(walk, key, context(siblings))
+            cells = walk.cell("Packet.siblings", packet, said), walk.cell("Packet.seen", packet, seen)
+            walk.choose("what a message says", Packet__siblings=cells[0], Packet__seen=cells[1])
+            walk.take("receive", self.site(key, step.node), packet)
+        me, known = step.after.actor, {key: dict(context(step.before.held(key) or ())) for key in self.keys}
+        own = [(key, version) for key, held in self.persisted(step) for version in held if version[0] == me]
+        fresh = [one for one in dict.fromkeys(own) if one[1][1] > known[one[0]].get(me, 0)]
+        for part in self.asked(step):
+            there = {walk.facts["value", v.dot] for v in walk.get("Replica.siblings", self.site(part[1], step.node))}
+            if part[0] in (b"SET", b"GETSET") or (part[0] == b"DEL" and there - {None}):
+                self.wrote(walk, step, part, *(fresh.pop(0) if fresh else (b"", None)))
+        for key, version in fresh:
+            raise Refused(f"nobody has asked for {version} of {key!r}", [])
+
+    def wrote(self, walk: Walk, step: Step, part: Command, key: bytes, version: Version | None) -> None:
+        """A client has read something, or with SET what its context says, and writes."""
+        if version is None or (key, version[3]) != (part[1], None if part[0] == b"DEL" else part[2]):
+            raise Refused(f"{part} has written {version} to {key!r}", [])
+        client, site = self.abstract.atom("Client", "Client1"), self.site(key, step.node)
+        clock = parsed(part[3]) or () if len(part) > 3 else ()
+        read = walk.cell("Session.known", client, self.past(walk, key, clock))
+        known = walk.cell("Session.context", client, self.clock(walk, key, clock))
+        walk.choose("what the client has read", Session__context=known, Session__known=read)
+        if part[0] != b"SET":
+            walk.take("get", client, site)
+        walk.take("put", client, site)
+        self.made(walk, step, key, version[:2], walk.get("Replica.counter", site))
+        walk.facts = walk.facts.set(("value", self.dot(walk, key, *version[:2])), version[3])
+
+    def restarted(self, walk: Walk, step: Step) -> None:
+        """What the disk held has been seen."""
+        for key in self.keys:
+            seen = self.past(walk, key, context(step.after.held(key) or ()))
+            walk.choose("the disk held it", Replica__seen=walk.cell("Replica.seen", self.site(key, step.node), seen))
+        super().restarted(walk, step)
+
+    def has(self, walk: Walk, node: str, key: bytes, write: Any) -> bool:
+        """Whether a node has seen a write."""
+        return self.dot(walk, key, *write) in walk.get("Replica.seen", self.site(key, node))
+
+    def clock_of(self, result: Any) -> Clock:
+        """The context that a read gives."""
+        return parsed(result[0]) or () if result else ()
+
+
+MAPPING = VersionMapping()
