@@ -49,7 +49,7 @@ prove: setup     ## prove what is claimed for any number of nodes (docs/decision
 	@$(PYTHON_BIN) -m pyspec prove --no-search --laws $(SPECS)
 
 refine: setup    ## hold the implementations against their specifications (a few minutes)
-	@for p in $$($(PYTHON_BIN) -c 'from refinement.__main__ import protocols; print(*protocols())'); do $(PYTHON_BIN) -m refinement campaign $$p --seconds 45 || exit 1; done
+	@for p in $$($(PYTHON_BIN) -c 'from pyspec.refine.loading import protocols; print(*protocols())'); do $(PYTHON_BIN) -m pyspec refine campaign $$p --seconds 45 || exit 1; done
 
 docs: setup      ## build the documentation site (site/html); fails if a generated page was out of date
 	@$(PYTHON_BIN) -c 'import furo, myst_parser, sphinx' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet \

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -9,6 +10,8 @@ import zipfile
 from pathlib import Path
 
 import pytest
+
+from tests.docs import test_commands as docs
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -71,3 +74,87 @@ def test_the_library_is_found_by_name_and_a_file_of_that_name_wins(installed: Pa
 def test_a_cluster_runs_and_an_implementation_is_held_to_its_specification(installed: Path, tmp_path: Path) -> None:
     assert "redis-cli" in run(installed, tmp_path, "cluster", "up", "crdt_set", "--port", "0", "--seconds", "1")
     assert "crdt_set" in run(installed, tmp_path, "refine", "campaign", "crdt_set", "--seconds", "0.5")
+
+
+def python(installed: Path, folder: Path, code: str) -> str:
+    """What a program prints that sees the wheel and its own folder, but not the checkout."""
+    hidden = f"import sys; sys.path[:] = [one for one in sys.path if one != {str(ROOT)!r}]\n"
+    environment = {**os.environ, "PYTHONPATH": str(installed)}
+    command = [sys.executable, "-c", hidden + code]
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def examples(folder: Path) -> None:
+    """Write the files that the manual shows."""
+    for page in ("clusters.md", "refinement.md"):
+        for step in docs.commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
+            if isinstance(step, docs.Edit) and step.what.startswith("file "):
+                step.apply(folder)
+
+
+def test_everything_bundled_imports_beside_a_users_impl_and_finds_its_layout(installed: Path, tmp_path: Path) -> None:
+    for name in ("impl", "refinement"):
+        (tmp_path / f"{name}.py").write_text("MINE = True\n")
+    files = (path.relative_to(installed).with_suffix("") for path in (installed / "pyspec" / "bundled").rglob("*.py"))
+    modules = sorted(".".join(file.parts).removesuffix(".__init__") for file in files)
+    assert "pyspec.bundled.impl.redlock.client" in modules and "pyspec.bundled.refinement.pbft" in modules
+    code = f"""
+import importlib, impl, refinement
+for name in {modules!r}:
+    importlib.import_module(name)
+from pyspec.runtime.core import layout, protocol
+for name in protocol.names():
+    codec = protocol.find(name).codec
+    assert layout.file_of(codec.classes).read_text() == layout.write(codec.layout), name
+print(impl.MINE, refinement.MINE, len(protocol.names()))
+"""
+    assert python(installed, tmp_path, code) == "True True 17\n"
+
+
+@pytest.mark.parametrize("first", ["import pyspec", "sys.path.insert(0, {bundled!r})"])
+def test_the_released_names_work_from_the_wheel(installed: Path, tmp_path: Path, first: str) -> None:
+    code = f"""{first.format(bundled=str(installed / "pyspec" / "bundled"))}
+from impl.runtime.effects import Send
+from impl.redlock.client import Redlock
+from impl.runtime.services.signed.messages import Prepare
+from refinement.harness.mapping import ProtocolMapping
+from refinement.raft import MAPPING
+print(Send.__module__, Redlock.__module__, Prepare.__module__, isinstance(MAPPING, ProtocolMapping))
+"""
+    assert python(installed, tmp_path, code).split() == [
+        "pyspec.runtime.core.effects",
+        "pyspec.bundled.impl.redlock.client",
+        "pyspec.bundled.impl.pbft.signed.messages",
+        "True",
+    ]
+
+
+def test_a_users_mapping_is_checked(installed: Path, tmp_path: Path) -> None:
+    examples(tmp_path)
+    report = json.loads(
+        run(installed, tmp_path, "refine", "campaign", "highest_mapping.py", "--seconds", "1", "--json")
+    )
+    assert (report["protocol"], report["failure"]) == ("highest", None) and report["steps"] > 0
+
+
+CLIENTS = {
+    "maxima.py": "print([nodes[0].execute_command('OFFER', 'bid', number) for number in (5, 3)] == [5, 5])",
+    "redlock": "from pyspec.bundled.impl.redlock.client import Redlock\n"
+    "with Redlock(nodes, 'job', timeout=600) as lock: print(lock.owned())",
+    "pbft": "from pyspec.bundled.impl.pbft.client import Client\n"
+    "client = Client(nodes); print(client.execute('INCR', 'visits') == 1); client.close()",
+}
+
+
+@pytest.mark.parametrize("protocol", CLIENTS)
+def test_a_cluster_serves_its_client(installed: Path, tmp_path: Path, protocol: str) -> None:
+    examples(tmp_path)
+    said = run(installed, tmp_path, "cluster", "up", protocol, "--port", "0", "--detach")
+    try:
+        ports = [int(line.split()[-1]) for line in said.splitlines()]
+        code = f"import redis\nnodes = [redis.Redis('127.0.0.1', port) for port in {ports}]\n{CLIENTS[protocol]}"
+        assert python(installed, tmp_path, code) == "True\n"
+    finally:
+        run(installed, tmp_path, "cluster", "down")

@@ -6,6 +6,7 @@ In a checkout they are top-level packages beside `pyspec`. A wheel has them as `
 
 from __future__ import annotations
 
+import functools
 import importlib
 import importlib.machinery
 import importlib.util
@@ -33,7 +34,12 @@ def short_name(name: str) -> str:
 def is_bundled(module: ModuleType | None) -> bool:
     """Whether a module is part of our `impl` or `refinement`."""
     file = getattr(module, "__file__", None)
-    return file is not None and any(Path(file).resolve().is_relative_to(HOME / package) for package in PACKAGES)
+    return file is not None and _is_bundled_file(file)
+
+
+@functools.cache
+def _is_bundled_file(file: str) -> bool:
+    return any(Path(file).resolve().is_relative_to(HOME / package) for package in PACKAGES)
 
 
 def protocols(package: str) -> tuple[str, ...]:

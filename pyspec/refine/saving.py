@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import ast
+import os
 import pprint
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, get_args
 
+from pyspec.base.implementations import full_name
+from pyspec.base.user_modules import Reference
 from pyspec.refine.checker.refiner import Rejection, whole_run
 from pyspec.refine.checker.scenario import Call, Scenario, run
 from pyspec.refine.checker.worlds import Judged
@@ -18,10 +21,10 @@ from pyspec.runtime.schedule import from_json, to_json
 from pyspec.runtime.simulator import world as small
 from pyspec.runtime.simulator.world import Choice
 
-WALK = '''"""Found by `pyspec refine campaign {protocol}`: {title}."""
+WALK = '''"""Found by `pyspec refine campaign {named}`: {title}."""
 
 {imported}from pyspec.refine.saving import walk_again
-from refinement.{protocol} import MAPPING
+{definition}
 
 CALLS = {calls}
 
@@ -33,10 +36,10 @@ def test_{name}() -> None:
     assert rejection is None, rejection
 '''
 
-SCENARIO = '''"""Found by `pyspec refine campaign {protocol}`: {title}."""
+SCENARIO = '''"""Found by `pyspec refine campaign {named}`: {title}."""
 
 {imported}from pyspec.refine.saving import run_again
-from refinement.{protocol} import MAPPING
+{definition}
 
 SCHEDULE = {schedule}
 
@@ -52,14 +55,24 @@ VARIED = ("options", "crashes", "duplications", "shuffled")
 """What campaigns change in the bounds of a walk, besides its calls."""
 
 
-def as_test(mapping: ProtocolMapping, found: Found, path: Path) -> str:
-    """The text of a test file of this name for a failure."""
+def as_test(mapping: ProtocolMapping, found: Found, path: Path, own: Reference | None = None) -> str:
+    """The text of a test file of this name for a failure; `own` is where a user's mapping is."""
     protocol = mapping.protocol.name
     title = found.rejection.title.replace("\\", " ").replace('"""', "'''")[:90].rstrip(' ."')
     name = "".join(c if c.isalnum() and c.isascii() else "_" for c in path.stem.removeprefix("test_")).strip("_")
-    head = {"protocol": protocol, "title": title, "name": name, "mapping": mapping.written, "imported": ""}
+    head = {"named": str(own or protocol), "title": title, "name": name, "mapping": mapping.written}
+    head["imported"], head["definition"] = "", f"from {full_name(f'refinement.{protocol}')} import MAPPING"
     if mapping.faulty:
         head["imported"] = "from pyspec.refine.checker.liars import Habits, with_liars\n"
+    if own is not None:
+        head["imported"] += "from pyspec.refine.loading import load\n"
+        head["definition"] = f"\nMAPPING = load({own.module!r}, {own.attribute!r})"
+        if own.folder:  # relative to the test, so that the project can be moved
+            folder = os.path.relpath(own.folder, path.resolve().parent)
+            head["imported"] = f"from pathlib import Path\n\n{head['imported']}"
+            head["definition"] = (
+                f"\nMAPPING = load({own.module!r}, {own.attribute!r}, Path(__file__).parent / {folder!r})"
+            )
     if found.walked is not None and found.judged is not None:
         walked, rows = found.judged.bounds, named_bounds(mapping).items()
         varied = {name: getattr(walked, name) for name in VARIED}

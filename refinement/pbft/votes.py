@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 from impl.pbft.signed.messages import Checkpoint, Committed, Evidence, Operation, Vote
 from pyspec.model.data.values import Atom, Map, Rec, Value
 from pyspec.refine.mapping import Step, View
-from pyspec.refine.specification.abstract import SPECS, Abstract, Beyond
+from pyspec.refine.specification.abstract import Abstract, Beyond
 from pyspec.refine.specification.walk import Walk
 from pyspec.runtime.core.effects import Persist, Reply
 from refinement.pbft.signed import SignedMapping
@@ -43,7 +43,7 @@ class VotesMapping(SignedMapping):
         """The specification in which the nodes are primaries in their order."""
         order = [Atom("Replica", place, f"Replica{place + 1}") for place in range(sizes["Replica"])]
         turns: dict[Any, Any] = {view: order[view % len(order)] for view in range(sizes["VIEWS"])}
-        return Abstract(SPECS / self.spec, self.model, sizes, unwatched, {"primary": Map(turns)}, hears)
+        return Abstract(self.spec_path, self.model, sizes, unwatched, {"primary": Map(turns)}, hears)
 
     def log(self, walk: Walk, node: str, variable: str, low: int, entries: dict[int, tuple[int, Operation]]) -> Map:
         """What a replica has for each number; what it has forgotten is what it was."""

@@ -24,7 +24,7 @@ def said(text: str) -> Iterator[str]:
 
 def exists(name: str) -> bool:
     """Whether a dotted name leads to a module, a folder of modules, or a word of one."""
-    place, parts = ROOT, name.replace("pyspec.bundled.", "").split(".")  # what a wheel calls them
+    place, parts = ROOT, re.sub(r"^pyspec\.bundled\.?", "", name).split(".")  # a folder that only a wheel has
     while parts and (place / parts[0]).is_dir():
         place /= parts.pop(0)
     module = place / (f"{parts.pop(0)}.py" if parts and (place / f"{parts[0]}.py").exists() else "__init__.py")

@@ -1,14 +1,319 @@
-"""`pyspec cluster`: clusters of the implementations that come with pyspec."""
+"""`pyspec cluster`: start a cluster on this machine, break it, heal it and show it."""
 
-from __future__ import annotations
+import json
+import signal
+import subprocess
+import sys
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
 
 import click
 
-from pyspec.cli.running import bundled
+from pyspec.base import user_modules
+from pyspec.cli.commands import record_layout
+from pyspec.runtime.core import protocol
+from pyspec.runtime.processes import certs, cluster, plan
+from pyspec.runtime.processes.node import run
+from pyspec.runtime.processes.options import options_of
+from pyspec.runtime.processes.plan import PlanError
+
+PATH = click.Path(path_type=Path)
+FOLDER = click.option("--folder", type=PATH, default=Path(".cluster"), show_default=True, help="The cluster's folder.")
 
 
-@click.command("cluster", context_settings={"ignore_unknown_options": True, "help_option_names": []})
-@click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
-def command(arguments: tuple[str, ...]) -> int:
+class Usage(click.ClickException):
+    """A request that cannot be carried out; exit code 2."""
+
+    exit_code = 2
+
+
+class Group(click.Group):
+    """Turns mistakes of a request into messages."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        return super().parse_args(ctx, args or ["--help"])
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command."""
+        try:
+            return super().invoke(ctx)
+        except (PlanError, protocol.UnknownProtocol, user_modules.LoadError) as problem:
+            raise Usage(str(problem)) from problem
+        except Exception as problem:
+            in_user_code = user_modules.describe(problem)
+            if in_user_code is None:
+                raise
+            raise Usage(in_user_code) from problem
+
+
+@click.group("cluster", cls=Group)
+def main() -> None:
     """Run a cluster on this machine, use it from ordinary clients, break it, heal it. See docs/clusters.md."""
-    return bundled.run("impl", "pyspec cluster", arguments or ("--help",))
+
+
+@main.command()
+@click.argument("name")
+@click.option(
+    "--nodes", type=click.IntRange(1, 9), help="How many, if it is new.  [default: 3, or what the protocol needs]"
+)
+@click.option("--port", type=int, default=7101, show_default=True, help="First client port; 0 takes free ports.")
+@click.option("--password", default="", help="Clients must AUTH with it.")
+@click.option(
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="An option of the protocol, if it is new. Repeatable.",
+)
+@click.option("--traces", is_flag=True, help="Write traces/<node>.jsonl.")
+@click.option("--detach", is_flag=True, help="Leave the cluster running and return.")
+@click.option("--seconds", type=float, default=None, help="Stop after so many seconds.")
+@FOLDER
+def up(
+    name: str,
+    nodes: int | None,
+    port: int,
+    password: str,
+    settings: tuple[str, ...],
+    traces: bool,
+    detach: bool,
+    seconds: float | None,
+    folder: Path,
+) -> None:
+    """Start a cluster, new or as its folder holds it, show its state, and stop it cleanly on Ctrl-C.
+
+    NAME is one of `pyspec cluster protocols`, a file that defines PROTOCOL (my_core.py), or package.module:PROTOCOL.
+    """
+    core, source = named(name)
+    old = plan.load(folder) if (folder / "cluster.json").exists() else None
+    usual = len(old.members) if old else core.nodes
+    options = options_of(core, settings, nodes or usual)
+    if old is not None:
+        if any(cluster.pid_of(folder, node) is not None for node in old.clients):
+            raise PlanError(f"the cluster in {folder} is running: stop it with `pyspec cluster down`")
+        if old.protocol != core.name or bool(old.source) != bool(source) or nodes not in (None, len(old.members)):
+            held = f"{folder} holds a cluster of {old.source or old.protocol} with {len(old.members)} nodes"
+            raise PlanError(f"{held}; name another folder with --folder")
+        if any(old.options.get(key) != value for key, value in options.items()):
+            raise PlanError(f"{folder} holds a cluster with other options; they stand in {folder / 'cluster.json'}")
+        if source is not None:  # the file may have moved
+            plan.save(replace(old, source=str(source), source_folder=source.folder), folder)
+    else:
+        cluster.create(folder, core.name, nodes or usual, port, password, traces, options=options, source=source)
+    made = plan.load(folder)
+    taken = cluster.taken(made)
+    if taken:
+        advice = "stop what listens there, or start with --port 0 (free ports) in another --folder"
+        raise PlanError(f"{', '.join(taken)} is in use: {advice}")
+    processes = {node: cluster.start(folder, node) for node in made.clients}
+    try:
+        if not cluster.wait_ready(folder):
+            report_failure(folder, processes)
+        for node, address in made.clients.items():
+            click.echo(f"{node}  redis-cli -h {address.replace(':', ' -p ')}")
+        if not detach:
+            click.echo("Ctrl-C stops the cluster; `pyspec cluster --help`, in another terminal, says how to break it")
+            watch(folder, seconds)
+    except BaseException:  # interrupted, or nobody reads what is printed: no node goes on without being seen
+        cluster.stop(folder)
+        raise
+
+
+def named(name: str) -> tuple[protocol.Protocol, user_modules.Reference | None]:
+    """The protocol that an argument names, and where it is if it is a user's."""
+    if not user_modules.is_reference(name):
+        return protocol.find(name), None
+    source = user_modules.parse(name, "PROTOCOL")
+    return protocol.load(source), source
+
+
+def report_failure(folder: Path, processes: dict[str, subprocess.Popen[bytes]]) -> None:
+    """Say why the cluster did not come up, and stop what did."""
+    ended = [node for node, process in processes.items() if process.poll() is not None]
+    cluster.stop(folder)
+    reasons = "".join([f"\n  {node}: {last_words(folder / node / 'log.jsonl')}" for node in ended])
+    more = (
+        "\nWithout them, start the others one by one with `restart`." if ended and len(ended) < len(processes) else ""
+    )
+    count = f"{len(ended)} of {len(processes)} nodes ended"
+    raise Usage(f"the cluster did not come up ({count}); the logs are {folder}/*/log.jsonl{reasons}{more}")
+
+
+def last_words(log: Path) -> str:
+    """Why a node ended, by its log."""
+    line = (log.read_text(encoding="utf-8", errors="replace").splitlines() or [""])[-1]
+    try:
+        return str(json.loads(line)["problem"])
+    except (ValueError, LookupError, TypeError):
+        return line or "it said nothing"
+
+
+def watch(folder: Path, seconds: float | None) -> None:
+    """Show the cluster whenever it changes, until interrupted; then stop it."""
+    limit = None if seconds is None else time.monotonic() + seconds
+    stopping: list[int] = []
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, lambda got, frame: stopping.append(got))
+    shown = ""
+    while not stopping and (limit is None or time.monotonic() < limit):
+        table = table_of(cluster.status(folder), HIDDEN | {"round"})
+        if table != shown:
+            lines = shown.count("\n")
+            click.echo((f"\x1b[{lines}A\x1b[J" if sys.stdout.isatty() and lines else "") + table, nl=False)
+            shown = table
+        time.sleep(0.3)
+    left = cluster.stop(folder)
+    click.echo("stopped" if not left else f"stopped; had to kill {', '.join(left)}")
+
+
+HIDDEN = frozenset(["node", "protocol", "match", "granted", "clients", "loss", "delay", "vote", "last_term", "base"])
+
+
+def table_of(views: dict[str, dict[str, Any]], hidden: frozenset[str] = HIDDEN) -> str:
+    """The state of a cluster, a line for each node; changing counters are left to `status`."""
+    columns = sorted({key for view in views.values() for key in view} - hidden - {"role", "address", "blocked"})
+    columns = ["role", *columns, "blocked", "address"]
+    rows = [["node", *columns]]
+    rows += [[name, *(text_of(view.get(column, "")) for column in columns)] for name, view in views.items()]
+    widths = [max(len(row[place]) for row in rows) for place in range(len(rows[0]))]
+    return "".join("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() + "\n" for row in rows)
+
+
+def text_of(value: Any) -> str:
+    """A cell."""
+    return ",".join(map(str, value)) if isinstance(value, list) else str(value)
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def node(name: str, folder: Path) -> None:
+    """Run one node of a cluster in the foreground (what `up` and `restart` start)."""
+    sys.exit(run(name, folder))
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def kill(name: str, folder: Path) -> None:
+    """Kill a node (SIGKILL)."""
+    cluster.kill(folder, name)
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def restart(name: str, folder: Path) -> None:
+    """Start a node again, and wait until it answers."""
+    cluster.start(folder, name)
+    if not cluster.wait_answer(folder, name):
+        raise PlanError(f"{name} does not answer; see {folder / name / 'log.jsonl'}")
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def pause(name: str, folder: Path) -> None:
+    """Stop a node's process (SIGSTOP) until `resume`."""
+    cluster.send_signal(folder, name, signal.SIGSTOP)
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def resume(name: str, folder: Path) -> None:
+    """Let a paused node go on (SIGCONT)."""
+    cluster.send_signal(folder, name, signal.SIGCONT)
+
+
+@main.command()
+@click.argument("groups", nargs=-1, required=True)
+@FOLDER
+def partition(groups: tuple[str, ...], folder: Path) -> None:
+    """Split the network: `partition n1 n2,n3`. Nodes that are not named can talk to nobody."""
+    cluster.partition(folder, [group.split(",") for group in groups])
+
+
+@main.command()
+@FOLDER
+def heal(folder: Path) -> None:
+    """End partitions, loss and delay."""
+    cluster.heal(folder)
+
+
+@main.command()
+@click.argument("name")
+@click.argument("words", nargs=-1, required=True)
+@FOLDER
+def fault(name: str, words: tuple[str, ...], folder: Path) -> None:
+    """A fault on one node: `fault n1 loss 0.1`, `fault n1 delay 0.05`, `fault n1 order resign`."""
+    cluster.order(folder, name, "FAULT", *words)
+
+
+@main.command()
+@click.option("--json", "as_json", is_flag=True)
+@FOLDER
+def status(as_json: bool, folder: Path) -> None:
+    """Show what each node says of itself."""
+    views = cluster.status(folder)
+    click.echo(json.dumps(views, indent=2) if as_json else table_of(views), nl=as_json)
+
+
+@main.command()
+@FOLDER
+def grow(folder: Path) -> None:
+    """Add a node to the cluster's plan and start it; with Raft, `MEMBER ADD` then makes it a member."""
+    name = cluster.grow(folder, changing(folder).open)
+    cluster.start(folder, name)
+    click.echo(f"{name} {plan.load(folder).peers[name]}")
+
+
+@main.command()
+@click.argument("name")
+@FOLDER
+def drop(name: str, folder: Path) -> None:
+    """Take a node for ever out of the cluster's plan, once it is stopped; with Raft, after `MEMBER REMOVE`."""
+    cluster.drop(folder, name, changing(folder).open)
+
+
+def changing(folder: Path) -> protocol.Protocol:
+    """The protocol of a cluster whose members can change."""
+    found = plan.load(folder).core()
+    if not found.open and b"MEMBER" not in found.writes:
+        raise PlanError(f"the members of a cluster of {found.name} stay the same")
+    return found
+
+
+@main.command()
+@FOLDER
+def down(folder: Path) -> None:
+    """Stop a cluster."""
+    left = cluster.stop(folder)
+    click.echo("stopped" if not left else f"stopped; had to kill {', '.join(left)}")
+
+
+@main.command(name="certs")
+@click.argument("names", nargs=-1, required=True)
+@click.option("--folder", type=click.Path(path_type=Path), required=True)
+def make_certs(names: tuple[str, ...], folder: Path) -> None:
+    """Make an authority (if there is none) and certificates for nodes."""
+    certs.make(folder, names)
+    click.echo(f"certificates for {', '.join(names)} in {folder}")
+
+
+@main.command(name="record-layout")
+@click.argument("name")
+def record(name: str) -> None:
+    """Record the fields of a protocol's messages and records, so that later versions can read them."""
+    record_layout.record(named(name)[0])
+
+
+@main.command()
+def protocols() -> None:
+    """List the protocols there are."""
+    click.echo("\n".join(protocol.names()))
+
+
+command = main

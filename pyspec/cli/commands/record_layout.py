@@ -3,14 +3,18 @@
 from pyspec.runtime.core import layout, protocol
 
 
+def record(core: protocol.Protocol) -> None:
+    """Write a protocol's layout if it has changed, and name the file."""
+    path, text = layout.file_of(core.codec.classes), layout.write(core.codec.layout)
+    if not path.exists() or path.read_text(encoding="utf-8") != text:
+        path.write_text(text, encoding="utf-8")
+        print(f"{path}: version {core.codec.version}")
+
+
 def main() -> None:
-    """Write the layouts that have changed, and name them."""
+    """Record the layouts of all protocols that come with pyspec."""
     for name in protocol.names():
-        codec = protocol.find(name).codec
-        path, text = layout.file_of(codec.classes), layout.write(codec.layout)
-        if not path.exists() or path.read_text(encoding="utf-8") != text:
-            path.write_text(text, encoding="utf-8")
-            print(f"{path}: version {codec.version}")
+        record(protocol.find(name))
 
 
 if __name__ == "__main__":

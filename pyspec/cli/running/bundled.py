@@ -6,10 +6,6 @@ In a checkout they are folders beside `pyspec`; in an installed package they are
 
 from __future__ import annotations
 
-import importlib
-import os
-import sys
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -56,18 +52,3 @@ def typed(name: str) -> str:
 def find_all(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
     """The callback of arguments that name specifications."""
     return tuple(map(typed, value)) if isinstance(value, tuple) else typed(value)
-
-
-def run(module: str, program: str, arguments: Sequence[str]) -> int:
-    """Run the command line of `impl` or `refinement`, also for the processes that it starts.
-
-    `PYTHONSAFEPATH` keeps a user's own folder of that name from being taken for ours.
-    """
-    where = str(home())
-    sys.path.insert(0, where)
-    known = [one for one in os.environ.get("PYTHONPATH", "").split(os.pathsep) if one and one != where]
-    os.environ["PYTHONPATH"] = os.pathsep.join([where, *known])
-    os.environ["PYTHONSAFEPATH"] = "1"
-    command = importlib.import_module(f"{module}.__main__").main
-    code = command.main(list(arguments), prog_name=program, standalone_mode=False)
-    return code if isinstance(code, int) else 0

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NoReturn
 
+from pyspec.base.user_modules import is_user_code
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec, show
 from pyspec.model.traces.explain import explain
@@ -380,6 +381,6 @@ def stopped(problem: Exception) -> Rejection:
 def _places(problem: Exception) -> list[str]:
     """Where in the implementation, or in the mapping, something was raised."""
     found = traceback.extract_tb(problem.__traceback__)
-    frames = [frame for frame in found if "/impl/" in frame.filename]
+    frames = [frame for frame in found if "/impl/" in frame.filename or is_user_code(frame.filename)]
     told = frames or [frame for frame in found if "/refinement/" in frame.filename or "/refine/" in frame.filename][-3:]
     return [f"{Path(frame.filename).name}:{frame.lineno} {frame.name}: {frame.line}" for frame in told]

@@ -12,7 +12,8 @@ from types import FrameType
 from typing import Any
 
 from pyspec.base import implementations
-from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.base.user_modules import is_user_code
+from pyspec.refine.mapping import ProtocolMapping, Step, origin
 from pyspec.runtime.core.protocol import Setup
 
 ROOT = implementations.HOME
@@ -30,8 +31,15 @@ class Ran:
 
     @property
     def place(self) -> str:
-        """`impl/raft/election.py:147`, from the root of the repository."""
-        return f"{Path(self.file).relative_to(ROOT)}:{self.line}"
+        """`impl/raft/election.py:147`, as `short` writes the file."""
+        return f"{short(self.file)}:{self.line}"
+
+
+def short(file: str | Path) -> str:
+    """A file of pyspec from the root of the repository; a user's from the working directory, if it is below it."""
+    path = Path(file)
+    base = Path.cwd() if is_user_code(str(file)) else ROOT
+    return str(path.relative_to(base) if path.is_relative_to(base) else path)
 
 
 MACHINE = tuple(str(ROOT / "impl" / "shared" / name) for name in ("keyspace.py", "commands.py"))
@@ -39,28 +47,44 @@ MACHINE = tuple(str(ROOT / "impl" / "shared" / name) for name in ("keyspace.py",
 
 
 IMPL, PLUMBING = str(ROOT / "impl"), str(implementations.PYSPEC / "runtime" / "core")
+"""The bundled protocols, and the part of the runtime that their steps call."""
 
 
 def own_files(mapping: ProtocolMapping) -> list[Path]:
     """The files of a protocol, without the services that it stands on."""
-    own = ROOT / "impl" / mapping.protocol.name
+    return bundled_files(mapping.protocol.name) if origin.is_bundled(type(mapping)) else _user_files(mapping)
+
+
+def bundled_files(name: str) -> list[Path]:
+    """The files of a protocol that comes with pyspec."""
+    own = ROOT / "impl" / name
     return sorted(own.glob("*.py")) or [path for path in (own.with_suffix(".py"),) if path.exists()]
+
+
+def _user_files(mapping: ProtocolMapping) -> list[Path]:
+    """The modules that define a protocol's `step`, `boot` and types, or have it as their PROTOCOL."""
+    protocol, mapped_in = mapping.protocol, origin.declaring(type(mapping), "protocol").__module__
+    modules = {name: getattr(module, "__dict__", {}) for name, module in list(sys.modules.items())}
+    holders = {name for name, held in modules.items() if held.get("PROTOCOL") is protocol}
+    if any(implementations.is_bundled(sys.modules[name]) for name in holders):
+        return bundled_files(protocol.name)
+    defining = {getattr(part, "__module__", "") for part in (protocol.step, protocol.boot, *protocol.codec.classes)}
+    own = (name for name in defining | (holders - {mapped_in}) if not name.startswith(("pyspec.", "impl.shared.")))
+    return sorted(Path(file) for name in own if (file := modules.get(name, {}).get("__file__")))
 
 
 class _Recorder:
     """A trace function that keeps the calls into protocols and their services."""
 
-    def __init__(self) -> None:
+    def __init__(self, user_code: bool) -> None:
+        self.user_code = user_code
         self.calls: list[list[Any]] = []
         self.depth = 0
 
     def __call__(self, frame: FrameType, event: str, argument: object) -> Any:
         code = frame.f_code
-        if (
-            not code.co_filename.startswith(IMPL)
-            or code.co_filename.startswith(PLUMBING)
-            or code.co_name.startswith("<")
-        ):
+        in_core = code.co_filename.startswith(IMPL) or (self.user_code and is_user_code(code.co_filename))
+        if not in_core or code.co_name.startswith("<"):
             return None
         lines: list[int] = []
         name = code.co_qualname if code.co_name == "__init__" else code.co_name
@@ -82,7 +106,8 @@ def ran(mapping: ProtocolMapping, step: Step) -> list[Ran]:
     """The functions of the protocol that a step runs through, or a start, in the order of their calls."""
     if step.event is not None and step.before is None:
         return []
-    with recording() as calls, contextlib.suppress(Exception):  # the step that stops a core is shown as far as it goes
+    # The step that stops a core is shown as far as it goes.
+    with recording(not origin.is_bundled(type(mapping))) as calls, contextlib.suppress(Exception):
         if step.event is None:
             mapping.protocol.boot(Setup(step.node, mapping.nodes, dict(mapping.options)), step.records, 0, 1)
         else:
@@ -91,9 +116,9 @@ def ran(mapping: ProtocolMapping, step: Step) -> list[Ran]:
 
 
 @contextlib.contextmanager
-def recording() -> Iterator[list[Ran]]:
-    """After the block, the functions of protocols that this thread has run in it."""
-    recorder, old, calls = _Recorder(), sys.gettrace(), list[Ran]()
+def recording(user_code: bool = False) -> Iterator[list[Ran]]:
+    """After the block, the functions of protocols that this thread has run in it; a user's with `user_code`."""
+    recorder, old, calls = _Recorder(user_code), sys.gettrace(), list[Ran]()
     sys.settrace(recorder)
     try:
         yield calls
@@ -105,7 +130,7 @@ def recording() -> Iterator[list[Ran]]:
 def named(function: Callable[..., Any]) -> str:
     """A function with its place, for a report in whose steps it may not have run."""
     code = function.__code__
-    return f"{code.co_name} {code.co_filename.removeprefix(f'{ROOT}/')}:{code.co_firstlineno}"
+    return f"{code.co_name} {short(code.co_filename)}:{code.co_firstlineno}"
 
 
 BORING = frozenset(

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 from typing import Any, ClassVar, Self, TypeVar
 
 from pyspec.model.data.values import Atom, Rec, Value
-from pyspec.refine.specification.abstract import SPECS, Abstract
+from pyspec.refine.mapping import origin
+from pyspec.refine.specification.abstract import Abstract
 from pyspec.refine.specification.walk import Walk
 from pyspec.runtime.core.effects import Effect, Event, Persist, Receive, Send
 from pyspec.runtime.core.protocol import Protocol
@@ -95,13 +97,18 @@ class Abstraction:
     symmetric: ClassVar[bool] = True
     """Whether names of nodes are names only: not where a protocol compares them."""
 
+    @property
+    def spec_path(self) -> Path:
+        """The file of `spec`: beside the mapping, or in the library."""
+        return origin.spec_path(type(self), self.spec)
+
     def load(self) -> Abstract:
         """The specification, large enough for a campaign."""
-        return Abstract(SPECS / self.spec, self.model, self.sizes, self.unwatched, self.start, self.hears, self.watched)
+        return Abstract(self.spec_path, self.model, self.sizes, self.unwatched, self.start, self.hears, self.watched)
 
     def small(self) -> Abstract:
         """The specification in a model small enough to list its states."""
-        return Abstract(SPECS / self.spec, self.model, self.small_sizes, frozenset(), self.start)
+        return Abstract(self.spec_path, self.model, self.small_sizes, frozenset(), self.start)
 
     @cached_property
     def abstract(self) -> Abstract:

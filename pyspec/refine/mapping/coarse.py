@@ -10,11 +10,13 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
+from pathlib import Path
 from typing import Any, ClassVar, TypeVar
 
 from pyspec.model.data.values import Atom, Value, show
 from pyspec.refine.mapping.abstraction import Abstraction, Step
-from pyspec.refine.specification.abstract import SPECS, Abstract, Beyond
+from pyspec.refine.mapping.origin import spec_path
+from pyspec.refine.specification.abstract import Abstract, Beyond
 from pyspec.refine.specification.walk import Position, Refused, Walk
 from pyspec.runtime.core.effects import Persist, Rewrite
 
@@ -24,9 +26,9 @@ VALUES = 64
 
 
 @cache
-def _instance(spec: str, sizes: tuple[tuple[str, object], ...]) -> tuple[Abstract, Position]:
+def _instance(spec: Path, sizes: tuple[tuple[str, object], ...]) -> tuple[Abstract, Position]:
     """No property is evaluated: nothing but the specification's own steps is taken."""
-    abstract = Abstract(SPECS / spec, None, {"capacity set": 1 << 16, **dict(sizes)}, watched=frozenset())
+    abstract = Abstract(spec, None, {"capacity set": 1 << 16, **dict(sizes)}, watched=frozenset())
     return abstract, Position(next(iter(abstract.machine.initial())))
 
 
@@ -50,7 +52,9 @@ class CoarseMapping:
 
     def begin(self, sizes: Mapping[str, object], **start: Any) -> None:
         """Begin a walk with a member of the role for each of `nodes`; `start` is what initial states leave open."""
-        abstract, first = _instance(self.spec, tuple({self.role: len(self.nodes), **sizes}.items()))
+        abstract, first = _instance(
+            spec_path(type(self), self.spec), tuple({self.role: len(self.nodes), **sizes}.items())
+        )
         self.walk = Walk(abstract, replace(first, state=first.state.but(**start)), frozenset())
 
     def through(self, steps: Iterable[Step]) -> Iterator[Step]:

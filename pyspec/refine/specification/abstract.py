@@ -8,6 +8,7 @@ from functools import cache, cached_property
 from pathlib import Path
 
 from pyspec.base import implementations
+from pyspec.base.user_modules import LoadError
 from pyspec.lang import core, load_spec
 from pyspec.lang.core.types import Bool
 from pyspec.model.data.errors import EvaluationError
@@ -22,6 +23,11 @@ SPECS = implementations.HOME / "specs"
 
 _loaded = cache(load_spec)
 """A specification is read once for all numbers of nodes."""
+
+
+def declared(path: Path) -> tuple[core.Property, ...]:
+    """Every property of a specification."""
+    return _loaded(path).properties
 
 
 class Beyond(Exception):
@@ -65,8 +71,10 @@ class Abstract:
     def initial(self) -> State:
         """The initial state in which variables have the values that the mapping asks for; there must be one."""
         states = self.machine.initial()
-        (state,) = [one for one in states if all(one.values()[name] == value for name, value in self.start.items())]
-        return state
+        found = [one for one in states if all(one.values()[name] == value for name, value in self.start.items())]
+        if len(found) != 1:
+            raise LoadError(f"{len(found)} initial states of {self.path.name} fit the mapping's `start`; one must")
+        return found[0]
 
     def atom(self, sort: str, name: str) -> Atom:
         """An element of a sort or a member of an enum by its name. Raises Beyond where the sort has none of it."""

@@ -7,7 +7,6 @@ import sys
 from pathlib import Path
 
 from pyspec.refine.checker.liars import Habits, Lying
-from pyspec.runtime.core import protocol
 from pyspec.runtime.core.journal import Journal
 from pyspec.runtime.processes import plan
 from pyspec.runtime.processes.host import Host
@@ -17,7 +16,7 @@ from pyspec.runtime.processes.node import serve
 def main(name: str, folder: Path) -> None:
     """Run a node that lies until a signal ends it."""
     cluster = plan.load(folder)
-    honest = protocol.find(cluster.protocol)
+    honest = cluster.core()
     lying = Lying(honest, frozenset({name}), 1, Habits(silent=0.05, altered=0.1)).protocol()
     asyncio.run(serve(Host(lying, cluster.node(folder, name), Journal(name, sys.stdout))))
 

@@ -14,9 +14,10 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
+from pyspec.base.user_modules import of_class
 from pyspec.conform.linear import MODELS, check_history
 from pyspec.conform.linear.history import make_history
-from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.mapping import ProtocolMapping, origin
 from pyspec.refine.strategies import report, traces
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.processes import cluster
@@ -60,7 +61,9 @@ class _Cluster:
 
     def __init__(self, mapping: ProtocolMapping, folder: Path, seed: int, nodes: int) -> None:
         self.mapping, self.folder = mapping, folder
-        self.plan = cluster.create(folder, mapping.protocol.name, nodes, 0, options=mapping.options, exact=True)
+        kind, name = type(mapping), mapping.protocol.name
+        source = None if origin.is_bundled(kind) else of_class(origin.declaring(kind, "protocol"), "protocol")
+        self.plan = cluster.create(folder, name, nodes, 0, options=mapping.options, exact=True, source=source)
         every = tuple(self.plan.clients)
         self.nodes = every[:3] + every[3 + mapping.of(nodes).liars() :]
         """The correct ones: clients talk to them, and they are killed."""

@@ -9,7 +9,9 @@ from __future__ import annotations
 import ast
 import copy
 import importlib.abc
+import importlib.machinery
 import importlib.util
+import multiprocessing
 import os
 import pickle
 import signal
@@ -22,7 +24,8 @@ from random import Random
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.refine.checker.source import ROOT
+from pyspec.refine import loading
+from pyspec.refine.checker.source import ROOT, bundled_files, own_files
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.strategies import campaign
 from pyspec.refine.strategies.exhaustive import explore
@@ -168,7 +171,10 @@ def _inside(node: ast.AST) -> Iterator[ast.AST]:
 
 def changes(path: Path) -> Iterator[Change]:
     """Every made-up mistake in the functions of a module."""
-    text, file = path.read_bytes(), str(path.relative_to(ROOT))
+    text, file = (
+        importlib.util.decode_source(path.read_bytes()).encode(),
+        str(path.relative_to(ROOT) if path.is_relative_to(ROOT) else path),
+    )
     functions = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.FunctionDef)]
     for node in dict.fromkeys(node for function in functions for node in _inside(function)):
         for what, part, new in _edited(node):
@@ -179,17 +185,24 @@ SKIPPED = ("messages.py",)
 
 
 def sampled(protocol: str, count: int, seed: int) -> list[Change]:
-    """Made-up mistakes in the modules of a protocol."""
-    folder = ROOT / "impl" / protocol
-    paths = sorted(folder.glob("*.py")) or [folder.with_suffix(".py")]  # or a protocol in one file
+    """Made-up mistakes in the modules of a protocol, which is named as on the command line."""
+    if loading.reference(protocol) is None:
+        paths = bundled_files(protocol)
+    else:  # this process must not import the core: each of its children imports a changed one
+        with multiprocessing.get_context("fork").Pool(1) as pool:
+            paths = pool.apply(_files_of, (protocol,))
     found = [c for path in paths if path.name not in SKIPPED for c in changes(path)]
     unique = list({(change.file, change.source): change for change in found}.values())
     return Random(seed).sample(unique, min(count, len(unique)))
 
 
+def _files_of(protocol: str) -> list[Path]:
+    return own_files(loading.find(protocol))
+
+
 def unchanged(change: Change) -> Change:
     """The module as it is."""
-    return Change(change.file, 0, "nothing", (ROOT / change.file).read_text(encoding="utf-8"))
+    return Change(change.file, 0, "nothing", importlib.util.decode_source((ROOT / change.file).read_bytes()))
 
 
 class _Loader(importlib.abc.SourceLoader):
@@ -209,12 +222,14 @@ class _Finder(importlib.abc.MetaPathFinder):
     """Finds the module that has been changed."""
 
     def __init__(self, change: Change) -> None:
-        self.name = change.file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+        self.file = (ROOT / change.file).resolve()
         self.loader = _Loader(str(ROOT / change.file), change.source)
 
     def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> Any:
         """The changed module under its name; nothing else."""
-        return importlib.util.spec_from_loader(fullname, self.loader) if fullname == self.name else None
+        usual = importlib.machinery.PathFinder.find_spec(fullname, path)
+        changed = usual is not None and usual.origin is not None and Path(usual.origin).resolve() == self.file
+        return importlib.util.spec_from_loader(fullname, self.loader) if changed else None
 
 
 def judged(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> tuple[str | None, float]:

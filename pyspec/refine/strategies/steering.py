@@ -106,7 +106,7 @@ def never_tried(mapping: ProtocolMapping, tried: set[Line | str]) -> list[str]:
     """The actions that were never taken, and the branches of the protocol's own code that were passed by."""
     found = [name for name in mapping.abstract.runners if name not in tried and name not in mapping.elsewhere]
     for file in source.own_files(mapping):
-        found += [f"{file.relative_to(source.ROOT)}:{line}" for line in sorted(_passed_by(file, tried))]
+        found += [f"{source.short(file)}:{line}" for line in sorted(_passed_by(file, tried))]
     return found
 
 
@@ -114,6 +114,6 @@ def _passed_by(file: Path, tried: set[Line | str]) -> list[int]:
     def ran(node: ast.stmt) -> bool:
         return any((str(file), line) in tried for line in range(node.lineno, (node.end_lineno or 0) + 1))
 
-    tree = ast.parse(file.read_text(encoding="utf-8"))
+    tree = ast.parse(file.read_bytes())
     forks = [node for node in ast.walk(tree) if isinstance(node, ast.If | ast.For | ast.While) and ran(node)]
     return [block[0].lineno for fork in forks for block in (fork.body, fork.orelse) if block and not ran(block[0])]

@@ -6,17 +6,23 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from types import FrameType
 
+from pyspec.base.implementations import PYSPEC
+from pyspec.base.user_modules import is_user_code
 from pyspec.refine.checker.refiner import Endless
 from pyspec.refine.checker.source import IMPL, ROOT
 
-CORES = (IMPL, str(ROOT / "refinement"))
+CORES = (IMPL, str(ROOT / "refinement"), str(PYSPEC / "runtime"), str(PYSPEC / "refine"))
 """The world of a client is a core that stands beside its mapping."""
 SECONDS = 2.0
 """Of the processor, between two looks; a step takes a ten thousandth of that."""
 
 
+def _in_core(file: str) -> bool:
+    return file.startswith(CORES) or is_user_code(file)
+
+
 def _step(frame: FrameType | None) -> FrameType | None:
-    while frame and not (frame.f_code.co_name in ("step", "boot") and frame.f_code.co_filename.startswith(CORES)):
+    while frame and not (frame.f_code.co_name in ("step", "boot") and _in_core(frame.f_code.co_filename)):
         frame = frame.f_back
     return frame
 

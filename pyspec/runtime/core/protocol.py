@@ -6,6 +6,7 @@ from random import Random
 from typing import Any
 
 from pyspec.base import implementations
+from pyspec.base.user_modules import LoadError, Reference
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Effect, Event
 from pyspec.runtime.core.signing import Keys
@@ -90,7 +91,15 @@ def names() -> tuple[str, ...]:
 def find(name: str) -> Protocol:
     """The protocol called `name`, or UnknownProtocol with the names there are."""
     if name not in names():
-        raise UnknownProtocol(f"no protocol {name!r}; there are: {', '.join(names())}")
+        raise UnknownProtocol(f"no protocol {name!r}; there are: {', '.join(names())}; or give a file, my_core.py")
     protocol = implementations.load(f"impl.{name}").PROTOCOL
     assert isinstance(protocol, Protocol)
     return protocol
+
+
+def load(reference: Reference) -> Protocol:
+    """A user's protocol. Raises LoadError."""
+    found = reference.load()
+    if not isinstance(found, Protocol):
+        raise LoadError(f"{reference} must be a pyspec.runtime.core.protocol.Protocol, not {type(found).__name__}")
+    return found

@@ -15,6 +15,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.user_modules import Reference
 from pyspec.runtime.fronts.resp import encode
 from pyspec.runtime.processes import certs, plan
 from pyspec.runtime.processes.plan import ClusterPlan, PlanError
@@ -63,8 +64,12 @@ def create(
     exact: bool = False,
     options: Mapping[str, Any] | None = None,
     tick_ms: int = 50,
+    source: Reference | None = None,
 ) -> ClusterPlan:
-    """A plan with certificates for a new cluster. Ports count up from `port`; 0 takes free ones."""
+    """A plan with certificates for a new cluster. Ports count up from `port`; 0 takes free ones.
+
+    `source` is where the nodes import the protocol from, if it does not come with pyspec.
+    """
     names = tuple(f"n{number}" for number in range(1, nodes + 1))
     ports = list(range(port, port + 2 * nodes)) if port else free_ports(2 * nodes)
     addresses = [f"127.0.0.1:{number}" for number in ports]
@@ -78,6 +83,8 @@ def create(
         options=dict(options or {}),
         traces=traces or exact,
         exact=exact,
+        source=str(source) if source else "",
+        source_folder=source.folder if source else "",
     )
     certs.make(folder / "certs", names)
     plan.save(made, folder)

@@ -5,7 +5,6 @@ import signal
 import sys
 from pathlib import Path
 
-from pyspec.runtime.core import protocol
 from pyspec.runtime.core.journal import Journal
 from pyspec.runtime.processes import plan
 from pyspec.runtime.processes.host import Host
@@ -17,7 +16,7 @@ def run(name: str, folder: Path) -> int:
     journal = Journal(name, sys.stdout)
     node_plan = cluster_plan.node(folder, name)
     try:
-        asyncio.run(serve(Host(protocol.find(cluster_plan.protocol), node_plan, journal)))
+        asyncio.run(serve(Host(cluster_plan.core(), node_plan, journal)))
     except Exception as problem:  # noqa: BLE001  # the last line of the log says why the node ended
         journal.write("died", kind=type(problem).__name__, problem=str(problem))
         return 1

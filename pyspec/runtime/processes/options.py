@@ -10,11 +10,15 @@ from pyspec.runtime.processes.plan import PlanError
 def options_of(protocol: Protocol, settings: tuple[str, ...], nodes: int | None = None) -> dict[str, Any]:
     """What `NAME=VALUE` sets; each value is of the kind of its default. Raises PlanError."""
     members = tuple(f"n{number}" for number in range(1, (nodes or protocol.nodes) + 1))
-    defaults = dataclasses.asdict(protocol.boot(Setup("n1", members), (), 0, 1)[0].options)
+    options = getattr(protocol.boot(Setup("n1", members), (), 0, 1)[0], "options", None)
+    defaults = (
+        dataclasses.asdict(options) if dataclasses.is_dataclass(options) and not isinstance(options, type) else {}
+    )
     found = {}
     for name, _, text in (setting.partition("=") for setting in settings):
         if name not in defaults:
-            raise PlanError(f"{protocol.name} has no option {name!r}; there are: {', '.join(sorted(defaults))}")
+            known = ", ".join(sorted(defaults)) or "none"
+            raise PlanError(f"{protocol.name} has no option {name!r}; there are: {known}")
         found[name] = _value(name, text, defaults[name])
     try:
         protocol.boot(Setup("n1", members, found), (), 0, 1)

@@ -12,6 +12,9 @@ from dataclasses import asdict, dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.user_modules import Reference
+from pyspec.runtime.core import protocol as protocols
+
 FORM = 1
 """The version of `cluster.json`. A later one says so in its field `form`."""
 
@@ -47,7 +50,10 @@ class NodePlan:
 
 @dataclass(frozen=True, slots=True)
 class ClusterPlan:
-    """What `cluster.json` holds. Addresses are `host:port`; `exact` traces can be taken again."""
+    """What `cluster.json` holds. Addresses are `host:port`; `exact` traces can be taken again.
+
+    A user's protocol is imported as `source` (`module:NAME`) from `source_folder`.
+    """
 
     protocol: str
     members: tuple[str, ...]
@@ -59,6 +65,15 @@ class ClusterPlan:
     traces: bool = False
     exact: bool = False
     faults: bool = True
+    source: str = ""
+    source_folder: str = ""
+
+    def core(self) -> protocols.Protocol:
+        """The protocol that the nodes run."""
+        if not self.source:
+            return protocols.find(self.protocol)
+        module, _, attribute = self.source.partition(":")
+        return protocols.load(Reference(module, attribute, self.source_folder))
 
     def node(self, folder: Path, name: str) -> NodePlan:
         """The plan of one node."""

@@ -1,0 +1,53 @@
+"""Finds a mapping: one that comes with pyspec by its name, or a user's by its file or module."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from pyspec.base import implementations, user_modules
+from pyspec.base.user_modules import LoadError, Reference
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.runtime.core.protocol import Protocol
+
+
+def protocols() -> list[str]:
+    """The protocols that come with a mapping."""
+    return list(implementations.protocols("refinement"))
+
+
+def reference(name: str) -> Reference | None:
+    """What a user's `my_mapping.py` or `package.module:MAPPING` refers to; None for a name in `protocols()`."""
+    if user_modules.is_reference(name):
+        return user_modules.parse(name, "MAPPING")
+    if name not in protocols():
+        raise LoadError(f"no protocol {name!r}; give a file such as my_mapping.py, or one of: {', '.join(protocols())}")
+    return None
+
+
+def find(name: str) -> ProtocolMapping:
+    """The mapping that a command line names. Raises LoadError."""
+    own = reference(name)
+    if own is not None:
+        return _checked(own.load(), own)
+    try:
+        return _checked(implementations.load(f"refinement.{name}").MAPPING, name)
+    except ModuleNotFoundError as missing:
+        raise LoadError(f"{name} needs the package {missing.name}: pip install {missing.name}") from None
+
+
+def load(module: str, attribute: str, folder: Path | None = None) -> ProtocolMapping:
+    """A user's mapping, as a saved regression test names it. Raises LoadError."""
+    own = Reference(module, attribute, "" if folder is None else str(folder.resolve()))
+    return _checked(own.load(), own)
+
+
+def _checked(found: object, name: object) -> ProtocolMapping:
+    if isinstance(found, type) and issubclass(found, ProtocolMapping):
+        raise LoadError(f"{name} is a class; it must be an instance: MAPPING = {found.__name__}()")
+    if not isinstance(found, ProtocolMapping):
+        raise LoadError(f"{name} must be a pyspec.refine.ProtocolMapping, not {type(found).__name__}")
+    if not isinstance(getattr(found, "protocol", None), Protocol):
+        raise LoadError(f"{name} needs `protocol`: the PROTOCOL of the core")
+    if not isinstance(getattr(found, "spec", None), str | Path):
+        raise LoadError(f"{name} needs `spec`: the name of the specification's file")
+    return found
