@@ -178,12 +178,12 @@ def campaign(
         except Exception as problem:  # noqa: BLE001  # a worker process has to return it
             return LoadError(explained(problem))
 
-    work: workers.Work[Told | LoadError] = share
-    result = workers.together(work, count)
+    result = workers.together(share, count)
     if isinstance(result, LoadError):
         raise result
     if isinstance(result, Told):
         finish(result, save)
+    assert isinstance(result, Campaign)
     data = report.campaign_data(result) | {"never_tried": never_tried(mapping, result.tried)}
     if data["never_tried"] and result.tried:
         data["summary"] += f"\n    steered walks never came to: {', '.join(data['never_tried'])}"
