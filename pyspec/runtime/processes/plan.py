@@ -1,0 +1,133 @@
+"""A cluster on this machine as a folder: its plan, its certificates, and one folder for each node.
+
+cluster.json   what `up` decided: protocol, nodes, ports, password
+certs/         the authority and the nodes' certificates
+n1/            data/, log.jsonl, pid
+traces/        n1.jsonl ..., if traces were asked for
+"""
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, fields
+from pathlib import Path
+from typing import Any
+
+from pyspec.base.user_modules import Reference
+from pyspec.runtime.core import protocol as protocols
+
+FORM = 1
+"""The version of `cluster.json`. A later one says so in its field `form`."""
+
+FIRST = frozenset(
+    ("protocol", "members", "clients", "peers", "password", "tick_ms", "options", "traces", "exact", "faults")
+)
+"""The fields that `cluster.json` had in its first version; each later one needs a default."""
+
+
+class PlanError(Exception):
+    """A cluster folder, or a request about one, that is wrong."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodePlan:
+    """What one node process needs to know."""
+
+    name: str
+    members: tuple[str, ...]
+    client_address: str
+    peer_address: str
+    peers: Mapping[str, str]
+    data: Path
+    certs: Path
+    password: str = ""
+    tick_ms: int = 50
+    options: Mapping[str, Any] = field(default_factory=dict)
+    trace: Path | None = None
+    exact: bool = False
+    faults: bool = False
+    clients: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterPlan:
+    """What `cluster.json` holds. Addresses are `host:port`; `exact` traces can be taken again.
+
+    A user's protocol is imported as `source` (`module:NAME`) from `source_folder`.
+    """
+
+    protocol: str
+    members: tuple[str, ...]
+    clients: Mapping[str, str]
+    peers: Mapping[str, str]
+    password: str = ""
+    tick_ms: int = 50
+    options: Mapping[str, Any] = field(default_factory=dict)
+    traces: bool = False
+    exact: bool = False
+    faults: bool = True
+    source: str = ""
+    source_folder: str = ""
+
+    def core(self) -> protocols.Protocol:
+        """The protocol that the nodes run."""
+        if not self.source:
+            return protocols.find(self.protocol)
+        module, _, attribute = self.source.partition(":")
+        return protocols.load(Reference(module, attribute, self.source_folder))
+
+    def node(self, folder: Path, name: str) -> NodePlan:
+        """The plan of one node."""
+        if name not in self.clients:
+            raise PlanError(f"no node {name!r}; there are: {', '.join(sorted(self.clients))}")
+        trace = folder / "traces" / f"{name}.jsonl" if self.traces else None
+        return NodePlan(
+            name=name,
+            members=self.members if name in self.members else (),
+            client_address=self.clients[name],
+            peer_address=self.peers[name],
+            peers=self.peers,
+            data=folder / name / "data",
+            certs=folder / "certs",
+            password=self.password,
+            tick_ms=self.tick_ms,
+            options=self.options,
+            trace=trace,
+            exact=self.exact,
+            faults=self.faults,
+            clients=self.clients,
+        )
+
+
+def parse_address(address: str) -> tuple[str, int]:
+    """`host:port` as a pair."""
+    host, _, port = address.rpartition(":")
+    if not host or not port.isdigit() or int(port) > 65535:
+        raise PlanError(f"{address!r} is not host:port")
+    return host, int(port)
+
+
+def save(plan: ClusterPlan, folder: Path) -> None:
+    """Write `cluster.json`. A later field is left out while it has its default: earlier versions can read it."""
+    folder.mkdir(parents=True, exist_ok=True)
+    late = {field.name: field.default for field in fields(plan) if field.name not in FIRST}
+    said = {name: value for name, value in asdict(plan).items() if name not in late or value != late[name]}
+    path = folder / "cluster.json"
+    path.touch(mode=0o600)
+    path.write_text(json.dumps(said, indent=2) + "\n", encoding="utf-8")
+
+
+def load(folder: Path) -> ClusterPlan:
+    """Read `cluster.json`, or say what is wrong with it."""
+    path = folder / "cluster.json"
+    try:
+        data = json.loads(path.read_text(encoding="utf-8"))
+        form = data.pop("form", FORM)
+        unknown = sorted(set(data) - {field.name for field in fields(ClusterPlan)})
+        if form != FORM or unknown:
+            what = ", ".join(unknown) or f"form {form}"
+            raise PlanError(f"{path} is of a later version: this one does not know {what}")
+        return ClusterPlan(**{**data, "members": tuple(data["members"])})
+    except FileNotFoundError as problem:
+        raise PlanError(f"no cluster in {folder}: start one with `pyspec cluster up PROTOCOL`") from problem
+    except (OSError, ValueError, TypeError, KeyError, AttributeError) as problem:
+        raise PlanError(f"{path} cannot be read: {problem}") from problem
