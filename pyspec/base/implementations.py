@@ -14,10 +14,12 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+from pyspec.base.library import home
+
 PACKAGES = ("impl", "refinement")
 PYSPEC = Path(__file__).resolve().parents[1]
 INSTALLED = (PYSPEC / "bundled").is_dir()
-HOME = PYSPEC / "bundled" if INSTALLED else PYSPEC.parent
+HOME = home()
 """The folder that has `specs`, `impl` and `refinement`."""
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Protocol
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.library import find
 from pyspec.draw.analysis.explored import Explored, explore
 from pyspec.draw.analysis.observed import observe
 from pyspec.draw.measures.graph import Graph
@@ -90,7 +91,7 @@ def state_picture(model: HasInstance | Instance, state: State | Step, before: St
 
 def refinement_chain(path: str | Path) -> Picture:
     """The refinement chain around a specification, or all chains of a folder. Raises SpecError."""
-    content = chain.refinement_chain(path)
+    content = chain.refinement_chain(find(path))
     return Picture(content.name, content)
 
 
@@ -119,7 +120,7 @@ def prepare(
 ) -> tuple[core.Spec, str, Projection | None]:
     """The specification (with the projection as a model's view), the name of the model, and the projection. `given`:
     sizes, constants and budgets, of which the sizes tell which elements there are to be named."""
-    plain = load_spec(path)
+    plain = load_spec(find(path, folders=False))
     chosen = choose_model(plain, model)
     if by is None:
         return plain, chosen.name, None

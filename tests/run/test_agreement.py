@@ -225,3 +225,12 @@ def test_a_result_is_a_value(tmp_path: Path) -> None:
         result.exit_code = 0
     result.to_json()["properties"].clear()
     assert result.to_json()["properties"] and pickle.loads(pickle.dumps(result)) == result
+
+
+def test_diagrams_and_mappings_take_a_library_name() -> None:
+    from pyspec import draw
+    from pyspec.conform import load_mapping
+
+    assert "voting" in draw.refinement_chain("paxos").svg()
+    assert "<svg" in draw.state_graph("consensus").svg()
+    assert load_mapping("pbft_messages", Path(__file__).parents[2] / "specs" / "logs" / "pbft.toml").text

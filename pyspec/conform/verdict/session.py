@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.library import find
 from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
 from pyspec.conform.following.clock import OutOfTime, limited
@@ -176,12 +177,12 @@ def _perhaps_cut_off(files: Iterable[str], form: LogForm) -> Iterator[Diagnostic
 
 def load_mapping(spec: str | Path, mapping: str | Path) -> TraceMapping:
     """A specification and a mapping, from files. Raises SpecError with every mistake."""
-    return TraceMapping(load_vocabulary(spec), read_mapping(mapping))
+    return TraceMapping(load_vocabulary(find(spec, folders=False)), read_mapping(mapping))
 
 
 def make_mapping(spec: str | Path, text: str, file: str = "<mapping>") -> TraceMapping:
     """The same with the mapping as a text."""
-    return TraceMapping(load_vocabulary(spec), parse_mapping(text, file))
+    return TraceMapping(load_vocabulary(find(spec, folders=False)), parse_mapping(text, file))
 
 
 class Session:
