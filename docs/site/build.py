@@ -30,7 +30,7 @@ SITE = ROOT / "site"
 #: The packages of pyspec that have a part in the page of a protocol.
 DRAWING = ("base", "lang", "model", "check", "native", "draw", "cli")
 NAVIGATION = {
-    "Learn": ["tutorial", "editors"],
+    "Learn": ["tutorial", "library", "editors"],
     "How to": [
         "finding-a-bug", "exploring", "checking-in-ci", "testing", "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
         "refinement", "clusters", "databases", "large-models", "diagrams",
