@@ -243,3 +243,8 @@ def test_an_evaluation_error_is_shown_with_its_line(pyspec_command):  # noqa: F8
 def test_an_action_named_like_a_fault_is_refused():
     with pytest.raises(SpecError, match="also the name of a built-in action"):
         prove(spec("network bag lossy\nmessage M\naction lose_M: send M" + FALSE), options=OPTIONS)
+
+
+def test_an_initial_value_outside_its_range_comes_with_advice(pyspec_command):  # noqa: F811
+    done = pyspec_command("prove spec.pspec", "protocol p\nconst N: int = 3\nvar x: 0..N = 1\ninvariant low: x > 0\n")
+    assert done.code == 1 and "exclude these constants with an `assume`" in done.out

@@ -338,6 +338,8 @@ def _tell_property(out: Printer, prop: Report) -> None:
             diagnostics.show(out, [diagnostics.from_json(prop["error"])])
         if prop["kind"] != "law" and prop["trace"]["steps"]:
             out.print(Line("  " + REACHED[prop["reachable"]]))
+        elif prop["kind"] == "defined":
+            out.print(Line("  Correct the initial value, or exclude these constants with an `assume`."))
     elif prop["verdict"] == "undecided":
         for name in prop["open"]:
             out.print(Line(f"  undecided: {plain(name)}", "yellow"))
