@@ -107,3 +107,13 @@ def test_the_moved_modules_of_the_first_release_have_the_names_that_still_mean_s
 def test_an_old_name_of_the_runtime_needs_no_import_before_it_and_loads_nothing_twice(line: str) -> None:
     code = f"{line}\nfrom pyspec.runtime.core.effects import Send\nassert found is Send"
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
+
+
+def test_the_names_of_the_library_lookup_still_work(capfd: pytest.CaptureFixture[str]) -> None:
+    from pyspec.cli.running import bundled
+
+    raft = str(bundled.home() / "specs" / "raft.pspec")
+    assert bundled.typed("raft") == bundled.find("raft") == str(bundled.library()["raft"]) == raft
+    assert bundled.find_all(None, None, ("raft",)) == (raft,)
+    assert bundled.run("impl", "pyspec cluster", ["--help"]) == 0
+    assert "Usage: pyspec cluster" in capfd.readouterr().out

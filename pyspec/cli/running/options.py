@@ -79,18 +79,19 @@ def _options(*decorators: Decorate) -> Decorate:
     return apply
 
 
-def _located(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+def find_all(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+    """The callback of arguments that name specifications."""
     return tuple(map(locate, value)) if isinstance(value, tuple) else locate(value)
 
 
 def spec_argument() -> Decorate:
     """The SPEC argument: one file, or a name of the library."""
-    return click.argument("spec", metavar="SPEC", callback=_located)
+    return click.argument("spec", metavar="SPEC", callback=find_all)
 
 
 def specs_argument(library: bool = True, required: bool = True) -> Decorate:
     """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
-    callback = _located if library else None
+    callback = find_all if library else None
     return click.argument("specs", nargs=-1, required=required, metavar="SPEC...", callback=callback)
 
 
