@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import codecs
+import gzip
 import io
 import os
 import re
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -110,26 +112,30 @@ def with_line_feeds(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def lines_in(path: str | Path, encoding: str | None = None) -> Iterator[str]:
+def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = False) -> Iterator[str]:
     """Stream the lines of a file, with line ends converted to line feeds. Raises OSError or Undecodable.
 
     An undecodable byte stays in its line for `stray_byte` to find, because a log may have one in an unused field.
+    With `gunzip`, a gzip file is read as its content.
     """
     number = 1
-    with open(path, "rb") as file:
-        start = file.peek(64)
-        _must_be_text(start)
-        name = encoding or encoding_of(start)[0]
-        with io.TextIOWrapper(file, name, "surrogateescape") as lines:
-            try:
+    with open(path, "rb") as raw:
+        try:
+            file = gzip.GzipFile(fileobj=raw) if gunzip and raw.peek(2).startswith(b"\x1f\x8b") else raw
+            start = file.peek(64)
+            _must_be_text(start)
+            name = encoding or encoding_of(start)[0]
+            with io.TextIOWrapper(file, name, "surrogateescape") as lines:
                 while line := lines.readline(MOST_CHARACTERS + 1):
                     if len(line) > MOST_CHARACTERS and not line.endswith("\n"):
                         why = f"this line has more than {MOST_CHARACTERS:,} characters, which is the limit"
                         raise TooLarge(number, why)
                     yield line.removeprefix("\ufeff")
                     number += 1
-            except UnicodeDecodeError:
-                raise Undecodable(number, f"it is not text in {name.upper()}") from None
+        except UnicodeDecodeError:
+            raise Undecodable(number, f"it is not text in {name.upper()}") from None
+        except (EOFError, zlib.error, gzip.BadGzipFile):
+            raise Undecodable(number, "its gzip data is damaged or cut off") from None
 
 
 def ends_whole(path: str | Path) -> bool:

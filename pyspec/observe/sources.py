@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -40,11 +42,11 @@ def unfit(message: str, path: Path, hint: str | None = None, line: int = 0) -> S
 
 
 def text_lines(path: Path, whole: Callable[[str], object] = bool) -> Iterator[tuple[int, str]]:
-    """Yields the numbered lines of a text file. A last line without a newline may still be being written, so it is
-    skipped unless `whole` accepts it.
+    """Yields the numbered lines of a text file, which may be gzipped. A last line without a newline may still be being
+    written, so it is skipped unless `whole` accepts it.
     """
     try:
-        for number, line in enumerate(lines_in(path), 1):
+        for number, line in enumerate(lines_in(path, gunzip=True), 1):
             if "\0" in line:
                 raise unfit("this is not a text file", path, line=number)
             if line.endswith("\n") or whole(line):
@@ -86,3 +88,40 @@ def in_order(streams: Iterable[Iterable[Event]]) -> list[Event]:
             latest = max(latest, time) if isinstance(time, int | float) else latest
             timed.append((latest, number, at, event))
     return [event for *_, event in sorted(timed, key=lambda one: one[:3])]
+
+
+def server_names(paths: Sequence[Path]) -> list[str]:
+    """Returns short, distinct names: `db1` and `db2` for `db1/mysql` and `db2/mysql`. Raises SpecError for a source
+    that is named twice."""
+    real = [path.resolve() for path in paths]
+    for at, path in enumerate(real):
+        if path in real[:at]:
+            raise unfit("this source is named twice", paths[at])
+    parts = [Path(os.path.abspath(path)).parts for path in paths]
+    while len(parts) > 1 and min(map(len, parts)) > 1 and len({one[-1] for one in parts}) == 1:
+        parts = [one[:-1] for one in parts]
+    length = 1
+    while len(set(names := [str(Path(*one[-length:])) for one in parts])) < len(parts):
+        length += 1
+    return names
+
+
+def ranges(numbers: Iterable[int], most: int = 8) -> str:
+    """Formats numbers as `3-7, 9`. More than `most` ranges end with `...`."""
+    runs: list[list[int]] = []
+    for number in sorted(set(numbers)):
+        if runs and number == runs[-1][1] + 1:
+            runs[-1][1] = number
+        else:
+            runs.append([number, number])
+    shown = [f"{first}-{last}" if first < last else str(first) for first, last in runs[:most]]
+    return ", ".join(shown + ["..."] * (len(runs) > most))
+
+
+def utc(seconds: float) -> str:
+    """Formats seconds since 1970 as `2026-03-01 05:11:47 UTC`, with milliseconds if there are any."""
+    try:
+        moment = datetime.fromtimestamp(seconds, UTC).replace(tzinfo=None)
+    except (OverflowError, OSError, ValueError):
+        return f"time {seconds}"
+    return f"{moment.isoformat(' ', 'milliseconds' if moment.microsecond else 'seconds')} UTC"

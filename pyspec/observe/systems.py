@@ -9,7 +9,7 @@ import importlib.machinery
 import importlib.util
 import os
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -21,6 +21,8 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import library
 from pyspec.base.user_modules import describe
 from pyspec.observe.cluster import Cluster, DemoError
+from pyspec.observe.comparison import Comparison
+from pyspec.observe.progress import OutOfTime, Progress
 from pyspec.observe.sources import Observation, Streams, is_recorded, recorded, unfit
 
 HERE = Path(__file__).parent
@@ -28,7 +30,8 @@ HERE = Path(__file__).parent
 
 class Observer(Protocol):
     """The interface of `observe.py`. `SPEC` is a library name or a .pspec file in the system's folder; `SOURCES`
-    describes the input files for messages."""
+    describes the input files for messages. An optional `compare(sources, progress)` returns a list of `Comparison`,
+    which then decide the verdict, or None for sources that `observe` reads."""
 
     SPEC: str
     SOURCES: str
@@ -93,19 +96,42 @@ class System:
         """The module `drive.py`, a `Driver`. Raises SpecError."""
         return self._load("drive", ("PROGRAMS", "SETTINGS", "version", "drive"))
 
-    def observe(self, sources: Sequence[Path]) -> Observation:
-        """Reads the sources as traces. Files of JSON lines are taken as events. Raises SpecError."""
+    def compare(self, sources: Sequence[Path], progress: Progress) -> Iterator[Comparison] | None:
+        """Compares the servers' data directly. Returns None if the sources are to be validated as traces.
+        Raises SpecError or OutOfTime."""
+        if self._are_events(sources) or not hasattr(self.observer, "compare"):
+            return None
+        with self.user_errors("observe.py"):
+            found = self.observer.compare(sources, progress)
+        return None if found is None else self._comparisons(found)
+
+    def _comparisons(self, found: Iterable[Comparison]) -> Iterator[Comparison]:
+        count = 0
+        with self.user_errors("observe.py"):
+            for one in found:
+                if not isinstance(one, Comparison):
+                    raise unfit("compare() must return a list of Comparison, or None", self.folder / "observe.py")
+                count += 1
+                yield one
+        if not count:
+            raise error("E0828", f"{self.name} found no data in the sources: there is nothing to compare")
+
+    def _are_events(self, sources: Sequence[Path]) -> bool:
+        """Whether the sources already hold the mapping's events. Raises SpecError if one is missing."""
         for path in sources:
             if not path.exists():
                 raise error("E0002", f"cannot read {path}: there is no such file or folder")
-        observer = self.observer
-        if all(map(is_recorded, sources)) and not getattr(observer, "RECORDED", False):
+        return all(map(is_recorded, sources)) and not getattr(self.observer, "RECORDED", False)
+
+    def observe(self, sources: Sequence[Path]) -> Observation:
+        """Reads the sources as traces. Files of JSON lines are taken as events. Raises SpecError."""
+        if self._are_events(sources):
             streams = [recorded(path) for path in sources]
             if not any(streams):
                 raise unfit("there is no event in this file", sources[0])
             return Observation({"": streams})
         with self.user_errors("observe.py"):
-            found = observer.observe(sources)
+            found = self.observer.observe(sources)
         if not isinstance(found, Observation) or not isinstance(found.traces, Mapping | Iterator):
             raise self._wrong_result()
         traces = self._checked(found.traces)
@@ -132,7 +158,7 @@ class System:
         """Turns an exception in a user's file into a SpecError. In a bundled system it stays an internal error."""
         try:
             yield
-        except (SpecError, DemoError, MemoryError):
+        except (SpecError, DemoError, OutOfTime, MemoryError):
             raise
         except (Exception, SystemExit) as problem:
             if self._is_bundled:

@@ -30,4 +30,4 @@ def command(name: str, sources: tuple[Path, ...], **given: Any) -> int:
     SYSTEM is a bundled system, or your own folder with an observe.py and a map.toml. Each SOURCE is a log, recording
     or data folder of its servers or clients; it is only read. See docs/observing.md.
     """
-    return call(run.observe, name, sources, **given).exit_code
+    return call(run.observe, name, sources, progress=True, **given).exit_code

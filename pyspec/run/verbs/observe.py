@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import itertools
 import tempfile
 from collections import Counter
-from collections.abc import Sequence
-from contextlib import ExitStack
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing, nullcontext
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
-from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
-from pyspec.run.verbs import observing
+from pyspec.run.reports.text import OnLine, Printer, Transcript, duration, plain, size
+from pyspec.run.verbs import comparing, observing
 from pyspec.run.verbs.arguments import (
     PathLike,
     Paths,
@@ -26,6 +28,7 @@ from pyspec.run.verbs.arguments import (
 from pyspec.run.verbs.results import Result, failing_as
 
 if TYPE_CHECKING:
+    from pyspec.observe.progress import Progress
     from pyspec.observe.systems import System
 
 #: The exit code of each verdict, from the best verdict to the worst.
@@ -34,12 +37,14 @@ _EXITS = {"accepted": exits.OK, "unknown": exits.BUDGET, "harmful": exits.FAILED
 
 @dataclass(frozen=True)
 class ObservedTrace:
-    """One trace. The verdict is "accepted", "harmful" (allowed, but it breaks a promise), "rejected" or "unknown"."""
+    """One trace or comparison. The verdict is "accepted", "harmful" (the settings allow it, but a guarantee is broken),
+    "rejected" or "unknown". `events` counts what the sources have, of which `checked` were checked."""
 
     name: str
     verdict: str
     events: int
     setting: str = ""  # the configuration of the servers, in a demo
+    checked: int = 0
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -47,6 +52,7 @@ class ObserveRun(Result):
     """The result of `observe`."""
 
     traces: tuple[ObservedTrace, ...] = ()
+    suspects: tuple[str, ...] = ()  # the servers against which there is evidence
 
 
 @failing_as(ObserveRun)
@@ -60,11 +66,13 @@ def observe(
     keep: PathLike | None = None,
     max_seconds: float | None = None,
     on_line: OnLine | None = None,
+    progress: bool = False,
 ) -> ObserveRun:
-    """Validates the logs or data files of real servers, as `pyspec observe` does.
+    """Checks the logs or data files of real servers, as `pyspec observe` does.
 
     `system` is a bundled one, such as "etcd", or a folder with an `observe.py` and a `map.toml`.
     A `demo` starts real servers on this machine instead. It passes if they ran, whatever their verdicts.
+    With `progress`, a terminal shows how much has been read.
     """
     from pyspec.observe import systems
 
@@ -75,6 +83,7 @@ def observe(
     target, out = None if chart is None else Path(chart), Transcript(on_line)
     if target is not None and target.suffix not in (".svg", ".html"):
         raise UsageError("--chart must be an .svg or .html file")
+    options = _Options(target, max_seconds, keep is not None, progress)
     with ExitStack() as stack:
         if keep is None:
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="pyspec-")))
@@ -84,44 +93,111 @@ def observe(
             if any(folder.iterdir()):
                 raise UsageError(f"the folder {keep} is not empty")
         if demo:
-            return _demonstrate(out, chosen, folder.resolve(), seconds, target, max_seconds)
-        report = _validated(out, chosen, paths, folder, target, max_seconds)
+            return _demonstrate(out, chosen, folder.resolve(), seconds, options)
+        report = _validated(out, chosen, paths, folder, options)
     traces = _traces(report)
     found = tuple(outcomes.of_log(report["protocol"], one.name, one.verdict, _EXITS[one.verdict]) for one in traces)
     report["exit_code"] = code = RunResult(found).exit_code
-    return ObserveRun(exit_code=code, text=out.text, outcomes=found, _json=report, traces=traces)
+    suspects = tuple(report["suspects"])
+    return ObserveRun(exit_code=code, text=out.text, outcomes=found, _json=report, traces=traces, suspects=suspects)
 
 
 def _traces(report: Report) -> tuple[ObservedTrace, ...]:
     setting = report.get("setting", "")
-    return tuple(ObservedTrace(one["name"], one["verdict"], one["events"], setting) for one in report["traces"])
+    found = report["traces"]
+    return tuple(ObservedTrace(one["name"], one["verdict"], one["events"], setting, one["checked"]) for one in found)
 
 
-def _validated(
-    out: Printer, chosen: System, sources: Sequence[Path], folder: Path, chart: Path | None, max_seconds: float | None
-) -> Report:
-    """Reads the sources and writes the verdict of each trace. Only the worst trace stays in memory, for the chart."""
-    seen = chosen.observe(sources)
-    for note in seen.notes:
-        out.print(plain(note))
-    found, worst = [], None
-    for one in observing.validate(chosen, seen, folder, max_seconds):
-        found.append(observing.summary(one))
-        worst = max(worst or one, one, key=lambda trace: list(_EXITS).index(trace.verdict))
-        for line in observing.lines(chosen, one):
+@dataclass(frozen=True)
+class _Options:
+    chart: Path | None
+    max_seconds: float | None
+    keeps: bool  # the events are saved, so windows are wanted for accepted data too
+    progress: bool
+
+
+@dataclass(frozen=True)
+class _Checked:
+    """One trace or comparison: its JSON, its text, and the events that a chart can show."""
+
+    summary: Report
+    lines: Sequence[str]
+    events: observing.Validated | None = None
+
+
+def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options) -> Report:
+    """Reads the sources and writes each verdict. Only the events of the worst stay in memory, for the chart."""
+    found: list[Report] = []
+    worst = None
+    for one in _until_time_is_up(out, chosen, sources, folder, options):
+        found.append(one.summary)
+        worst = max(worst or one, one, key=lambda checked: list(_EXITS).index(checked.summary["verdict"]))
+        for line in one.lines:
             out.print(plain(line))
     if len(found) > 1:
         tally = Counter(one["verdict"] for one in found)
         out.print("total: " + ", ".join(f"{number} {verdict}" for verdict, number in tally.items()))
-    if chart is not None and worst is not None:
-        observing.draw(chosen, worst, chart)
-        out.print(f"chart: {plain(str(chart))}")
-    return {"system": chosen.name, "protocol": chosen.spec.stem, "traces": found}
+    assert worst is not None, "a system that finds nothing to check raises an error"
+    if options.chart is not None and worst.events is not None:
+        observing.draw(chosen, worst.events, worst.lines, options.chart)
+        out.print(f"chart: {plain(str(options.chart))}")
+    elif options.chart is not None:
+        out.print(f"no chart: these files show no steps of {chosen.spec.name}")
+    suspects = sorted({name for one in found for name in one["suspects"]})
+    about = {"system": chosen.name, "protocol": chosen.spec.stem}
+    return {**about, "verdict": worst.summary["verdict"], "suspects": suspects, "traces": found}
 
 
-def _demonstrate(
-    out: Transcript, chosen: System, folder: Path, seconds: float, chart: Path | None, max_seconds: float | None
-) -> ObserveRun:
+def _until_time_is_up(
+    out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options
+) -> Iterator[_Checked]:
+    """Yields the results. If the time limit ends the work, the last one says so."""
+    from pyspec.observe.comparison import Comparison, Omission
+    from pyspec.observe.progress import OutOfTime, Progress
+
+    line = progress_line(quiet=not options.progress)
+    report = line and (lambda done, total: line.show(f"read {size(done)} of {size(total)}"))
+    progress = Progress(report, options.max_seconds)
+    try:
+        with closing(line) if line else nullcontext():
+            for one in _checked(out, chosen, sources, folder, options, progress):
+                if line:
+                    line.close()
+                yield one
+    except (OutOfTime, SpecError) as wrong:
+        if isinstance(wrong, SpecError) and wrong.diagnostics[0].code != "E0835":
+            raise
+        read = f", with {size(min(progress.done, progress.total))} of {size(progress.total)} read"
+        reason = f"time ran out after {duration(options.max_seconds or 0)}{read if progress.total else ''}"
+        stopped = Comparison(unit="events", checked=0, total=0, servers=(), omitted=[Omission(None, reason, True)])
+        yield _Checked(comparing.summary(stopped, None), [f"no verdict: {reason}"])
+
+
+def _checked(
+    out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options, progress: Progress
+) -> Iterator[_Checked]:
+    """Compares the servers' data directly if the system can, and else validates the sources as traces."""
+    places = (folder / (f"trace-{number}" if number > 1 else "trace") for number in itertools.count(1))
+    comparisons = chosen.compare(sources, progress)
+    if comparisons is not None:
+        for one in comparisons:
+            wanted = one.verdict in ("harmful", "rejected") or options.keeps or options.chart is not None
+            window = comparing.explain(chosen, one, next(places), progress.seconds_left) if wanted else None
+            yield _Checked(comparing.summary(one, window), comparing.lines(chosen, one, window), window)
+        return
+    from pyspec.conform import load_mapping
+
+    seen = chosen.observe(sources)
+    for note in seen.notes:
+        out.print(plain(note))
+    mapping = load_mapping(chosen.spec, chosen.mapping)
+    for trace, place in zip(observing.traces_in(seen), places):
+        progress.advance(0)
+        result = observing.validate(chosen, mapping, trace, seen.sizes, place, progress.seconds_left)
+        yield _Checked(observing.summary(result), observing.lines(chosen, result), result)
+
+
+def _demonstrate(out: Transcript, chosen: System, folder: Path, seconds: float, options: _Options) -> ObserveRun:
     """Runs the real servers with each setting, and validates what they leave behind."""
     from pyspec.observe.cluster import Cluster, DemoError, interruptible, missing
 
@@ -140,8 +216,9 @@ def _demonstrate(
         except DemoError as wrong:
             return _no_demo(out, f"{wrong} (use --keep DIR to save its output)")
         (inside / "events").mkdir(parents=True)
-        named = chart.with_stem(f"{chart.stem}-{number}") if chart is not None else None
-        runs.append({"setting": words, **_validated(out, chosen, sources, inside / "events", named, max_seconds)})
+        chart = options.chart
+        named = replace(options, chart=chart and chart.with_stem(f"{chart.stem}-{number}"))
+        runs.append({"setting": words, **_validated(out, chosen, sources, inside / "events", named)})
         out.print()
     report = {"system": chosen.name, "version": version, "runs": runs, "exit_code": exits.OK}
     traces = tuple(one for run in runs for one in _traces(run))

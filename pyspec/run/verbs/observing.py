@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import html
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -15,7 +15,7 @@ from pyspec.run.reports.text import count, duration, plural
 
 if TYPE_CHECKING:
     from pyspec.conform import Diagnosis, TraceMapping, TraceResult
-    from pyspec.observe.sources import Event, Observation
+    from pyspec.observe.sources import Event, Observation, Streams
     from pyspec.observe.systems import System
 
 SHOWN = 6  #: events shown before the rejected one
@@ -42,30 +42,39 @@ class Validated:
         return "harmful" if self.harm else "unknown" if self.undecided else self.result.verdict
 
 
-def validate(system: System, seen: Observation, folder: Path, max_seconds: float | None) -> Iterator[Validated]:
-    """Validates each trace against the specification. The events are written to the folder."""
-    from pyspec.conform import diagnose, load_mapping
+def traces_in(seen: Observation) -> Iterable[tuple[str, Streams]]:
+    """Returns the name and the streams of each trace."""
+    return seen.traces.items() if isinstance(seen.traces, Mapping) else seen.traces
+
+
+def validate(
+    system: System,
+    mapping: TraceMapping,
+    trace: tuple[str, Streams],
+    sizes: Mapping[str, Any],
+    place: Path,
+    max_seconds: float | None,
+) -> Validated:
+    """Validates a trace against the specification. The events are written to the new folder `place`."""
+    from pyspec.conform import diagnose
     from pyspec.observe.sources import in_order
 
-    mapping = load_mapping(system.spec, system.mapping)
-    traces = seen.traces.items() if isinstance(seen.traces, Mapping) else seen.traces
-    for number, (name, streams) in enumerate(traces, 1):
-        place = folder / (f"trace-{number}" if number > 1 else "trace")
-        place.mkdir()
-        files = {str(place / f"{at}.jsonl"): events for at, events in enumerate(streams, 1) if events}
-        for file, events in files.items():
-            with system.user_errors("observe.py"):  # an event may hold a value that JSON cannot
-                text = "".join(json.dumps(event) + "\n" for event in events)
-            Path(file).write_text(text, encoding="utf-8")
-        if not files:
-            raise error("E0828", f"{name or 'the trace'} has no events: there is nothing to validate")
-        result = mapping.validate(files, seen.sizes, max_seconds=max_seconds)
-        known = None
-        if result.rejection is not None:
-            known = diagnose(mapping, files, result, seen.sizes, max_seconds=max_seconds)
-        harm = _broken_promises(system, mapping, files, result, seen.sizes, max_seconds)
-        whole = in_order(streams) if len(files) > 1 else next(iter(files.values()))
-        yield Validated(name, files, whole, result, known, mapping, seen.sizes, *harm)
+    name, streams = trace
+    place.mkdir()
+    files = {str(place / f"{at}.jsonl"): events for at, events in enumerate(streams, 1) if events}
+    for file, events in files.items():
+        with system.user_errors("observe.py"):  # an event may hold a value that JSON cannot
+            text = "".join(json.dumps(event) + "\n" for event in events)
+        Path(file).write_text(text, encoding="utf-8")
+    if not files:
+        raise error("E0828", f"{name or 'the trace'} has no events: there is nothing to validate")
+    result = mapping.validate(files, sizes, max_seconds=max_seconds)
+    known = None
+    if result.rejection is not None:
+        known = diagnose(mapping, files, result, sizes, max_seconds=max_seconds)
+    harm = _broken_promises(system, mapping, files, result, sizes, max_seconds)
+    whole = in_order(streams) if len(files) > 1 else next(iter(files.values()))
+    return Validated(name, files, whole, result, known, mapping, sizes, *harm)
 
 
 def _broken_promises(
@@ -106,21 +115,31 @@ def lines(system: System, one: Validated) -> list[str]:
         for said, event in one.harm:
             out += [f"  {said}:", f"  > {_event_text(event)}"]
         return out
-    wrong = _rejected(one)
-    at = next(at for at, event in enumerate(one.events) if event is wrong)
-    place = f"event {count(at + 1)} of {count(len(one.events))}{span}"
+    place = f"event {count(_accepted(one) + 1)} of {count(len(one.events))}{span}"
     if result.verdict == "rejected":
         out = [f"{about}rejected: {place} is not allowed by {spec}"]
     else:
         out = [f"{about}no verdict: no behaviour was found that allows {place}, but the search was incomplete"]
-    out.append("the last events:")
-    out += [f"  {_event_text(event)}" for event in one.events[max(0, at - SHOWN) : at]]
-    out += [f"> {_event_text(wrong)}", "why it is not allowed, closest candidate first:"]
+    return [*out, "the last events:", *rejection_lines(one)]
+
+
+def rejection_lines(one: Validated) -> list[str]:
+    """Returns the rejected event after those before it, the reason, and the flaws that would explain it."""
+    result, at = one.result, _accepted(one)
+    assert result.rejection is not None
+    out = [f"  {_event_text(event)}" for event in one.events[max(0, at - SHOWN) : at]]
+    out += [f"> {_event_text(_rejected(one))}", "why it is not allowed, closest candidate first:"]
     for miss in result.rejection.misses[:2]:
         out += [f"  {miss.step}", *(f"    {reason}" for reason in miss.reasons)]
     if not result.rejection.misses:
         out.append("  there is no candidate step")
     return out + [_with_source(line, one) for line in (one.diagnosis.lines() if one.diagnosis is not None else [])]
+
+
+def _accepted(one: Validated) -> int:
+    """Counts the events before the rejected one."""
+    wrong = None if one.result.rejection is None else _rejected(one)
+    return next((at for at, event in enumerate(one.events) if event is wrong), len(one.events))
 
 
 def _rejected(one: Validated) -> Event:
@@ -163,10 +182,16 @@ def summary(one: Validated) -> dict[str, Any]:
         "events": len(one.events),
         "rejection": None if one.result.rejection is None else one.result.rejection.to_json(),
         "diagnosis": None if one.diagnosis is None else one.diagnosis.to_json(),
+        "unit": "events",
+        "checked": _accepted(one),
+        "total": len(one.events),
+        "omitted": [],
+        "findings": [],
+        "suspects": [],
     }
 
 
-def draw(system: System, one: Validated, target: Path) -> None:
+def draw(system: System, one: Validated, verdict: Sequence[str], target: Path) -> None:
     """Draws the last allowed steps as SVG, or as an HTML page with the verdict. Raises SpecError."""
     from dataclasses import replace
 
@@ -183,7 +208,7 @@ def draw(system: System, one: Validated, target: Path) -> None:
     end = f", then: {last.get('said', last.get('event'))}" if last is not None else ""
     picture = message_chart(trace, f"{system.name}: the last steps that are allowed{end}")
     if target.suffix == ".html":
-        text = html.escape("\n".join(lines(system, one)))
+        text = html.escape("\n".join(verdict))
         title = html.escape(system.name)
         page = f"<!doctype html><meta charset='utf-8'><title>{title}</title><pre>{text}</pre>{picture.svg()}\n"
         write_whole(target, page.encode())
