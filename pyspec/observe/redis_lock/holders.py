@@ -1,0 +1,169 @@
+"""Combines the grants of all servers to holders: who was entitled to a lock, from when and until when."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from dataclasses import dataclass, field
+from math import inf
+
+from pyspec.observe.redis_lock.locks import SLACK, Evidence, Grant, Lock
+from pyspec.observe.redis_lock.monitor import Server
+from pyspec.observe.redis_lock.operations import Operation
+
+
+@dataclass(slots=True, eq=False)
+class Holder:
+    """One acquisition: a grant, or for Redlock those of a majority, with their copies on replicas."""
+
+    grants: list[Grant]
+    start: float
+    copies: list[Grant] = field(default_factory=list)
+    deadline: float = inf  #: when its lease ends
+    until: float = inf  #: when it stopped using the lock, or else the deadline
+    used: Operation | None = None  #: the last operation which shows that it relied on the lock
+
+    @property
+    def take(self) -> Operation:
+        """The operation of its first grant."""
+        return self.grants[0].take
+
+    @property
+    def value(self) -> str:
+        """The value in the key."""
+        return self.grants[0].value
+
+    @property
+    def evidence(self) -> Evidence:
+        """How certain the acquisition is."""
+        return Evidence.CERTAIN if self.copies else sorted(one.evidence for one in self.grants)[len(self.grants) // 2]
+
+    def on(self, server: Server) -> Grant | None:
+        """Returns its grant or copy on a server."""
+        return next((one for one in (*self.grants, *self.copies) if one.take.server is server), None)
+
+
+def holders(lock: Lock) -> list[Holder]:
+    """Returns the holders of a lock in the order of their acquisitions."""
+    lock.masters = max(lock.masters, _redlock_masters(lock))
+    grants = sorted((one for one in lock.grants if one.evidence), key=lambda one: one.take.time)
+    originals = [one for one in grants if not one.take.is_copy]
+    if lock.masters > 1:
+        found = _majorities(originals, lock.masters // 2 + 1)
+    else:
+        found = [Holder([one], one.take.time) for one in originals]
+        found += _attach_copies(found, [one for one in grants if one.take.is_copy])
+    for holder in found:
+        _set_end(lock, holder)
+    return sorted(found, key=lambda one: one.start)
+
+
+def _redlock_masters(lock: Lock) -> int:
+    """Counts the independent masters that clients ask with one token. After a failover a client also takes its token
+    to a second server, but one of the two has been a replica, or the first gets no further requests."""
+    most = 1
+    for value, attempts in lock.attempts.items() if len(lock.keys) > 1 else ():
+        if len(attempts) <= most:
+            continue
+        asked = sorted((one for one in attempts.values() if not one.server.masters), key=lambda one: one.time)
+        if len(asked) < 2 or (value in lock.constants and asked[1].time - asked[0].time > SLACK):
+            continue
+        if len(asked) > 2 or lock.keys[asked[0].server].last_written > asked[1].time:
+            most = len(attempts)
+    if most > 1:  # scripts that fail do not show as attempts
+        return max(most, sum(key.last_written > -inf and not server.masters for server, key in lock.keys.items()))
+    return most
+
+
+def _majorities(grants: list[Grant], quorum: int) -> list[Holder]:
+    groups: list[list[Grant]] = []
+    last: dict[str, list[Grant]] = {}
+    for grant in grants:
+        group, time = last.get(grant.value), grant.take.time
+        if group is None or any(one.take.server is grant.take.server or _is_over(one, time) for one in group):
+            groups.append(group := [])
+            last[grant.value] = group
+        group.append(grant)
+    return [Holder(group, group[quorum - 1].take.time) for group in groups if len(group) >= quorum]
+
+
+def _is_over(grant: Grant, time: float) -> bool:
+    is_retried = grant.retried is not None and grant.retried.server is grant.take.server and grant.retried.time < time
+    is_released = grant.is_released and grant.used is not None and grant.used.time < time
+    return is_retried or is_released or grant.first_deadline < time
+
+
+def _attach_copies(found: list[Holder], copies: list[Grant]) -> list[Holder]:
+    """Gives each copy to its holder, and returns the holders that only copies show.
+
+    A copy has the deadline that the master computed, so neither lag nor the replica's clock affects the match.
+    """
+    by_value: dict[str, list[Holder]] = defaultdict(list)
+    for holder in sorted(found, key=lambda one: _first_deadline(one.grants[0])):
+        by_value[holder.value].append(holder)
+    only_copied = []
+    for copy in copies:
+        same = by_value[copy.value]
+        wanted = _first_deadline(copy)
+        at = bisect_left(same, wanted, key=lambda one: _first_deadline(one.grants[0]))
+        near = [one for one in same[max(0, at - 1) : at + 2] if _may_be_copy(copy, one, len(same) == 1)]
+        if near:
+            min(near, key=lambda one: abs(_first_deadline(one.grants[0]) - wanted)).copies.append(copy)
+        else:
+            only_copied.append(Holder([copy], copy.take.time))
+            same.insert(at, only_copied[-1])
+    return only_copied
+
+
+def _first_deadline(grant: Grant) -> float:
+    """Without a time to live, a copy is matched by the time of its arrival."""
+    return grant.take.time if grant.first_deadline == inf else grant.first_deadline
+
+
+def _may_be_copy(copy: Grant, holder: Holder, is_only: bool) -> bool:
+    if not copy.take.client:  # it was found in the key, and its arrival was not recorded
+        return is_only and holder.start <= copy.take.time + SLACK
+    is_near = abs(_first_deadline(copy) - _first_deadline(holder.grants[0])) < 5 * SLACK
+    return is_near and holder.on(copy.take.server) is None
+
+
+def _set_end(lock: Lock, holder: Holder) -> None:
+    first = holder.grants[0]
+    if lock.masters > 1:
+        holder.deadline = sorted((one.deadline for one in holder.grants), reverse=True)[lock.masters // 2]
+        first = max(holder.grants, key=lambda one: one.used.time if one.used else -inf)
+    else:
+        extended = [one.deadline for one in holder.copies if one.deadline != inf]
+        holder.deadline = max([first.deadline, *extended]) if first.deadline != inf else max(extended, default=inf)
+    holder.used = used = first.used
+    if first.retried is not None and (lock.masters == 1 or first.retried.server is first.take.server):
+        holder.used = used = used if used is not None and used.time < first.retried.time else None
+        holder.until = holder.start if used is None else used.time
+    elif used is not None and first.has_stopped:
+        holder.until = used.time
+    elif first.own_delete is not None and _has_surplus_delete(lock, first):
+        holder.used, holder.until = first.own_delete, first.own_delete.time
+    else:
+        holder.until = max(min(holder.deadline, _deleted(lock, holder)), -inf if used is None else used.time)
+
+
+def _has_surplus_delete(lock: Lock, grant: Grant) -> bool:
+    """A pool may send one client's DEL on another's connection. Only a DEL too many shows that a client's key was gone
+    when it released the lock."""
+    assert grant.own_delete is not None
+    time = grant.own_delete.time
+    at = bisect_left(lock.surplus_deletes, time)
+    if at == len(lock.surplus_deletes):
+        return False
+    later = (one for one in lock.grants if one.take.server is grant.take.server and not one.take.is_copy)
+    return not any(time < one.take.time < lock.surplus_deletes[at] for one in later)
+
+
+def _deleted(lock: Lock, holder: Holder) -> float:
+    """When a DEL that may be the holder's own release removed its key."""
+    first = holder.grants[0]
+    is_foreign = lock.released_by_token and not lock.released_by_delete
+    if first.end == "flushed" or (first.end == "deleted" and is_foreign and not first.take.is_copy):
+        return inf
+    ends = [one.ended_by for one in (*holder.grants, *holder.copies) if one.end in ("deleted", "released")]
+    return min((one.time for one in ends if one is not None), default=inf)

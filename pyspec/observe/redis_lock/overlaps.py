@@ -1,0 +1,194 @@
+"""Finds the holders whose times overlap, and how the first one lost its key.
+
+Two holders on one server are compared in that server's own order. Clocks matter only if the server of the second
+holder never had the key of the first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from math import inf
+from typing import Literal
+
+from pyspec.observe.redis_lock.holders import Holder
+from pyspec.observe.redis_lock.locks import SLACK, Evidence, Grant, Lock
+from pyspec.observe.redis_lock.monitor import Server
+from pyspec.observe.redis_lock.operations import Operation
+
+#: Seconds by which two clocks may differ, if replication does not show by how much.
+CLOCK_TOLERANCE = 0.1
+Cause = Literal["failover", "two_masters", "expired", "flushed", "deleted", "vanished"]
+
+
+@dataclass(frozen=True)
+class Overlap:
+    """The second holder got the lock while the first had it. `doubt` is an innocent explanation that is left."""
+
+    first: Holder
+    second: Holder
+    cause: Cause
+    server: Server  #: where the first holder's key was missing
+    removal: Operation | None = None
+    doubt: str = ""
+
+
+class Clocks:
+    """Bounds the differences between the servers' clocks by the fastest replication between them."""
+
+    def __init__(self) -> None:
+        self._delays: dict[tuple[Server, Server], float] = {}
+
+    def learn(self, holders: Sequence[Holder]) -> None:
+        """Notes the delays of the holders' copies."""
+        for holder in holders:
+            for copy in holder.copies if not holder.take.is_copy else ():
+                if copy.take.client:
+                    pair, delay = (holder.take.server, copy.take.server), copy.take.time - holder.start
+                    self._delays[pair] = min(delay, self._delays.get(pair, inf))
+
+    def tolerance(self, one: Server, other: Server) -> float:
+        """Returns the seconds by which a time on one server may be wrong on the other."""
+        if one is other:
+            return 0.0
+        known = [abs(self._delays[pair]) for pair in ((one, other), (other, one)) if pair in self._delays]
+        return max(known) + 0.005 if known else CLOCK_TOLERANCE
+
+
+def overlaps(lock: Lock, holders: Sequence[Holder], clocks: Clocks) -> Iterator[Overlap]:
+    """Yields for each holder the first overlap with a later one; a doubtful overlap only if it has no other."""
+    active: list[Holder] = []
+    doubtful: dict[Holder, Overlap] = {}
+    for second in holders:
+        active = [first for first in active[-64:] if first.until > second.start]
+        for first in list(active):
+            if (found := _overlap(lock, first, second, clocks)) is None:
+                continue
+            if found.doubt:
+                doubtful.setdefault(first, found)
+            else:
+                doubtful.pop(first, None)
+                active.remove(first)
+                yield found
+        active.append(second)
+    yield from doubtful.values()
+
+
+def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overlap | None:
+    if first.value == second.value and first.value not in lock.constants:
+        return None
+    used = first.used
+    is_proven = used is not None and used.time > second.start + clocks.tolerance(used.server, second.take.server)
+    common = [(own, one) for one in second.grants if (own := first.on(one.take.server)) is not None]
+    if common or lock.masters > 1:
+        results = [_on_one_server(first, second, own, later, is_proven) for own, later in common]
+        found = min((one for one in results if one is not None), key=lambda one: bool(one.doubt), default=None)
+    else:
+        found = _on_two_servers(first, second, is_proven, clocks)
+    if found is None or found.doubt or is_proven:
+        return found
+    if first.evidence == Evidence.DOUBTFUL:
+        doubt = "its attempt failed because the lock was held from before the recording"
+    elif first.value in lock.constants and not (lock.released_by_token or lock.released_by_delete):
+        doubt = "this key, which nobody releases, is not a lock"
+    else:
+        return found
+    return Overlap(first, second, found.cause, found.server, found.removal, doubt)
+
+
+def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_proven: bool) -> Overlap | None:
+    server, origin = own.take.server, first.grants[0]
+    if own.take.line > later.take.line or own.end in (None, "released"):
+        return None
+    if later.evidence == Evidence.DOUBTFUL and not second.copies and not (own.is_missed and is_proven):
+        return None
+    if own.take.is_copy and own.end == "deleted" and own.ended_by is not None and own.ended_by.is_copy:
+        return _deleted_by_master(first, second, own, is_proven)
+    if own.end == "expired":
+        if first.deadline > second.start + 5 * SLACK and own is not origin and own.take.is_copy:
+            return Overlap(first, second, "failover", server)  # the replica lacks an extension
+        return _expired(first, second, server) if is_proven else None
+    if own.end in ("flushed", "deleted"):
+        return Overlap(first, second, "flushed" if own.end == "flushed" else "deleted", server, own.ended_by)
+    others = (one for one in first.grants if one is not own and one.end in (None, "expired", "released"))
+    if is_proven or any(one.take.server.covers(one.take.time, second.start) for one in others if not own.take.is_copy):
+        return Overlap(first, second, "vanished", server, own.ended_by)
+    if own.end == "gap" and not _may_have_restarted(own, second.start):
+        return None
+    return Overlap(first, second, "vanished", server, own.ended_by, "its release is missing from the recording")
+
+
+def _may_have_restarted(grant: Grant, before: float) -> bool:
+    server = grant.take.server
+    gaps = (at for at, (start, _) in enumerate(server.gaps) if grant.take.time <= start <= before)
+    return not grant.take.is_copy and any(at not in server.survived for at in gaps)
+
+
+def _deleted_by_master(first: Holder, second: Holder, copy: Grant, is_proven: bool) -> Overlap | None:
+    """A replica gets the same DEL for a release, an expiry and a foreign DEL. The master's own file tells which."""
+    origin, server = first.grants[0], copy.take.server
+    if origin.end == "deleted" and not origin.take.is_copy:
+        return Overlap(first, second, "deleted", origin.take.server, origin.ended_by)
+    if origin.end == "released" or not is_proven:
+        return None
+    return Overlap(first, second, "deleted", server, copy.ended_by, "it had released the lock and repeated that")
+
+
+def _expired(first: Holder, second: Holder, server: Server) -> Overlap:
+    used = first.used
+    assert used is not None
+    is_undisturbed = any(one.take.server is used.server for one in first.grants) and used.server.covers(
+        first.start, used.time
+    )
+    doubt = "" if is_undisturbed else "it finished in time, and a failover or restart delayed its release"
+    return Overlap(first, second, "expired", server, None, doubt)
+
+
+def _on_two_servers(first: Holder, second: Holder, is_proven: bool, clocks: Clocks) -> Overlap | None:
+    """The server of the second holder shows no copy of the first."""
+    origin, later = first.grants[0], second.grants[0]
+    old, new = origin.take.server, later.take.server
+    tolerance = clocks.tolerance(old, new)
+    if old is new or origin.take.is_copy and not is_proven or second.on(old) is not None and origin.is_released:
+        return None
+    if len(first.copies) < origin.replicas or second.evidence == Evidence.DOUBTFUL:
+        return None  # WAIT told the first client that it does not have the lock
+    if not is_proven and first.until <= second.start + tolerance:
+        return None
+    if later.replicated_before > first.start + tolerance + SLACK and not is_proven:
+        # The replica was following later on: it missed no write, unless a full synchronization brought the key.
+        is_in_time = new.covers(first.start, second.start)
+        if not is_in_time or first.evidence < Evidence.CERTAIN or not _is_confirmed(second):
+            return None
+    if origin.end == "expired" or first.deadline <= second.start + tolerance:
+        return _expired(first, second, new) if is_proven else None
+    is_split = origin.ended_by is not None and origin.is_released and origin.ended_by.server is old
+    found = Overlap(first, second, "two_masters" if is_split else "failover", new)
+    if later.take.is_copy:
+        return None if old.last_written > second.start - tolerance else _doubt(found, "a master was not recorded")
+    if is_proven:
+        return found
+    return _unless_unrecorded(found)
+
+
+def _is_confirmed(holder: Holder) -> bool:
+    """Whether more than the state of the key shows that the attempt succeeded."""
+    return bool(holder.copies) or holder.grants[0].is_released or holder.take.kind == "acquire"
+
+
+def _unless_unrecorded(found: Overlap) -> Overlap | None:
+    """The first holder is not seen again. It may have released the lock while neither server was recorded."""
+    origin, second = found.first.grants[0], found.second
+    old, new = origin.take.server, second.take.server
+    if new.covers(origin.take.time, second.start) or old.covers(origin.take.time, second.start):
+        return found
+    if old.last < new.first and not old.connections.keys().isdisjoint(new.connections) and not new.masters:
+        return None  # two recordings of one server
+    is_first = origin.take.line <= old.first_request
+    if is_first or (new.covers(old.last, second.start) and _is_confirmed(second)):
+        return found
+    return _doubt(found, "it released the lock while no server was recorded") if _is_confirmed(second) else None
+
+
+def _doubt(found: Overlap, doubt: str) -> Overlap:
+    return Overlap(found.first, found.second, found.cause, found.server, found.removal, doubt)
