@@ -22,6 +22,7 @@ class Holder:
     deadline: float = inf  #: when its lease ends
     until: float = inf  #: when it stopped using the lock, or else the deadline
     used: Operation | None = None  #: the last operation which shows that it relied on the lock
+    is_guess: bool = False  #: that operation may be another client's
 
     @property
     def take(self) -> Operation:
@@ -141,29 +142,36 @@ def _set_end(lock: Lock, holder: Holder) -> None:
         holder.until = holder.start if used is None else used.time
     elif used is not None and first.has_stopped:
         holder.until = used.time
-    elif first.own_delete is not None and _has_surplus_delete(lock, first):
-        holder.used, holder.until = first.own_delete, first.own_delete.time
+    elif (late := _late_delete(lock, first)) is not None:
+        holder.used, holder.until, holder.is_guess = late, late.time, late is not first.own_delete
     else:
-        holder.until = max(min(holder.deadline, _deleted(lock, holder)), -inf if used is None else used.time)
+        end = min(holder.deadline, _deleted(lock, holder))
+        holder.until = max(end, -inf if used is None else used.time)
 
 
-def _has_surplus_delete(lock: Lock, grant: Grant) -> bool:
-    """A pool may send one client's DEL on another's connection. Only a DEL too many shows that a client's key was gone
-    when it released the lock."""
-    assert grant.own_delete is not None
-    time = grant.own_delete.time
-    at = bisect_left(lock.surplus_deletes, time)
-    if at == len(lock.surplus_deletes):
-        return False
-    later = (one for one in lock.grants if one.take.server is grant.take.server and not one.take.is_copy)
-    return not any(time < one.take.time < lock.surplus_deletes[at] for one in later)
+def _late_delete(lock: Lock, grant: Grant) -> Operation | None:
+    """Returns the DEL with which a client released the lock after another had taken it.
+
+    A pool may send one client's DEL on another's connection, so this needs one DEL more than there were keys to delete.
+    """
+    own, later = grant.own_delete, grant.successor
+    if later is None or grant.take.is_copy:
+        return None
+    if own is None:
+        is_repeated = later.end in ("released", "deleted") and lock.released_by_delete
+        return later.surplus_delete if is_repeated and grant.end in ("expired", "deleted") else None
+    while later.successor is not None and later.successor.take.time < own.time:
+        later = later.successor
+    is_surplus = later.surplus_delete is not None and later.end != "expired"
+    return own if is_surplus and later.take.time < own.time else None
 
 
 def _deleted(lock: Lock, holder: Holder) -> float:
     """When a DEL that may be the holder's own release removed its key."""
     first = holder.grants[0]
     is_foreign = lock.released_by_token and not lock.released_by_delete
+    elsewhere = inf if is_foreign and first.value not in lock.constants else first.maybe_released
     if first.end == "flushed" or (first.end == "deleted" and is_foreign and not first.take.is_copy):
-        return inf
+        return elsewhere
     ends = [one.ended_by for one in (*holder.grants, *holder.copies) if one.end in ("deleted", "released")]
-    return min((one.time for one in ends if one is not None), default=inf)
+    return min([elsewhere, *(one.time for one in ends if one is not None)])

@@ -51,6 +51,9 @@ class Grant:
     is_missed: bool = False  #: a script with its token did nothing on this server
     retried: Operation | None = None  #: its token asked for the lock again, so the client did not count this grant
     own_delete: Operation | None = None  #: a DEL from its connection after the key was gone
+    surplus_delete: Operation | None = None  #: a DEL that found no key, after this grant and before the next
+    maybe_released: float = inf  #: the first release elsewhere that names no holder
+    successor: Grant | None = None  #: the next grant on its server
     replicas: int = 0  #: the number that its client asked WAIT for
 
 
@@ -59,6 +62,8 @@ class Key:
     """The key on one server."""
 
     holder: Grant | None = None
+    last: Grant | None = None  #: the latest grant, even if it has ended
+    before_gap: Grant | None = None  #: the holder when the recording was last interrupted
     evidence: Evidence = Evidence.PRESUMED  #: for the next attempt that finds no holder
     emptied: float = -inf
     reader: str = ""  #: the connection that last read the holder's value
@@ -84,7 +89,6 @@ class Lock:
     is_data: bool = False
     released_by_token: bool = False
     released_by_delete: bool = False
-    surplus_deletes: list[float] = field(default_factory=list)  #: when a DEL certainly found no key
 
     @property
     def is_lock(self) -> bool:
@@ -145,7 +149,9 @@ def _request(lock: Lock, key: Key, operation: Operation) -> None:
 def _grant(lock: Lock, key: Key, operation: Operation, evidence: Evidence) -> Grant:
     deadline = inf if operation.deadline is None else operation.deadline
     grant = Grant(operation, operation.tokens[0], evidence, deadline, deadline, operation.server.last_replicated)
-    key.holder, key.reader = grant, ""
+    if key.last is not None:
+        key.last.successor = grant
+    key.holder, key.last, key.reader = grant, grant, ""
     key.evidence = Evidence.CERTAIN if operation.is_copy else evidence
     lock.grants.append(grant)
     lock.open.setdefault(grant.value, []).append(grant)
@@ -158,6 +164,7 @@ def _end(key: Key, end: End, operation: Operation) -> None:
     if key.holder is not None:
         is_over = end != "released" and operation.time > key.holder.deadline
         key.holder.end, key.holder.ended_by = "expired" if is_over else end, operation
+        key.before_gap = key.holder if end == "gap" else key.before_gap
     key.holder, key.emptied = None, operation.time
     key.evidence = Evidence.DOUBTFUL if end == "gap" else Evidence.CERTAIN
 
@@ -272,14 +279,14 @@ def _extend(lock: Lock, key: Key, operation: Operation) -> None:
 
 
 def _same_holder(lock: Lock, holder: Grant) -> list[Grant]:
-    grants = lock.open.get(holder.value, ())
-    if holder.value in lock.constants:
-        return [holder, *(one for one in grants if one.take.server is not holder.take.server and one.end is None)]
+    grants = () if holder.value in lock.constants else lock.open.get(holder.value, ())
     return [holder, *(one for one in grants if one is not holder)]
 
 
 def _release(lock: Lock, key: Key, operation: Operation) -> None:
     lock.released_by_token = True
+    if not lock.constants.isdisjoint(operation.tokens):
+        _may_release_others(lock, key, operation)
     _give_back(lock, key, _owner(lock, key, operation), operation)
 
 
@@ -318,11 +325,15 @@ def _use(lock: Lock, key: Key, operation: Operation) -> None:
 
 
 def _delete(lock: Lock, key: Key, operation: Operation) -> None:
+    """A DEL that names no holder. With a pool of connections, a holder may send it on any of them."""
     holder, client = key.holder, operation.client
     if operation.is_copy:
         _end(key, "deleted", operation)
         return
     own = lock.connections.pop(client, None)
+    _may_release_others(lock, key, operation)
+    if own is not None and own is not holder:
+        own.own_delete = operation
     if holder is not None and operation.time <= holder.deadline + SLACK:
         is_own = own is holder and not (client.startswith("unix:") and lock.released_by_token)
         if is_own or key.reader == client:
@@ -330,15 +341,17 @@ def _delete(lock: Lock, key: Key, operation: Operation) -> None:
             holder.evidence = Evidence.CERTAIN if is_own else holder.evidence
             _give_back(lock, key, holder, operation)
             return
-    elif key.evidence == Evidence.CERTAIN:
-        lock.surplus_deletes.append(operation.time)
-    if own is not None and own is not holder:
-        own.own_delete = operation
-    if holder is None or holder.take.is_copy:  # the holder may have followed a failover
-        for other in lock.keys.values():
-            if other is not key and other.holder is not None and not other.holder.has_stopped:
-                other.holder.used, other.holder.has_stopped = operation, True
+    elif key.evidence == Evidence.CERTAIN and key.last is not None:
+        key.last.surplus_delete = operation
     _end(key, "deleted", operation)
+
+
+def _may_release_others(lock: Lock, key: Key, operation: Operation) -> None:
+    """A release without a token may come from a holder that has followed a failover, or outlived a gap."""
+    for other in lock.keys.values():
+        for grant in (other.before_gap, None if other is key else other.holder):
+            if grant is not None and grant.take.time <= operation.time:
+                grant.maybe_released = min(grant.maybe_released, operation.time)
 
 
 def _read(lock: Lock, key: Key, operation: Operation) -> None:

@@ -18,6 +18,8 @@ from pyspec.observe.redis_lock.operations import Operation
 
 #: Seconds by which two clocks may differ, if replication does not show by how much.
 CLOCK_TOLERANCE = 0.1
+#: Seconds after which a replica is expected to have a write.
+REPLICATION = 0.25
 Cause = Literal["failover", "two_masters", "expired", "flushed", "deleted", "vanished"]
 
 
@@ -84,23 +86,25 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         results = [_on_one_server(first, second, own, later, is_proven) for own, later in common]
         found = min((one for one in results if one is not None), key=lambda one: bool(one.doubt), default=None)
     else:
-        found = _on_two_servers(first, second, is_proven, clocks)
-    if found is None or found.doubt or is_proven:
+        found = _on_two_servers(lock, first, second, is_proven, clocks)
+    if found is None or found.doubt:
         return found
-    if first.evidence == Evidence.DOUBTFUL:
-        doubt = "its attempt failed because the lock was held from before the recording"
-    elif first.value in lock.constants and not (lock.released_by_token or lock.released_by_delete):
-        doubt = "this key, which nobody releases, is not a lock"
-    else:
-        return found
-    return Overlap(first, second, found.cause, found.server, found.removal, doubt)
+    if first.is_guess:
+        return _doubt(found, "the last DEL is the second holder's, which released the lock twice")
+    if first.evidence == Evidence.DOUBTFUL and not is_proven:
+        return _doubt(found, "the first attempt failed because the lock was already held")
+    is_released = any(one.end in ("released", "deleted") for one in lock.grants)
+    if first.value in lock.constants and not (is_released or lock.released_by_token or lock.released_by_delete):
+        return _doubt(found, "this key, which nobody releases, is not a lock")
+    return found
 
 
 def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_proven: bool) -> Overlap | None:
     server, origin = own.take.server, first.grants[0]
     if own.take.line > later.take.line or own.end in (None, "released"):
         return None
-    if later.evidence == Evidence.DOUBTFUL and not second.copies and not (own.is_missed and is_proven):
+    is_supported = second.copies or later.surplus_delete or (own.is_missed and is_proven)
+    if later.evidence == Evidence.DOUBTFUL and not is_supported:
         return None
     if own.take.is_copy and own.end == "deleted" and own.ended_by is not None and own.ended_by.is_copy:
         return _deleted_by_master(first, second, own, is_proven)
@@ -115,7 +119,7 @@ def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_p
         return Overlap(first, second, "vanished", server, own.ended_by)
     if own.end == "gap" and not _may_have_restarted(own, second.start):
         return None
-    return Overlap(first, second, "vanished", server, own.ended_by, "its release is missing from the recording")
+    return Overlap(first, second, "vanished", server, own.ended_by, "the first holder's release is missing from the recording")
 
 
 def _may_have_restarted(grant: Grant, before: float) -> bool:
@@ -131,7 +135,7 @@ def _deleted_by_master(first: Holder, second: Holder, copy: Grant, is_proven: bo
         return Overlap(first, second, "deleted", origin.take.server, origin.ended_by)
     if origin.end == "released" or not is_proven:
         return None
-    return Overlap(first, second, "deleted", server, copy.ended_by, "it had released the lock and repeated that")
+    return Overlap(first, second, "deleted", server, copy.ended_by, "the first holder had released the lock and repeated that")
 
 
 def _expired(first: Holder, second: Holder, server: Server) -> Overlap:
@@ -140,19 +144,23 @@ def _expired(first: Holder, second: Holder, server: Server) -> Overlap:
     is_undisturbed = any(one.take.server is used.server for one in first.grants) and used.server.covers(
         first.start, used.time
     )
-    doubt = "" if is_undisturbed else "it finished in time, and a failover or restart delayed its release"
+    doubt = "" if is_undisturbed else "the first holder finished in time, and a failover or restart delayed its release"
     return Overlap(first, second, "expired", server, None, doubt)
 
 
-def _on_two_servers(first: Holder, second: Holder, is_proven: bool, clocks: Clocks) -> Overlap | None:
+def _on_two_servers(lock: Lock, first: Holder, second: Holder, is_proven: bool, clocks: Clocks) -> Overlap | None:
     """The server of the second holder shows no copy of the first."""
     origin, later = first.grants[0], second.grants[0]
     old, new = origin.take.server, later.take.server
     tolerance = clocks.tolerance(old, new)
     if old is new or origin.take.is_copy and not is_proven or second.on(old) is not None and origin.is_released:
         return None
-    if len(first.copies) < origin.replicas or second.evidence == Evidence.DOUBTFUL:
+    if len(first.copies) < origin.replicas:
         return None  # WAIT told the first client that it does not have the lock
+    is_unreplicated = not first.copies and any(_would_show(one, first, tolerance) for one in lock.keys if one is not old)
+    is_missed = is_proven and first.used is not None and first.used.server is new
+    if second.evidence == Evidence.DOUBTFUL and not (is_unreplicated and (is_missed or not origin.is_released)):
+        return None
     if not is_proven and first.until <= second.start + tolerance:
         return None
     if later.replicated_before > first.start + tolerance + SLACK and not is_proven:
@@ -165,10 +173,18 @@ def _on_two_servers(first: Holder, second: Holder, is_proven: bool, clocks: Cloc
     is_split = origin.ended_by is not None and origin.is_released and origin.ended_by.server is old
     found = Overlap(first, second, "two_masters" if is_split else "failover", new)
     if later.take.is_copy:
-        return None if old.last_written > second.start - tolerance else _doubt(found, "a master was not recorded")
+        is_possible = old.last_written < second.start - tolerance and is_unreplicated
+        return _doubt(found, "the first holder released the lock on a master that was not recorded") if is_possible else None
     if is_proven:
         return found
-    return _unless_unrecorded(found)
+    if second.evidence == Evidence.DOUBTFUL:
+        return _doubt(found, "the second attempt failed")
+    return found if is_unreplicated and _is_confirmed(second) else _unless_unrecorded(found)
+
+
+def _would_show(replica: Server, holder: Holder, tolerance: float) -> bool:
+    """Whether a server was recorded long enough to get a copy. Sentinel ends MONITOR on a server that it promotes."""
+    return replica.covers(holder.start - tolerance, max(holder.start + REPLICATION, holder.take.server.last_written))
 
 
 def _is_confirmed(holder: Holder) -> bool:
@@ -187,7 +203,7 @@ def _unless_unrecorded(found: Overlap) -> Overlap | None:
     is_first = origin.take.line <= old.first_request
     if is_first or (new.covers(old.last, second.start) and _is_confirmed(second)):
         return found
-    return _doubt(found, "it released the lock while no server was recorded") if _is_confirmed(second) else None
+    return _doubt(found, "the first holder released the lock while no server was recorded") if _is_confirmed(second) else None
 
 
 def _doubt(found: Overlap, doubt: str) -> Overlap:

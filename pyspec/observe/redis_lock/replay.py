@@ -88,7 +88,7 @@ def _sweep(locks: dict[Name, Lock], clocks: Clocks, now: float) -> Iterator[Chec
 
 def _boundary(lock: Lock, now: float) -> float:
     """The time before which no later operation is expected to change who held the lock."""
-    if len(lock.grants) > BACKLOG or not lock.is_lock:
+    if now == inf or len(lock.grants) > BACKLOG or not lock.is_lock:
         return now - MARGIN
     pending = (one.take.time for one in lock.grants if not _is_final(one, now))
     return max(lock.settled, min(now, min(pending, default=inf)) - MARGIN)
@@ -120,7 +120,6 @@ def _drop(lock: Lock, boundary: float) -> None:
     lock.open = {value: grants for value, grants in still_open if grants}
     lock.connections = {client: one for client, one in lock.connections.items() if one in kept}
     lock.attempts = {value: by for value, by in lock.attempts.items() if max(one.time for one in by.values()) >= before}
-    lock.surplus_deletes = [time for time in lock.surplus_deletes if time >= before]
 
 
 def _awaits_release(lock: Lock, grant: Grant) -> bool:

@@ -81,7 +81,7 @@ def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Compa
     groups = sorted(summary.examples, key=lambda group: (group[1], summary.examples[group][0].second.start))
     omitted = []
     if undecided := min(summary.undecided, summary.requests):
-        omitted.append(Omission(undecided, "whose outcome the files do not show"))
+        omitted.append(Omission(undecided, "for which the files do not show whether they succeeded"))
     notes = [f"acquisitions: {summary.acquisitions:,}"]
     if summary.masters > 1:
         notes[0] += f", by Redlock with a majority of the {summary.masters} recorded masters"

@@ -229,11 +229,16 @@ class Run:
         config.write_text("\n".join([*lines, "sentinel down-after-milliseconds m 500", ""]))
         sentinel = Node("s", port, self.cluster.server("sentinel", [str(self.program), str(config), "--sentinel"]))
         until(lambda: "ok" in sentinel.ask("SENTINEL", "REPLICAS", "m")[0], "Sentinel knows the replica", 20)
+        was_recorded = new.monitor is not None and new.monitor.runs
         before_crash()
         time.sleep(0.05)
         old.server.kill()
         until(lambda: new.ask("ROLE")[0] == "master", "Sentinel promotes the replica", 30)
         sentinel.server.kill()
+        self.disconnect()
+        if was_recorded:  # Sentinel closes all connections of the server that it promotes
+            until(lambda: not new.monitor.runs, "redis-cli exits", 20)
+            self.record(new)
         self.masters = [new]
 
     def files(self, is_skewed: bool) -> list[Path]:
