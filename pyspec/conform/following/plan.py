@@ -12,14 +12,16 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.diagnostics import SpecError
+from pyspec.conform.following.reading import Reading, decoding, reader_of
 from pyspec.conform.log.decode import Naming, Undecodable, decoder
-from pyspec.conform.log.lines import ABSENT, Get, Line, Record, getter, tester
+from pyspec.conform.log.fetching import Fetcher
+from pyspec.conform.log.lines import ABSENT, Line, Record, getter
+from pyspec.conform.log.mapping import Rule
 from pyspec.conform.rules.places import aliases
 from pyspec.conform.rules.typed import Alternative, Condition, Post, Put, StepForm, TypedRule
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.data.domains import describe
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec, Value, show
 from pyspec.model.interpreter.layout import quoted
@@ -28,25 +30,6 @@ from pyspec.model.persistent.operators import State
 from pyspec.model.persistent.values import Pool
 
 Slots = list[Value]
-
-
-@dataclass(frozen=True)
-class Reading:
-    """How to read and decode one value of a record."""
-
-    path: Any
-    get: Get
-    decode: Callable[[Any], Value]
-    of: ty.Type
-
-    def read(self, line: Line) -> Value:
-        """Returns the value in a line. Raises SpecError if it does not fit the type."""
-        raw = self.get(line.record)
-        try:
-            return self.decode(raw)
-        except Undecodable as wrong:
-            message = f"{self.path} = {raw!r} is not a value of {describe(wrong.of)}"
-            raise error("E0827", message, line.span, wrong.hint or None) from None
 
 
 @dataclass
@@ -69,62 +52,43 @@ class RulePlan:
         ]
         self._constants = [slot.constant for slot in typed.slots]
         self._fixed: list[Value] | None = None
-        self._read: Callable[[Record], Slots] = reader_of(self.readings, model, f"rule {typed.rule.number}")
-        self.when, self.unless = tester(typed.rule.when), tester(typed.rule.unless)
+        self._read: Callable[[Record], Slots] = reader_of(self.readings, f"rule {typed.rule.number}")
         self.where = None if typed.where is None else Check(typed.where, typed, None, model)
+        self._selects = selector_of(typed.rule, self.where, self.readings)
         self.ways = [WayPlan(way, typed, number, model, problems) for number, way in enumerate(typed.ways)]
         self.matched = 0
-        self.present = [0] * len(typed.slots)
 
-    def applies(self, record: Record) -> bool:
-        """Whether `when` and `unless` select the record. `fits` checks `where`."""
-        if self.when is not None and not self.when(record):
-            return False
-        return self.unless is None or not self.unless(record)
-
-    def values(self, line: Line) -> Slots:
-        """The values of the slots in a line."""
+    def match(self, line: Line) -> Slots | None:
+        """Returns the values of the slots if `when`, `unless` and `where` select the line. An absent field makes
+        `where` false."""
         try:
-            return self._read(line.record)
+            return self._read(line.record) if self._selects(line.record) else None
         except Undecodable:
             return [reading.read(line) for reading in self.readings]
 
-    def fits(self, values: Slots) -> bool:
-        """Whether `where` holds (a field that is absent makes it false)."""
-        return self.where is None or self.where.asked(None, values, ()) is True
-
     def after(self, state: State, values: Slots) -> Iterator[State]:
         """Yields the states after the event, by any alternative. There may be duplicates."""
-        for way in self.ways:
-            yield from way.run(state, values)
+        if len(self.ways) == 1:
+            return self.ways[0].run(state, values)
+        return (after for way in self.ways for after in way.run(state, values))
 
 
-def reader_of(readings: list[Reading], model: FastModel, name: str) -> Callable[[Record], Slots]:
-    """Generates a function that reads all values of a rule. Shared path prefixes are looked up once."""
-    space: dict[str, Any] = {"ABSENT": ABSENT, "EMPTY": {}}
-    lines, found = ["def read(record):"], list[str]()
-    parents: dict[str, str] = {}
-    for at, reading in enumerate(readings):
-        space[f"decode{at}"], space[f"get{at}"] = reading.decode, reading.get
-        path = reading.path if isinstance(reading.path, str) else ""
-        simple = re.fullmatch(r"([\w@]+)(?:\.(\w+))?\??", path)
-        if simple is None or (simple[2] or simple[1]).lstrip("-").isdigit():
-            found.append(f"decode{at}(get{at}(record))")
-            continue
-        whole = "record"
-        if simple[2] is not None:
-            whole = parents.setdefault(simple[1], f"part{len(parents)}")
-            if f"    {whole} = record.get({quoted(simple[1])}, EMPTY)" not in lines:
-                lines += [f"    {whole} = record.get({quoted(simple[1])}, EMPTY)"]
-                lines += [f"    if type({whole}) is not dict: return careful(record)"]
-        lines.append(f"    x{at} = {whole}.get({quoted(simple[2] or simple[1])}, ABSENT)")
-        plain = isinstance(reading.of, ty.Int | ty.Range)
-        found.append(f"x{at} if type(x{at}) is int else decode{at}(x{at})" if plain else f"decode{at}(x{at})")
-    lines.append(f"    return [{', '.join(found)}]")
-    space["careful"] = lambda record: [reading.decode(reading.get(record)) for reading in readings]
-    model.load("\n".join(lines) + "\n", f"<reader of {name}>", space)
-    read: Callable[[Record], Slots] = space["read"]
-    return read
+def selector_of(rule: Rule, where: Check | None, readings: list[Reading]) -> Callable[[Record], bool]:
+    """Generates the test of `when`, `unless` and `where`. It reads only what they need, and may raise Undecodable."""
+    code = Fetcher()
+    if rule.when:
+        code.lines.append(f"if not ({code.test(rule.when)}): return False")
+    if rule.unless:
+        code.lines.append(f"if {code.test(rule.unless)}: return False")
+    result = "True"
+    if where is not None:
+        slots = sorted({slot for kind, slot, _ in where.sources if kind == "slot"})
+        code.lines.append(f"v = {{{', '.join(f'{slot}: {decoding(code, readings[slot])}' for slot in slots)}}}")
+        code.space[where.python] = where.function
+        present = [f"v[{slot}] is not ABSENT" for slot in slots]
+        result = " and ".join([*present, f"{where.text('None', '()', 'None')} is True"])
+    selects: Callable[[Record], bool] = code.function(f"selector of rule {rule.number}", f"return {result}")
+    return selects
 
 
 def concrete(of: ty.Type, types: dict[str, ty.Type]) -> ty.Type:

@@ -56,7 +56,11 @@ class Search(Explorer):
 
     def step(self) -> bool | None:
         """Takes one event. Returns True if it is explained, False if none can be, and None at the end of the log."""
-        heads = self.heads(self.cut)
+        if self._single:
+            only = self.feed.line(0, self.cut[0])
+            heads = [] if only is None else [(0, only)]
+        else:
+            heads = self.heads(self.cut)
         if not heads:
             return None
         rejected: list[Event] = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -9,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
-from pyspec.base.limits import load_json
+from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, load_json
 from pyspec.base.source import Span
 from pyspec.base.text import TooLarge, Undecodable, lines_in, stray_byte
 from pyspec.conform.log.logfmt import pairs
@@ -69,17 +70,19 @@ def _at(path: str) -> Get:
     parts = path.split(".")
     if len(parts) == 1:
         return lambda record: record.get(path, ABSENT)
-    if len(parts) == 2:
-        first, second = parts
+    if any(part.lstrip("-").isdigit() for part in parts):
+        return lambda record: _walk(record, parts, path)
 
-        def two(record: Record) -> Any:
-            inner = record.get(first, ABSENT)
-            if type(inner) is dict:
-                return inner.get(second, ABSENT)
-            return _walk(record, parts, path)
+    def nested(record: Record) -> Any:
+        here: Any = record
+        try:
+            for part in parts:
+                here = here[part]
+        except (KeyError, TypeError):
+            return record.get(path, ABSENT)
+        return here
 
-        return two
-    return lambda record: _walk(record, parts, path)
+    return nested
 
 
 def _walk(record: Any, parts: list[str], path: str) -> Any:
@@ -129,14 +132,15 @@ def tester(tests: tuple[tuple[str, tuple[Any, ...]], ...]) -> Callable[[Record],
     """Returns a test that each path has one of its values; None for no conditions. Values are compared as strings."""
     if not tests:
         return None
-    made = [(getter(path), frozenset(map(_word, values))) for path, values in tests]
+    made = [(getter(path), frozenset(map(as_word, values))) for path, values in tests]
     if len(made) == 1:
         get, known = made[0]
-        return lambda record: _word(get(record)) in known
-    return lambda record: all(_word(get(record)) in known for get, known in made)
+        return lambda record: (value if type(value := get(record)) is str else as_word(value)) in known
+    return lambda record: all(as_word(get(record)) in known for get, known in made)
 
 
-def _word(value: Any) -> str:
+def as_word(value: Any) -> str:
+    """Returns a value as the text by which `when`, `unless` and `only` compare it."""
     if value is True:
         return "true"
     return "false" if value is False else value if type(value) is str else str(value)
@@ -163,7 +167,15 @@ class Line:
         return f"{self.file}:{self.number}"
 
 
+_PARSE = json.JSONDecoder().raw_decode
+
+
 def _json_line(text: str) -> Record | None:
+    # The usual line is an object and a line feed, and too small for any limit; it can skip their checks.
+    is_usual = len(text) <= MOST_DIGITS and text[:1] == "{" and text[-2:] == "}\n"
+    if is_usual and text.count("[") + text.count("{") <= MOST_DEPTH:
+        record, end = _PARSE(text)
+        return record if end == len(text) - 1 else None
     found = load_json(text) if text.lstrip().startswith("{") else None
     return found if type(found) is dict else None
 
@@ -247,11 +259,12 @@ def lines_of(path: str, form: LogForm) -> Iterator[Line]:
                 continue
             raise _undecoded(path, number, text, form) or _unreadable(path, number, text, form)
         if wanted is None or wanted(record):
-            if (wrong := _undecoded(path, number, text, form)) is not None:
+            if not text.isascii() and (wrong := _undecoded(path, number, text, form)) is not None:
                 raise wrong
             record["@file"] = stem
             record["@line"] = number
-            memory.note(record)
+            if form.looks_back:
+                memory.note(record)
             yield Line(record, path, number)
 
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import error
 from pyspec.conform.log.decode import NONE, mentioned
-from pyspec.conform.log.lines import ABSENT, Get, Record, getter, tester
+from pyspec.conform.log.fetching import Fetcher
+from pyspec.conform.log.lines import Record, getter, tester
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.lang import core
@@ -46,44 +48,63 @@ class Scanner:
     def __init__(self, typed: TypedMapping, seen: Seen) -> None:
         self.seen = seen
         self._kind = getter(typed.text.log.event)
-        self._by_name: dict[str, list[tuple[Any, list[_Note]]]] = {}
+        self._rules: dict[str, list[tuple[Any, list[_Note]]]] = {}
+        self._compiled: dict[str, Callable[[Record], None]] = {}
         notes: dict[tuple[Any, ty.Type, ty.Type | None], _Note] = {}
         for rule in typed.rules:
-            guard = tester(rule.rule.when)
             own = []
             for slot in rule.slots:
                 if not slot.constant and _tells(slot.type):
                     key = (slot.path, slot.type, slot.declared)
-                    own.append(notes.setdefault(key, _Note(getter(slot.path), slot.type, slot.declared, seen)))
+                    own.append(notes.setdefault(key, _Note(slot.path, slot.type, slot.declared, seen)))
             for name in rule.rule.names:
-                self._by_name.setdefault(name, []).append((guard, own))
+                self._rules.setdefault(name, []).append((tester(rule.rule.when), own))
 
     def note(self, record: Record) -> None:
         """Notes what one record mentions."""
         self.seen.records += 1
         kind = self._kind(record)
-        rules = self._by_name.get(kind if type(kind) is str else str(kind))
-        for guard, notes in self._by_name.get("*", ()) if rules is None else rules:
-            if guard is None or guard(record):
-                for note in notes:
-                    value = note.get(record)
-                    if value is not ABSENT and value != note.last:
-                        note.value(value)
+        name = kind if type(kind) is str else str(kind)
+        name = name if name in self._rules else "*"
+        if name not in self._compiled:
+            self._compiled[name] = _scanner_of(self._rules.get(name, ()), name)
+        self._compiled[name](record)
+
+
+def _scanner_of(rules: Iterable[tuple[Any, list[_Note]]], name: str) -> Callable[[Record], None]:
+    """Generates the function for one kind of event. It asks a rule's `when` only about a value that is new."""
+    code, tests = Fetcher(), ["pass"]
+    always: set[_Note] = set()
+    for guard, notes in rules:
+        for note in (one for one in notes if one not in always):
+            raw, own = code.value(note.path), code.name(note)
+            if note.whole:
+                is_new = f"(type({raw}) is not int or {raw} > {own}.greatest)"
+            else:
+                is_new = f"(type({raw}) not in (str, int) or {raw} not in {own}.known)"
+            selected = "" if guard is None else f" and {code.name(guard)}(record)"
+            tests.append(f"if {is_new} and {raw} is not ABSENT{selected}: {own}.value({raw})")
+            always |= {note} if guard is None else set()
+    scan: Callable[[Record], None] = code.function(f"scanner of {name!r}", *tests)
+    return scan
 
 
 class _Note:
-    """Collects the values of one slot. `last` is the latest one, so that repeats are skipped."""
+    """Collects the values of one slot: the greatest number, or the names."""
 
-    __slots__ = ("bounds", "get", "greatest", "last", "of", "seen", "whole")
+    __slots__ = ("bounds", "greatest", "known", "last", "of", "path", "seen", "whole")
 
-    def __init__(self, get: Get, of: ty.Type, bounds: ty.Type | None, seen: Seen) -> None:
-        self.get, self.of, self.bounds, self.seen = get, of, bounds, seen
+    def __init__(self, path: Any, of: ty.Type, bounds: ty.Type | None, seen: Seen) -> None:
+        self.path, self.of, self.bounds, self.seen = path, of, bounds, seen
         self.whole = isinstance(of, ty.Int | ty.Range)
+        self.known: set[str | int] = set()
         self.last: Any = None
-        self.greatest = seen.greatest.get(bounds, -1) if bounds is not None else -1
+        self.greatest = seen.greatest.get(bounds, -1) if bounds is not None else math.inf
 
     def value(self, value: Any) -> None:
         """Notes a value."""
+        if value == self.last:
+            return
         self.last = value
         if self.whole:
             number = whole(value)
@@ -93,6 +114,8 @@ class _Note:
             return
         for sort, word in mentioned(value, self.of):
             self.seen.word(sort, word)
+            if type(value) in (str, int):
+                self.known.add(value)
 
 
 def _tells(of: ty.Type) -> bool:

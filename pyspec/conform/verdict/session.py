@@ -222,20 +222,14 @@ class Session:
         name = kind if type(kind) is str else "" if kind is ABSENT else str(kind)
         plans = self._by_name.get(name) or self._by_name.get("*", ())
         for plan in plans:
-            if plan.applies(record):
-                values = plan.values(line)
-                if plan.where is None or plan.fits(values):
-                    self._note(plan, values)
-                    return Event(line, plan, values)
+            if (values := plan.match(line)) is not None:
+                plan.matched += 1
+                if unseen := self._unseen[plan.typed.rule.number]:
+                    unseen.difference_update([at for at in unseen if values[at] is not ABSENT])
+                return Event(line, plan, values)
         if name in self.text.log.ignore or "*" in self.text.log.ignore:
             return Event(line, None, [])
         raise self._no_rule(name, bool(plans), line)
-
-    def _note(self, plan: RulePlan, values: list[Any]) -> None:
-        plan.matched += 1
-        unseen = self._unseen[plan.typed.rule.number]
-        if unseen:
-            unseen.difference_update([at for at in unseen if values[at] is not ABSENT])
 
     def _no_rule(self, name: str, known: bool, line: Line) -> SpecError:
         log = self.text.log

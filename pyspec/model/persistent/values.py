@@ -366,13 +366,13 @@ def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     return tuple(sorted(items, key=_order))
 
 
-_SEQUENCES = (Long, tuple)
-
-
 def digest(value: Value) -> int:
     """A hash that does not read a long sequence."""
-    if type(value) is Rec and any(type(part) in _SEQUENCES and len(part) > SHORT for part in value._values):  # type: ignore[arg-type]
-        return hash((value._name, *map(digest, value._values)))
+    if type(value) is Rec:
+        for part in value._values:
+            if type(part) is Long or (type(part) is tuple and len(part) > SHORT):
+                return hash((value._name, *map(digest, value._values)))
+        return hash(value)
     if type(value) is tuple and len(value) > SHORT:
         return functools.reduce(_next, value, 0)
     return value.digest() if isinstance(value, (Long, Pool)) else hash(value)
