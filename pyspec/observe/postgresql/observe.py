@@ -1,18 +1,22 @@
-"""Reads the log of a PostgreSQL client that inserts rows 1, 2, 3, ... around a failover.
+"""Compares the WAL of PostgreSQL servers, or reads the log of a client that inserts rows 1, 2, ... around a failover.
 
-A line is `SERVER EVENT`, followed by a number if the event's entry in `SENTENCES` has `{}`.
+A line of the client's log is `SERVER EVENT`, with a number if the event's entry in `SENTENCES` has `{}`.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path
 
+from pyspec.observe.comparison import Comparison
+from pyspec.observe.postgresql.compare import compare_folders
+from pyspec.observe.progress import Progress
 from pyspec.observe.sources import Event, Observation, text_lines, unfit
 
 SPEC = "binlog"
-SOURCES = "the log of one client, with lines such as `a insert 1`"
+SOURCES = "the data directory of each server; or the log of one client, with lines such as `a insert 1`"
 PROMISES = {"an acknowledged commit is lost": "up(source) implies all x in acked: x in source.whole()"}
 
 SENTENCES = {
@@ -23,6 +27,15 @@ SENTENCES = {
     "killed": "is killed",
     "promoted": "takes over with {} rows",
 }
+_SERVER_FILE = re.compile(r"[0-9A-F]{8}(\.history|[0-9A-F]{16})|.*\.tar|postgresql.*\.(log|csv)")
+
+
+def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison] | None:
+    """Compares the servers' folders. Returns None for client logs."""
+    for path in sources:
+        if path.is_file() and (any(map(Path.is_dir, sources)) or _SERVER_FILE.match(path.name)):
+            raise unfit("this is a file, not a server's folder", path, "name a data directory, pg_wal or WAL archive")
+    return [compare_folders(sources, progress)] if sources[0].is_dir() else None
 
 
 def observe(sources: Sequence[Path]) -> Observation:
