@@ -99,15 +99,20 @@ def _attach_copies(found: list[Holder], copies: list[Grant]) -> list[Holder]:
 
     A copy has the deadline that the master computed, so neither lag nor the replica's clock affects the match.
     """
+    if not copies:
+        return []
     by_value: dict[str, list[Holder]] = defaultdict(list)
     for holder in sorted(found, key=lambda one: _first_deadline(one.grants[0])):
         by_value[holder.value].append(holder)
     only_copied = []
     for copy in copies:
         same = by_value[copy.value]
+        if len(same) == 1 and _may_be_copy(copy, same[0], is_only=True):
+            same[0].copies.append(copy)
+            continue
         wanted = _first_deadline(copy)
         at = bisect_left(same, wanted, key=lambda one: _first_deadline(one.grants[0]))
-        near = [one for one in same[max(0, at - 1) : at + 2] if _may_be_copy(copy, one, len(same) == 1)]
+        near = [one for one in same[max(0, at - 1) : at + 2] if _may_be_copy(copy, one, is_only=False)]
         if near:
             min(near, key=lambda one: abs(_first_deadline(one.grants[0]) - wanted)).copies.append(copy)
         else:

@@ -234,7 +234,7 @@ def _owner(lock: Lock, key: Key, operation: Operation) -> Grant:
         if take is not None:
             _displace(lock, key, take)
             holder = _grant(lock, key, take, Evidence.CERTAIN)
-        elif holder is None or holder.evidence < Evidence.CERTAIN and not _contains(holder.value, operation):
+        elif holder is None or (holder.evidence < Evidence.CERTAIN and not _contains(holder.value, operation)):
             holder = _earlier_holder(lock, key, operation)
         elif holder.take.is_copy or any(one in lock.open for one in operation.tokens):
             _end(key, "gap", operation)
@@ -267,7 +267,7 @@ def _extend(lock: Lock, key: Key, operation: Operation) -> None:
         holder.retried = None
         for grant in _same_holder(lock, holder):
             grant.used, grant.has_stopped = operation, False
-    elif holder is None or operation.time > holder.deadline + SLACK and not operation.is_copy:
+    elif holder is None or (operation.time > holder.deadline + SLACK and not operation.is_copy):
         return
     if operation.deadline == -inf and holder.deadline != inf:  # the new deadline is not known
         _end(key, "gap", operation)
@@ -295,6 +295,7 @@ def _give_back(lock: Lock, key: Key, holder: Grant, operation: Operation) -> Non
         if not grant.is_released and (grant is holder or not grant.has_stopped):
             grant.used = operation
         grant.has_stopped = grant.is_released = True
+    operation.server.has_releases = True
     lock.open.pop(holder.value, None)
     _end(key, "released", operation)
 

@@ -30,7 +30,25 @@ BANNER = re.compile(r"\s*$|Warning: Using a password|Reading messages|\^C")
 GAP = "(gap)"
 #: Commands that a master of version 7 or later never sends to a replica.
 ONLY_CLIENTS = frozenset(
-    "GET EXISTS TTL PTTL HELLO AUTH CLIENT INFO EVAL EVALSHA FCALL WATCH WAIT EXPIRE PEXPIRE SETEX PSETEX".split()
+    [
+        "GET",
+        "EXISTS",
+        "TTL",
+        "PTTL",
+        "HELLO",
+        "AUTH",
+        "CLIENT",
+        "INFO",
+        "EVAL",
+        "EVALSHA",
+        "FCALL",
+        "WATCH",
+        "WAIT",
+        "EXPIRE",
+        "PEXPIRE",
+        "SETEX",
+        "PSETEX",
+    ]
 )
 BATCH = 4096  #: lines that are read ahead to recognize a master's connection
 CONNECTIONS = 200_000  #: client addresses that are remembered for each server
@@ -62,7 +80,8 @@ class Server:
     clients: set[str] = field(default_factory=set)  #: the connections that are certainly not from a master
     masters: set[str] = field(default_factory=set)
     last_replicated: float = -inf
-    last_written: float = -inf  #: the last time that a client worked on a lock
+    last_written: float = -inf  #: when a client last worked on a lock
+    has_releases: bool = False
     first_request: int = 0  #: the line of the first attempt to take a lock
 
     def covers(self, start: float, end: float) -> bool:

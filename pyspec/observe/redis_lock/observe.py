@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Sequence
 from math import inf
 from pathlib import Path
@@ -28,7 +29,13 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
     """Returns a comparison for each lock, or one for all if there are many. Raises SpecError."""
     servers = _servers(sources)
     progress.expect(sum(path.stat().st_size for path in sources))
-    found = comparisons(replay(servers, progress), servers)
+    was_collecting = gc.isenabled()
+    gc.disable()  # the replay makes no cycles, and the collector would scan its many small objects again and again
+    try:
+        found = comparisons(replay(servers, progress), servers)
+    finally:
+        if was_collecting:
+            gc.enable()
     if not found:
         raise _no_lock(servers)
     return found

@@ -94,7 +94,7 @@ def operations(server: Server, progress: Progress) -> Iterator[Operation]:
                 is_master = is_master or not is_copy
             elif translate := COMMANDS.get(name):
                 for kind, key, tokens, deadline in translate(command):
-                    is_master = is_master or kind == "attempt" and not is_copy
+                    is_master = is_master or (kind == "attempt" and not is_copy)
                     yield Operation(time, server, client, line, kind, (database, key), tokens, deadline, is_copy)
     if script:
         yield from _of_script(server, script)
@@ -106,6 +106,13 @@ def _of_script(server: Server, script: list[Command]) -> Iterator[Operation]:
         keys, arguments = [], call.words[3:] if call.client != "lua" else []
     else:
         keys, arguments = call.words[3 : 3 + count], call.words[3 + count :]
+    if len(script) == 3 and arguments and script[1].name == "GET" and script[2].name == "DEL":
+        read, delete = script[1:]
+        if len(read.words) == 2 and read.words[1:] == delete.words[1:]:  # the usual release
+            yield Operation(
+                call.time, server, call.client, call.line, "release", (read.database, read.words[1]), arguments
+            )
+            return
     by_key: dict[Name, list[Command]] = {}
     for command in script:
         if command.client == "lua":
@@ -206,7 +213,7 @@ def _delex(command: Command) -> list[Effect]:
     words = command.words
     if len(words) == 2:
         return [("delete", words[1], (), None)]
-    if len(words) == 4 and words[2].upper() == "IFEQ" or len(words) == 3 and command.name == "DELIFEQ":
+    if (len(words) == 4 and words[2].upper() == "IFEQ") or (len(words) == 3 and command.name == "DELIFEQ"):
         return [("release if", words[1], words[-1:], None)]
     return [("forget", key, (), None) for key in words[1:2]]
 
@@ -240,7 +247,9 @@ COMMANDS: dict[str, Callable[[Command], list[Effect]]] = {
     **dict.fromkeys(("DELEX", "DELIFEQ"), _delex),
     **dict.fromkeys(("HINCRBY", "HSET"), _hash),
     **dict.fromkeys(("WAIT", "WAITAOF"), _wait),
-    **dict.fromkeys("INCR INCRBY INCRBYFLOAT DECR DECRBY APPEND SETRANGE".split(), _on_keys("data", slice(1, 2))),
+    **dict.fromkeys(
+        ["INCR", "INCRBY", "INCRBYFLOAT", "DECR", "DECRBY", "APPEND", "SETRANGE"], _on_keys("data", slice(1, 2))
+    ),
     **dict.fromkeys(("GETSET", "MOVE", "RESTORE"), _on_keys("forget", slice(1, 2))),
     **dict.fromkeys(("RENAME", "RENAMENX", "COPY"), _on_keys("forget", slice(1, 3))),
     **dict.fromkeys(("MSET", "MSETNX"), _on_keys("forget", slice(1, None, 2))),

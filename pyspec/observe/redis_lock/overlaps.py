@@ -20,6 +20,8 @@ from pyspec.observe.redis_lock.operations import Operation
 CLOCK_TOLERANCE = 0.1
 #: Seconds after which a replica is expected to have a write.
 REPLICATION = 0.25
+#: The most unreleased earlier holders that a new one is compared with.
+ACTIVE = 64
 Cause = Literal["failover", "two_masters", "expired", "flushed", "deleted", "vanished"]
 
 
@@ -62,7 +64,7 @@ def overlaps(lock: Lock, holders: Sequence[Holder], clocks: Clocks) -> Iterator[
     active: list[Holder] = []
     doubtful: dict[Holder, Overlap] = {}
     for second in holders:
-        active = [first for first in active[-64:] if first.until > second.start]
+        active = [first for first in active[-ACTIVE:] if first.until > second.start]
         for first in list(active):
             if (found := _overlap(lock, first, second, clocks)) is None:
                 continue
@@ -93,10 +95,17 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         return _doubt(found, "the last DEL is the second holder's, which released the lock twice")
     if first.evidence == Evidence.DOUBTFUL and not is_proven:
         return _doubt(found, "the first attempt failed because the lock was already held")
-    is_released = any(one.end in ("released", "deleted") for one in lock.grants)
-    if first.value in lock.constants and not (is_released or lock.released_by_token or lock.released_by_delete):
+    if not is_proven and _may_be_no_lock(lock, first):
         return _doubt(found, "this key, which nobody releases, is not a lock")
     return found
+
+
+def _may_be_no_lock(lock: Lock, holder: Holder) -> bool:
+    """SET NX also fills caches and marks messages as seen. Such keys are never released, unlike the real locks."""
+    if lock.released_by_token or lock.released_by_delete or holder.take.kind == "acquire":
+        return False
+    is_unlike_locks = holder.value in lock.constants or any(server.has_releases for server in lock.keys)
+    return is_unlike_locks and not any(one.end == "deleted" for one in lock.grants)
 
 
 def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_proven: bool) -> Overlap | None:
@@ -119,7 +128,9 @@ def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_p
         return Overlap(first, second, "vanished", server, own.ended_by)
     if own.end == "gap" and not _may_have_restarted(own, second.start):
         return None
-    return Overlap(first, second, "vanished", server, own.ended_by, "the first holder's release is missing from the recording")
+    return Overlap(
+        first, second, "vanished", server, own.ended_by, "the first holder's release is missing from the recording"
+    )
 
 
 def _may_have_restarted(grant: Grant, before: float) -> bool:
@@ -135,7 +146,9 @@ def _deleted_by_master(first: Holder, second: Holder, copy: Grant, is_proven: bo
         return Overlap(first, second, "deleted", origin.take.server, origin.ended_by)
     if origin.end == "released" or not is_proven:
         return None
-    return Overlap(first, second, "deleted", server, copy.ended_by, "the first holder had released the lock and repeated that")
+    return Overlap(
+        first, second, "deleted", server, copy.ended_by, "the first holder had released the lock and repeated that"
+    )
 
 
 def _expired(first: Holder, second: Holder, server: Server) -> Overlap:
@@ -153,11 +166,13 @@ def _on_two_servers(lock: Lock, first: Holder, second: Holder, is_proven: bool, 
     origin, later = first.grants[0], second.grants[0]
     old, new = origin.take.server, later.take.server
     tolerance = clocks.tolerance(old, new)
-    if old is new or origin.take.is_copy and not is_proven or second.on(old) is not None and origin.is_released:
+    if old is new or (origin.take.is_copy and not is_proven) or (second.on(old) is not None and origin.is_released):
         return None
     if len(first.copies) < origin.replicas:
         return None  # WAIT told the first client that it does not have the lock
-    is_unreplicated = not first.copies and any(_would_show(one, first, tolerance) for one in lock.keys if one is not old)
+    is_unreplicated = not first.copies and any(
+        _would_show(one, first, tolerance) for one in lock.keys if one is not old
+    )
     is_missed = is_proven and first.used is not None and first.used.server is new
     if second.evidence == Evidence.DOUBTFUL and not (is_unreplicated and (is_missed or not origin.is_released)):
         return None
@@ -174,7 +189,11 @@ def _on_two_servers(lock: Lock, first: Holder, second: Holder, is_proven: bool, 
     found = Overlap(first, second, "two_masters" if is_split else "failover", new)
     if later.take.is_copy:
         is_possible = old.last_written < second.start - tolerance and is_unreplicated
-        return _doubt(found, "the first holder released the lock on a master that was not recorded") if is_possible else None
+        return (
+            _doubt(found, "the first holder released the lock on a master that was not recorded")
+            if is_possible
+            else None
+        )
     if is_proven:
         return found
     if second.evidence == Evidence.DOUBTFUL:
@@ -203,7 +222,11 @@ def _unless_unrecorded(found: Overlap) -> Overlap | None:
     is_first = origin.take.line <= old.first_request
     if is_first or (new.covers(old.last, second.start) and _is_confirmed(second)):
         return found
-    return _doubt(found, "the first holder released the lock while no server was recorded") if _is_confirmed(second) else None
+    return (
+        _doubt(found, "the first holder released the lock while no server was recorded")
+        if _is_confirmed(second)
+        else None
+    )
 
 
 def _doubt(found: Overlap, doubt: str) -> Overlap:

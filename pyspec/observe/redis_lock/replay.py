@@ -110,12 +110,15 @@ def _check(lock: Lock, clocks: Clocks, boundary: float) -> Checked:
 
 def _drop(lock: Lock, boundary: float) -> None:
     """Forgets what cannot overlap with a holder after the boundary."""
-    before = boundary - MARGIN
+    before, earlier = boundary - MARGIN, lock.grants
     if not lock.is_lock:
         lock.grants = [one for one in lock.grants if one.take.time >= boundary or _awaits_release(lock, one)]
     else:
         lock.grants = [one for one in lock.grants if _last_relevant(one) >= before]
     kept = set(lock.grants)
+    for grant in earlier:
+        if grant not in kept:
+            grant.successor = None  # or one old grant would keep all later ones in memory
     still_open = ((value, [one for one in grants if one in kept]) for value, grants in lock.open.items())
     lock.open = {value: grants for value, grants in still_open if grants}
     lock.connections = {client: one for client, one in lock.connections.items() if one in kept}
@@ -131,6 +134,6 @@ def _last_relevant(grant: Grant) -> float:
     used = grant.take.time if grant.used is None else grant.used.time
     if grant.is_released or not grant.evidence:
         return used
-    if grant.ended_by is not None and (grant.take.is_copy and grant.end == "deleted" or grant.deadline == inf):
+    if grant.ended_by is not None and ((grant.take.is_copy and grant.end == "deleted") or grant.deadline == inf):
         return max(used, grant.ended_by.time)
     return max(used, grant.deadline)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Any, Literal
 
-from pyspec.observe.comparison import Comparison, Finding, Omission
+from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
 from pyspec.observe.redis_lock.events import events, short, title
 from pyspec.observe.redis_lock.holders import Holder
 from pyspec.observe.redis_lock.monitor import Server
@@ -74,7 +74,8 @@ def comparisons(parts: Iterable[Checked], servers: Sequence[Server]) -> list[Com
     if len(whole.names) > LOCKS or (len(single) > 1 and any(one.requests <= one.undecided for one in single.values())):
         more = "at least " if len(whole.names) == NAMES else ""
         return [_comparison(f"{more}{len(whole.names):,} locks", whole, servers)]
-    return [_comparison(title(name), one, servers) for name, one in single.items()]
+    found = [_comparison(title(name), one, servers) for name, one in single.items()]
+    return sorted(found, key=lambda one: -VERDICTS.index(one.verdict))
 
 
 def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Comparison:
