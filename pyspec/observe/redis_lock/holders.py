@@ -145,6 +145,8 @@ def _set_end(lock: Lock, holder: Holder) -> None:
     if first.retried is not None and (lock.masters == 1 or first.retried.server is first.take.server):
         holder.used = used = used if used is not None and used.time < first.retried.time else None
         holder.until = holder.start if used is None else used.time
+    elif used is not None and lock.masters == 1 and _is_for_another(holder, used):
+        holder.used, holder.until = None, min(holder.deadline, used.time, _deleted(lock, holder))
     elif used is not None and first.has_stopped:
         holder.until = used.time
     elif (late := _late_delete(lock, first)) is not None:
@@ -152,6 +154,16 @@ def _set_end(lock: Lock, holder: Holder) -> None:
     else:
         end = min(holder.deadline, _deleted(lock, holder))
         holder.until = max(end, -inf if used is None else used.time)
+
+
+def _is_for_another(holder: Holder, used: Operation) -> bool:
+    """Some clients reuse their token. If it was in a key that this holder did not have, it took the lock again."""
+    first, own = holder.grants[0], holder.on(used.server)
+    has_succeeded = used.kind in ("release", "extend") or (
+        first.is_released and not first.is_missed and used.kind != "fail"
+    )
+    has_ended = own is None or (own.ended_by is not None and own.ended_by.line < used.line)
+    return has_succeeded and has_ended
 
 
 def _late_delete(lock: Lock, grant: Grant) -> Operation | None:

@@ -310,7 +310,10 @@ def _conditional(lock: Lock, key: Key, operation: Operation) -> None:
     attempt = lock.attempts.get(operation.tokens[0], {}).get(operation.server)
     is_known = attempt is not None and attempt.time >= key.emptied and operation.tokens[0] not in lock.open
     if holder is not None and holder.evidence < Evidence.CERTAIN and (is_known or attempt is None):
-        _refute(lock, key, holder)
+        if operation.tokens[0] in lock.open:  # granted on another server: it may or may not have reached this one
+            holder.evidence = key.evidence = Evidence.DOUBTFUL
+        else:
+            _refute(lock, key, holder)
 
 
 def _use(lock: Lock, key: Key, operation: Operation) -> None:

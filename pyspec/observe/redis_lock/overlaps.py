@@ -173,8 +173,11 @@ def _on_two_servers(lock: Lock, first: Holder, second: Holder, is_proven: bool, 
     is_unreplicated = not first.copies and any(
         _would_show(one, first, tolerance) for one in lock.keys if one is not old
     )
+    if first.used is not None and first.used.kind in ("release if", "extend if") and not _is_confirmed(second):
+        is_proven = False  # the command may have found its token, if a full synchronization brought the key
     is_missed = is_proven and first.used is not None and first.used.server is new
-    if second.evidence == Evidence.DOUBTFUL and not (is_unreplicated and (is_missed or not origin.is_released)):
+    is_supported = later.surplus_delete or (is_unreplicated and (is_missed or not origin.is_released))
+    if second.evidence == Evidence.DOUBTFUL and not is_supported:
         return None
     if not is_proven and first.until <= second.start + tolerance:
         return None

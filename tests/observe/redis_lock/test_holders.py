@@ -79,6 +79,10 @@ HEALTHY = {
     "full synchronization": [BEFORE + "1 7 take ann", COPIED + "2 6 ping; 3 8 take bob"],
     "constant after a failover": ["1 7 take 1", "1 6 copy 1; 2 6 DEL job; 3 8 take 1; 4 8 DEL job"],
     "two files of one server": [BEFORE + "1 7 take ann", "3 7 PING; 3 8 take bob; 4 8 free bob"],
+    "token reused on a master that is not recorded": [
+        "1 7 take ann; 2 6 del job; 2 6 copy bob; 3 6 del job; 3 6 copy ann; 4 7 free ann"
+    ],
+    "token reused in a gap": [BEFORE + "1 7 take ann; gap; 2 7 PING; 2 8 take bob; 3 8 free bob; gap; 5 7 free ann"],
     "Redlock minority": ["1 7 take ann; 1.2 8 take bob", "1.1 8 take bob; 1.3 7 take ann", "1.1 7 take ann"],
 }
 FAULTS = {
@@ -104,6 +108,8 @@ FAULTS = {
         "0 5 SETNX job x; 0.5 9 DEL job; 1 7 take ann; 2 9 FLUSHALL; 3 8 take bob",
     ),
     "cache beside a lock": ("unknown flushed", BEFORE + "1 7 SET c x NX EX 9; 2 9 FLUSHALL; 3 8 SET c y NX EX 9"),
+    "late DELEX": ("rejected failover", "1 7 take ann", "2 8 take bob; 3 9 DELEX job IFEQ ann; 4 8 DELEX job IFEQ bob"),
+    "one DEL too many": ("unknown failover", "1 7 take ann", "0 5 INFO; gap; 2 8 take bob; 3 9 DEL job; 4 8 DEL job"),
     "perhaps no lock": ("unknown flushed", "1 7 take 1; 2 9 FLUSHALL; 3 8 take 1"),
 }
 
