@@ -15,7 +15,7 @@ from impl import multi_paxos
 from impl.multi_paxos import Alive, MultiPaxos
 from impl.shared import keyspace, leading
 from impl.shared.keyspace import Draft, Keyspace
-from impl.shared.machine import Results, StateMachine
+from impl.shared.machine import Results, StateMachine, unchanged
 from impl.shared.sessions import NONE
 from impl.shared.timeless import STORE
 from pyspec.runtime.core.codec import check_of
@@ -98,6 +98,8 @@ CERTIFIED: StateMachine = replace(
     example=lambda text: (text.decode().partition(".")[0], 0, ((b"key", text),)),
     timed=lambda db: False,
     events=lambda db: db.verdicts,
+    command_version=unchanged,  # commands run at their origin, and only the rows that they wrote are replicated
+    value_version=lambda db: STORE.value_version(db.keys),
 )
 
 

@@ -20,15 +20,16 @@ def ordered(entry: Entry) -> sessions.Entry:
 
 def dump(replica: Replica) -> bytes:
     """A replica as bytes; equal ones give equal bytes."""
-    return pack((replica.value.dump(), rows(replica.sessions)), pack_result)
+    return KEYS.header(replica.value) + pack((replica.value.dump(), rows(replica.sessions)), pack_result)
 
 
 def dump_parts(replica: Replica) -> Iterator[bytes]:
     """Yield a snapshot for `load` in parts, with keys in any order. An empty part lets the writer thread pause."""
-    return keyspace.pieces(replica.value, keyspace.array(2), pack(rows(replica.sessions), pack_result))
+    before = KEYS.header(replica.value) + keyspace.array(2)
+    yield from keyspace.pieces(replica.value, before, pack(rows(replica.sessions), pack_result))
 
 
 def load(data: bytes, index: int = 0, time: int = 0) -> Replica:
     """The replica that `dump` described, after the entry of this index and time."""
-    keys, known = unpack(data, unpack_result)
+    keys, known = unpack(KEYS.body(data), unpack_result)
     return Replica(keyspace.load(keys), of_rows(known), index, time)

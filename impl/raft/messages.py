@@ -3,7 +3,11 @@
 from dataclasses import dataclass
 from enum import IntEnum
 
+from impl.shared import sessions
+from impl.shared.keys import KEYS
 from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.effects import Request
+from pyspec.runtime.core.versions import ANY, FIRST, DataVersions, stated
 
 
 class Kind(IntEnum):
@@ -216,4 +220,24 @@ MESSAGES: tuple[type, ...] = (
     Admin,
     AdminReply,
 )
-CODEC = Codec((Entry, Members, *RECORDS, *MESSAGES, Stored))
+
+WITH_OFFSET = b"\x92\x96"
+"""The start of a snapshot whose keyspace has a sixth field, the wall-clock offset. The first release reads five."""
+
+
+def version_of(snapshot: Snapshot) -> int:
+    """Return the data version of a snapshot, or of its first chunk."""
+    return FIRST if snapshot.data.startswith(WITH_OFFSET) else stated(snapshot.data)
+
+
+DATA = DataVersions(
+    KEYS.version,
+    {
+        Entry: lambda entry: sessions.version_of(KEYS, entry.kind, entry.data),
+        Forward: lambda m: max([sessions.version_of(KEYS, m.kind, data) for data in m.items], default=ANY),
+        Snapshot: version_of,
+        Install: lambda m: ANY if m.offset else version_of(m.snapshot),
+        Request: lambda event: KEYS.needed(event.commands),
+    },
+)
+CODEC = Codec((Entry, Members, *RECORDS, *MESSAGES, Stored), data=DATA)

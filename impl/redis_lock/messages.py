@@ -3,8 +3,11 @@
 from dataclasses import dataclass
 from typing import Any
 
+from impl.shared.keys import KEYS
 from pyspec.runtime.core.codec import Codec
-from pyspec.runtime.core.effects import Failure, Status
+from pyspec.runtime.core.effects import Failure, Request, Status
+from pyspec.runtime.core.packing import unpack
+from pyspec.runtime.core.versions import FIRST, DataVersions, stated
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,4 +119,17 @@ class Answer:
 
 RECORDS: tuple[type, ...] = (Change, Image, Promise)
 MESSAGES: tuple[type, ...] = (Claim, Grant, Beat, BeatReply, Stream, Sync, Ask, Answer)
-CODEC = Codec((Status, Failure, Position, *RECORDS, *MESSAGES))
+
+WITH_OFFSET = b"\x96"
+"""The start of an image whose keyspace has a sixth field, the wall-clock offset. The first release reads five."""
+
+DATA = DataVersions(
+    KEYS.version,
+    {
+        Change: lambda change: KEYS.needed(unpack(change.data)),
+        Image: lambda image: FIRST if image.data.startswith(WITH_OFFSET) else stated(image.data),
+        Ask: lambda ask: KEYS.needed(ask.commands),
+        Request: lambda event: KEYS.needed(event.commands),
+    },
+)
+CODEC = Codec((Status, Failure, Position, *RECORDS, *MESSAGES), data=DATA)

@@ -95,7 +95,7 @@ def feed(turn: Turn, node: str, at: Position) -> None:
 
 def image(s: State) -> Image:
     """Return a snapshot of all our data."""
-    return Image(s.at, pack(s.keys.dump()))
+    return Image(s.at, KEYS.header(s.keys) + pack(s.keys.dump()))
 
 
 def on_sync(turn: Turn, sender: str, message: Sync) -> None:
@@ -115,7 +115,7 @@ def on_sync(turn: Turn, sender: str, message: Sync) -> None:
 
 def load(image: Image) -> Keyspace:
     """The keys of an image."""
-    return keyspace.load(unpack(image.data))
+    return keyspace.load(unpack(KEYS.body(image.data)))
 
 
 def compact_if_long(turn: Turn) -> None:

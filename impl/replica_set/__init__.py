@@ -131,6 +131,10 @@ class ReplicaSet(Tentative):
         else:
             turn.reply(event.ticket, (NOT_PRIMARY,))
 
+    def version_of_request(self, event: Request) -> int:
+        """Return the data version of a client's commands, without their concern."""
+        return self.machine.needed([one[2] if one[0] == CONCERN else one for one in event.commands])
+
     # ------------------------------------------------------------------------------------------ elections
 
     def update_term(self, turn: Turn[State], term: int) -> bool:

@@ -6,6 +6,7 @@ laws make reordered and duplicated messages harmless. See Shapiro and others, Co
 """
 
 import hashlib
+import typing
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ from immutables import Map
 
 from impl.shared import gossip
 from impl.shared.gossip import Gossip, Life
+from pyspec.runtime.core import versions
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Result
 from pyspec.runtime.core.packing import pack
@@ -40,6 +42,16 @@ class DataType:
     writes: ClassVar[frozenset[bytes]]
     compound: ClassVar[frozenset[bytes]] = frozenset()
     """Commands that do not just act on the key in their first argument. See `parts`."""
+    version: ClassVar[int] = versions.FIRST
+    """The latest version of this type's plain data. See `pyspec.runtime.core.versions`."""
+
+    def data_version(self, data: Any) -> int:
+        """Return the lowest version that reads a key's plain data: a state, a delta or an operation."""
+        return versions.FIRST
+
+    def needed(self, items: Iterable[Item]) -> int:
+        """Return the data version that a node needs to read these keys and their plain data."""
+        return max([self.data_version(data) for _, data in items], default=versions.FIRST)
 
     def join(self, a: Any, b: Any) -> Any:
         """Return the least upper bound of two states."""
@@ -139,9 +151,11 @@ class Joined(Gossip):
 
     def protocol(self, name: str, more: tuple[type, ...] = ()) -> Protocol:
         """Build the `Protocol` that the hosts run. `more` lists a subclass's own messages."""
+        with_items = [cls for cls in (Change, *more) if "items" in typing.get_type_hints(cls)]
+        of = dict.fromkeys(with_items, lambda message: self.kind.needed(message.items))
         return Protocol(
             name=name,
-            codec=Codec((Life, Change, Digest, *more)),
+            codec=Codec((Life, Change, Digest, *more), data=versions.DataVersions(self.kind.version, of)),
             boot=self.boot,
             step=self.step,
             observe=self.observe,

@@ -1,10 +1,11 @@
 """The interface of a replicated state machine, and a way to combine two of them."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from random import Random
 from typing import Any
 
+from pyspec.runtime.core import versions
 from pyspec.runtime.core.effects import Command, Result
 from pyspec.runtime.core.protocol import no_check, no_workload
 
@@ -31,6 +32,11 @@ def clockless(value: Any, ahead: int) -> Command | None:
     return None
 
 
+def unchanged(data: Any) -> int:
+    """The default `command_version` and `value_version`: the first."""
+    return versions.FIRST
+
+
 @dataclass(frozen=True, slots=True)
 class StateMachine:
     """A deterministic state machine over immutable values.
@@ -47,6 +53,11 @@ class StateMachine:
 
     `local` names the reads that a node answers from its own state. `due(value, time)` returns a command that must be
     ordered at that time, if any. `events(value)` returns what the last commands changed, for watches.
+
+    `version` is the machine's latest data version. `command_version(command)` is the lowest version that gives a
+    replicated command the same effect, and `value_version(value)` the lowest that loads a value's dump. A command keeps
+    its effect in all later versions, because logs are replayed; a new effect needs a new command. A change takes a
+    number above the released versions of all machines that share a log with this one.
     """
 
     empty: Any
@@ -64,6 +75,22 @@ class StateMachine:
     local: frozenset[bytes] = frozenset()
     due: Callable[[Any, int], Command | None] = never
     events: Callable[[Any], tuple[Any, ...]] = quiet
+    version: int = versions.FIRST
+    command_version: Callable[[Command], int] = unchanged
+    value_version: Callable[[Any], int] = unchanged
+
+    def needed(self, commands: Iterable[Command]) -> int:
+        """Return the data version that a node needs to execute these commands."""
+        version = max(map(self.command_version, commands), default=versions.FIRST)
+        return version if version > versions.FIRST else versions.ANY
+
+    def header(self, value: Any) -> bytes:
+        """Return the bytes that start a snapshot with this value, and state its version."""
+        return versions.header(self.value_version(value))
+
+    def body(self, snapshot: bytes) -> bytes:
+        """Return a snapshot without its header. Raises Unreadable if a later version wrote it."""
+        return versions.body(snapshot, self.version)
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,4 +145,7 @@ def beside(first: StateMachine, second: StateMachine) -> StateMachine:
         local=first.local | second.local,
         due=lambda pair, time: first.due(pair.first, time) or second.due(pair.second, time),
         events=lambda pair: (*first.events(pair.first), *second.events(pair.second)),
+        version=max(first.version, second.version),
+        command_version=lambda command: (second if second.valid(command) else first).command_version(command),
+        value_version=lambda pair: max(first.value_version(pair.first), second.value_version(pair.second)),
     )

@@ -28,6 +28,7 @@ from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Changed, Effect, Peers, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed
+from pyspec.runtime.core.versions import ANY, DataVersions, stated
 
 TELL_EVERY = 1000
 """The minimum number of milliseconds between two clock or expiry commands that the orderer proposes."""
@@ -135,7 +136,7 @@ class Ordered(Copies, Gateway, Core):
         own_last = sorted(classes, key=lambda one: one.__module__ == type(self).__module__)  # see layout.file_of
         return Protocol(
             name=self.name,
-            codec=Codec(tuple(own_last)),
+            codec=Codec(tuple(own_last), data=self.data_versions()),
             boot=self.boot,
             step=self.step,
             observe=self.observe,
@@ -148,6 +149,22 @@ class Ordered(Copies, Gateway, Core):
             canonical=untimed,
             admin_commands=tuple(self.orders),
         )
+
+    def data_versions(self) -> DataVersions:
+        """Return the versions of the commands and snapshots in this protocol's messages and records."""
+
+        def of_entry(entry: Entry | Forward) -> int:
+            return sessions.version_of(self.machine, entry.kind, entry.data)
+
+        def of_part(part: Part) -> int:
+            return ANY if part.offset else stated(part.data)  # without the first part, the others are ignored
+
+        of = {Entry: of_entry, Forward: of_entry, Part: of_part, Request: self.version_of_request}
+        return DataVersions(self.machine.version, of)  # type: ignore[arg-type]  # each takes its key's type
+
+    def version_of_request(self, event: Request) -> int:
+        """Return the data version that a node needs to execute a client's commands."""
+        return self.machine.needed(event.commands)
 
     def boot(self, setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> tuple[Any, tuple[Effect, ...]]:
         """Restore a node from its durable records."""

@@ -10,6 +10,7 @@ from immutables import Map
 from impl.shared.machine import Results, StateMachine
 from pyspec.runtime.core.effects import Command, Failure, Result, Status
 from pyspec.runtime.core.packing import Unreadable, extension, pack, unpack
+from pyspec.runtime.core.versions import ANY, FIRST
 
 NONE: Map[Any, Any] = Map()
 
@@ -113,6 +114,11 @@ def valid(machine: StateMachine, kind: int, data: bytes) -> bool:
     return kind == Kind.BATCH and shape and all(map(machine.valid, value[3]))
 
 
+def version_of(machine: StateMachine, kind: int, data: bytes) -> int:
+    """Return the data version that a node needs to execute a valid entry."""
+    return machine.needed(decode_batch(data).commands) if kind == Kind.BATCH and machine.version > FIRST else ANY
+
+
 def apply(machine: StateMachine, replica: Replica, entry: Entry, most: int) -> tuple[Replica, Outcome | None]:
     """Apply the next entry. Return the new replica and the outcome, keeping at most `most` sessions."""
     replica = replace(replica, applied=replica.applied + 1, time=max(replica.time, entry.time))
@@ -186,14 +192,15 @@ def of_rows(data: tuple[Any, ...]) -> Map[int, Session]:
 
 
 def dump(machine: StateMachine, replica: Replica, same: bool) -> Iterator[bytes]:
-    """A replica as bytes, in pieces: the length of its head, the head, and the machine (see `StateMachine.dump`)."""
+    """A replica as bytes, in pieces: a header, the length of its head, the head, and the machine's dump."""
     head = pack((replica.applied, replica.time, rows(replica.sessions)), pack_result)
-    yield len(head).to_bytes(4, "little") + head
+    yield machine.header(replica.value) + len(head).to_bytes(4, "little") + head
     yield from machine.dump(replica.value, same)
 
 
 def load(machine: StateMachine, data: bytes) -> Replica:
     """The replica that `dump` described."""
+    data = machine.body(data)
     end = 4 + int.from_bytes(data[:4], "little")
     applied, time, known = unpack(data[4:end], unpack_result)
     return Replica(machine.load(data[end:]), of_rows(known), applied, time)

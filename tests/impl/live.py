@@ -37,6 +37,24 @@ class Live:
         """Return a client that does not retry."""
         return self.client(node, retry=Retry(NoBackoff(), 0))
 
+    def patiently(self, node: str, *command: str | bytes | int) -> Any:
+        """Repeat a command until the node answers it without an error, and return the reply."""
+        replies = []
+
+        def answered() -> bool:
+            with contextlib.suppress(redis.RedisError), self.blunt(node) as client:
+                replies.append(client.execute_command(*command))
+            return bool(replies)
+
+        until(answered)
+        return replies[0]
+
+    def stop(self) -> None:
+        """Stop all nodes, and wait for their processes."""
+        cluster.stop(self.folder)
+        for child in self.children:
+            child.wait(timeout=10)
+
     def leader(self, seconds: float = 10.0) -> str:
         """The node that leads, once there is exactly one that all running nodes agree on."""
         found: list[str] = []
@@ -83,6 +101,4 @@ def running(folder: Path, protocol: str, nodes: int = 3, **options: Any) -> Iter
         assert cluster.wait_ready(folder), "\n".join(live.log(node) for node in live.nodes)
         yield live
     finally:
-        cluster.stop(folder)
-        for child in live.children:
-            child.wait(timeout=10)
+        live.stop()

@@ -12,6 +12,7 @@ from impl.shared.sessions import NONE, pack_result, unpack_result
 from pyspec.runtime.core.effects import OK, Command
 from pyspec.runtime.core.packing import Unreadable, pack, unpack
 from pyspec.runtime.core.signing import Keys
+from pyspec.runtime.core.versions import ANY
 
 LARGEST = 6 << 20
 """The maximum size of one operation in bytes."""
@@ -89,6 +90,15 @@ def valid(machine: StateMachine, keys: Keys, operation: Operation) -> bool:
     return type(commands) is tuple and all(machine.valid(one) or _about_members(keys, one) for one in commands)
 
 
+def version_of(machine: StateMachine, operation: Operation) -> int:
+    """Return the data version that a replica needs to execute an operation, which may be malformed."""
+    try:
+        commands = unpack(operation.data)
+    except Unreadable:
+        return ANY
+    return machine.needed(filter(machine.valid, commands)) if type(commands) is tuple else ANY
+
+
 def _about_members(keys: Keys, command: Any) -> bool:
     evidence = evidence_in(command)
     return command == (MEMBERS,) if evidence is None else convicts(keys, evidence)
@@ -98,11 +108,13 @@ def dump(machine: StateMachine, replica: Replica) -> bytes:
     """Serialize a replica. Equal replicas give equal bytes, so checkpoint digests match."""
     clients = tuple([(client, *known) for client, known in sorted(replica.clients.items())])
     head = pack((replica.applied, replica.floor, clients, *replica.replaced), pack_result)
-    return len(head).to_bytes(4, "little") + head + b"".join(machine.dump(replica.value, True))
+    pieces = machine.dump(replica.value, True)
+    return b"".join([machine.header(replica.value), len(head).to_bytes(4, "little"), head, *pieces])
 
 
 def load(machine: StateMachine, data: bytes) -> Replica:
     """The replica that `dump` described."""
+    data = machine.body(data)
     end = 4 + int.from_bytes(data[:4], "little")
     applied, floor, clients, *replaced = unpack(data[4:end], unpack_result)
     rows = {client: (number, results) for client, number, results in clients}

@@ -3,15 +3,16 @@
 from typing import Any
 
 from impl.pbft.signed import replica
-from impl.pbft.signed.clients import SIGNED
+from impl.pbft.signed.clients import SIGNED, operation_of
 from impl.pbft.signed.members import Roster
-from impl.pbft.signed.messages import Checkpoint, Committed, Evidence, Handover, Stable, Status
+from impl.pbft.signed.messages import Checkpoint, Committed, Evidence, Handover, Operation, Stable, Status
 from impl.pbft.signed.replacement import Replacement
 from impl.pbft.signed.state import VIEWS, Call, Options, S, State
 from pyspec.runtime.core.codec import Codec
-from pyspec.runtime.core.effects import Command, Peers, Tick
+from pyspec.runtime.core.effects import Command, Peers, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
 from pyspec.runtime.core.turn import Turn, untimed
+from pyspec.runtime.core.versions import ANY, DataVersions, stated
 
 
 class SignedOrder(Replacement[S]):
@@ -39,7 +40,9 @@ class SignedOrder(Replacement[S]):
         messages, records = tuple(self.handlers), (Stable, *records, Committed, Evidence, Handover)
         return Protocol(
             name=name,
-            codec=Codec(tuple(sorted({*messages, *records}, key=lambda kind: kind.__name__))),
+            codec=Codec(
+                tuple(sorted({*messages, *records}, key=lambda kind: kind.__name__)), data=self.data_versions()
+            ),
             boot=self.boot,
             step=self.step,
             observe=self.observe,
@@ -52,6 +55,24 @@ class SignedOrder(Replacement[S]):
             canonical=untimed,
             admin_commands=tuple(self.orders),
             nodes=4,
+        )
+
+    def data_versions(self) -> DataVersions:
+        """Return the versions of the operations and checkpoints in this protocol's messages and records."""
+
+        def of_command(command: Command) -> int:
+            if command[0] != SIGNED:
+                return self.machine.needed((command,))
+            operation = operation_of(command)
+            return ANY if operation is None else replica.version_of(self.machine, operation)
+
+        return DataVersions(
+            self.machine.version,
+            {
+                Operation: lambda operation: replica.version_of(self.machine, operation),
+                Stable: lambda stable: stated(stable.data),
+                Request: lambda event: max(map(of_command, event.commands), default=ANY),
+            },
         )
 
     def check(self, command: Command) -> str | None:

@@ -18,6 +18,7 @@ from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed
+from pyspec.runtime.core.versions import DataVersions
 
 Vector = tuple[int, ...]
 """A packet count for each member, in member order."""
@@ -104,9 +105,16 @@ class Causal(Core):
 
     def protocol(self, name: str) -> Protocol:
         """Build the `Protocol` that the hosts run."""
+        data = DataVersions(
+            self.kind.version,
+            {
+                Packets: lambda m: self.kind.needed([packet[3:] for packet in m.packets]),
+                Snapshot: lambda m: self.kind.needed([*m.data, *(packet[3:] for packet in m.kept)]),
+            },
+        )
         return Protocol(
             name=name,
-            codec=Codec((Packets, Have, Snapshot)),
+            codec=Codec((Packets, Have, Snapshot), data=data),
             boot=self.boot,
             step=self.step,
             observe=self.observe,

@@ -10,6 +10,7 @@ from typing import Any
 
 from pyspec.runtime.core.layout import Layout, Shape, defaults_of, extended, recorded
 from pyspec.runtime.core.packing import Unreadable, extension, pack, packer, unpack
+from pyspec.runtime.core.versions import UNCHANGED, DataVersions
 
 Check = Callable[[Any], bool]
 
@@ -143,10 +144,12 @@ class Codec:
     """Encodes and decodes the listed dataclasses according to their layout (see `pyspec.runtime.core.layout`).
 
     `layout` is for tests. By default it is the layout recorded beside the classes, extended by any changes to them.
+    `data` has the versions of the commands, snapshots and states inside their fields.
     """
 
-    def __init__(self, classes: tuple[type, ...], layout: Layout | None = None) -> None:
+    def __init__(self, classes: tuple[type, ...], layout: Layout | None = None, data: DataVersions = UNCHANGED) -> None:
         self.classes = classes
+        self.data = data
         self.layout = extended(recorded(classes) if layout is None else layout, classes)
         by_name = {cls.__name__: cls for cls in classes}
         first: dict[int, int] = {}

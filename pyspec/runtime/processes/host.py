@@ -18,6 +18,7 @@ from pyspec.runtime.core.effects import (
     Command,
     Effect,
     Event,
+    Failure,
     Receive,
     Request,
     Result,
@@ -287,6 +288,11 @@ class Host:
         """Queue a client's run. Runs that arrive in the same loop iteration go to the core together."""
         if self._pending > MOST_PENDING or self._failure is not None:
             done((BUSY,) * len(commands))
+            return
+        # Once it is in the log, a command that a peer cannot execute keeps that peer from taking any later entry.
+        if old := self._wire.too_old_for(Request(0, commands)):
+            refusal = Failure(f"ERR this command needs a later version of pyspec; upgrade {', '.join(old)}")
+            self._loop.call_soon(done, (refusal,) * len(commands))
             return
         self._pending += len(commands)
         self._asked[reads].append((commands, done, size))

@@ -1,8 +1,8 @@
 """Links between nodes: framed messages over TLS, with one connection per direction and bounded buffers.
 
 A link that is slow or down drops messages, which the protocols tolerate. A peer that sends an invalid message is
-disconnected. Peers negotiate a layout version when they connect. Messages that this version cannot represent are not
-sent; see `Codec.encode`.
+disconnected. Peers negotiate a layout version and a data version when they connect. Messages that need a later one are
+not sent; see `Codec.encode` and `pyspec.runtime.core.versions`.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from typing import Any
 
 from pyspec.runtime.core.codec import Codec, CodecError, TooNew
 from pyspec.runtime.core.journal import Journal
+from pyspec.runtime.core.versions import ANY, FIRST
 from pyspec.runtime.processes import certs
 
 LENGTH = struct.Struct("<I")
@@ -26,22 +27,34 @@ PIECE = 1 << 18
 
 SHORTEST_WAIT, LONGEST_WAIT = 0.05, 1.0
 SPOKEN = "pyspec-cluster/"
-"""The prefix of layout versions in ALPN (RFC 7301). A version 1 peer offers no ALPN protocol."""
+"""The prefix of versions in ALPN (RFC 7301): `2` is layout 2, and `2+3` the same with data version 3.
+
+The first release offers no ALPN protocol.
+"""
 
 Receiver = Callable[[str, Any], str | None]
 """Handles a peer's message. Returns None, or the reason why it was rejected."""
 
 
-def agree(tls: ssl.SSLContext, version: int) -> ssl.SSLContext:
-    """Make a TLS context offer this layout version and all earlier ones."""
-    tls.set_alpn_protocols([f"{SPOKEN}{number}" for number in range(version, 0, -1)])
+def agree(tls: ssl.SSLContext, version: int, data: int = FIRST) -> ssl.SSLContext:
+    """Make a TLS context offer this layout version and data version, and all earlier ones."""
+    endings = [*(f"+{number}" for number in range(data, FIRST, -1)), ""]
+    tls.set_alpn_protocols([f"{SPOKEN}{number}{ending}" for number in range(version, 0, -1) for ending in endings])
     return tls
 
 
 def agreed(transport: asyncio.BaseTransport) -> int:
-    """The latest version that both sides of a link speak."""
+    """The latest layout version that both sides of a link speak."""
+    return _chosen(transport)[0]
+
+
+def _chosen(transport: asyncio.BaseTransport) -> tuple[int, int]:
+    """Return the layout version and the data version of a link."""
     chosen = transport.get_extra_info("ssl_object").selected_alpn_protocol()
-    return int(chosen.removeprefix(SPOKEN)) if chosen else 1
+    if not chosen:
+        return 1, ANY
+    layout, _, data = chosen.removeprefix(SPOKEN).partition("+")
+    return int(layout), int(data or FIRST)
 
 
 class Incoming(asyncio.Protocol):
@@ -115,7 +128,7 @@ class Outgoing:
         self._transport: asyncio.Transport | None = None
         self._queue: list[bytes] = []
         self._skipped: set[str] = set()
-        self.version = 1
+        self.version, self.data_version = 1, ANY
         self._task = asyncio.get_running_loop().create_task(self._dial())
 
     async def _dial(self) -> None:
@@ -138,11 +151,16 @@ class Outgoing:
         if certs.common_name(transport.get_extra_info("peercert")) != self._peer:
             transport.abort()
             raise OSError("the peer's certificate names another node")
-        self.version = agreed(transport)
+        self.version, self.data_version = _chosen(transport)
         self._skipped.clear()
-        self._wire.journal.write("peer_connected", peer=self._peer, version=self.version)
+        self._wire.journal.write("peer_connected", peer=self._peer, data=self.data_version, version=self.version)
         self._transport = transport
         return closed
+
+    @property
+    def connected(self) -> bool:
+        """Whether the link is up."""
+        return self._transport is not None and not self._transport.is_closing()
 
     def leave_out(self, what: str) -> None:
         """Log, once per connection, that a type or field cannot be sent to this older peer."""
@@ -160,6 +178,16 @@ class Outgoing:
             asyncio.get_running_loop().call_soon(self._flush)
         self._queue.append(LENGTH.pack(len(payload)))
         self._queue.append(payload)
+
+    @property
+    def versions(self) -> tuple[int, int]:
+        """The layout version and the data version of the connection."""
+        return self.version, self.data_version
+
+    def send_later(self, payload: bytes, versions: tuple[int, int]) -> None:
+        """Queue a delayed message, unless the peer has restarted in another version since it was encoded."""
+        if versions == self.versions:
+            self.send(payload)
 
     def _flush(self) -> None:
         data, self._queue = b"".join(self._queue), []
@@ -197,8 +225,8 @@ class Wire:
         self.accepted = frozenset(accepted)
         self.journal = journal
         self.random = Random()
-        self.client_tls = agree(certs.context(folder, node, server=False), codec.version)
-        self._server_tls = agree(certs.context(folder, node, server=True), codec.version)
+        self.client_tls = agree(certs.context(folder, node, server=False), codec.version, codec.data.latest)
+        self._server_tls = agree(certs.context(folder, node, server=True), codec.version, codec.data.latest)
         self._node = node
         self._receive = receive
         self._links: dict[str, Outgoing] = {}
@@ -242,7 +270,12 @@ class Wire:
     def send(self, peer: str, message: Any) -> None:
         """Send a message, subject to the injected faults. It is dropped if there is no link."""
         link = self._links.get(peer)
-        if link is None or peer in self.blocked or (self.loss and self.random.random() < self.loss):
+        if link is None or not link.connected:
+            return
+        if peer in self.blocked or (self.loss and self.random.random() < self.loss):
+            return
+        if not self.codec.data.readable(message, link.data_version):
+            link.leave_out(f"{type(message).__name__} with data of version {self.codec.data.needed(message)}")
             return
         try:
             payload = self.codec.encode(message, link.version)
@@ -251,9 +284,14 @@ class Wire:
             return
         if self.delay:
             delay = self.random.uniform(0, self.delay)
-            asyncio.get_running_loop().call_later(delay, link.send, payload)
+            asyncio.get_running_loop().call_later(delay, link.send_later, payload, link.versions)
         else:
             link.send(payload)
+
+    def too_old_for(self, value: Any) -> list[str]:
+        """Return the connected peers whose version cannot read the data in a value."""
+        readable = self.codec.data.readable
+        return [peer for peer, link in self._links.items() if link.connected and not readable(value, link.data_version)]
 
     async def close(self) -> None:
         """Close all connections."""

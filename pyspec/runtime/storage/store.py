@@ -16,8 +16,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from pyspec.runtime.core.codec import Codec, CodecError
+from pyspec.runtime.core import versions
+from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.journal import Journal
+from pyspec.runtime.core.packing import Unreadable
 from pyspec.runtime.storage.disk import SECTOR
 
 MAGIC = b"\xabLOG"
@@ -241,10 +243,16 @@ class Store:
             raise Corrupt(f"{name} is damaged: replace this node with a new one; see docs/formats.md")
         return list(self._decode(payload))
 
+    def _encode(self, records: tuple[Any, ...]) -> bytes:
+        """Return the frame of some records. A header keeps a program that is too old for their data from starting."""
+        data = self._codec.data
+        header = versions.header(data.needed(records)) if data.latest > versions.FIRST else b""
+        return frame(header + self._codec.encode(records))
+
     def _decode(self, payload: bytes) -> tuple[Any, ...]:
         try:
-            records = self._codec.decode(payload)
-        except CodecError as problem:
+            records = self._codec.decode(versions.body(payload, self._codec.data.latest))
+        except Unreadable as problem:
             raise Corrupt(f"a frame with a good checksum cannot be read: {problem}") from problem
         if type(records) is not tuple:
             raise Corrupt("a frame does not hold records")
@@ -271,7 +279,7 @@ class Store:
 
     def _append(self, records: tuple[Any, ...]) -> None:
         if records:
-            self._last = frame(self._codec.encode(records))
+            self._last = self._encode(records)
             self._length += len(self._last)
             self._disk.append(self._log(), self._last)
 
@@ -282,7 +290,7 @@ class Store:
     def _restart(self, records: tuple[Any, ...]) -> None:
         self._generation += 1
         self._length = 0
-        self._disk.replace(f"snapshot-{self._generation:08d}", frame(self._codec.encode(records)))
+        self._disk.replace(f"snapshot-{self._generation:08d}", self._encode(records))
         self._remove_obsolete()
 
     def _remove_obsolete(self) -> None:
