@@ -5,7 +5,6 @@ import signal
 import subprocess
 import sys
 import time
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -14,9 +13,8 @@ import click
 from pyspec.base import user_modules
 from pyspec.cli.commands import record_layout
 from pyspec.runtime.core import protocol
-from pyspec.runtime.processes import certs, cluster, plan
+from pyspec.runtime.processes import certs, cluster, plan, startup
 from pyspec.runtime.processes.node import run
-from pyspec.runtime.processes.options import options_of
 from pyspec.runtime.processes.plan import PlanError
 
 PATH = click.Path(path_type=Path)
@@ -50,7 +48,10 @@ class Group(click.Group):
 
 @click.group("cluster", cls=Group)
 def main() -> None:
-    """Run a local cluster for ordinary clients, and inject faults into it. See docs/clusters.md."""
+    """Run a local cluster for ordinary clients, and inject faults into it.
+
+    The clusters are reference implementations, for teaching, research and testing client code. See docs/clusters.md.
+    """
 
 
 @main.command()
@@ -58,8 +59,10 @@ def main() -> None:
 @click.option(
     "--nodes", type=click.IntRange(1, 9), help="Size of a new cluster.  [default: 3, or what the protocol needs]"
 )
-@click.option("--port", type=int, default=7101, show_default=True, help="First client port; 0 takes free ports.")
-@click.option("--password", default="", help="Require clients to AUTH with this password.")
+@click.option(
+    "--port", type=int, help=f"First client port of a new cluster; 0 takes free ports.  [default: {startup.FIRST_PORT}]"
+)
+@click.option("--password", help="Require this password from clients, from now on.")
 @click.option(
     "--set",
     "settings",
@@ -74,8 +77,8 @@ def main() -> None:
 def up(
     name: str,
     nodes: int | None,
-    port: int,
-    password: str,
+    port: int | None,
+    password: str | None,
     settings: tuple[str, ...],
     traces: bool,
     detach: bool,
@@ -86,27 +89,9 @@ def up(
 
     NAME is one of `pyspec cluster protocols`, a file that defines PROTOCOL (my_core.py), or package.module:PROTOCOL.
     """
-    core, source = named(name)
-    old = plan.load(folder) if (folder / "cluster.json").exists() else None
-    usual = len(old.members) if old else core.nodes
-    options = options_of(core, settings, nodes or usual)
-    if old is not None:
-        if any(cluster.pid_of(folder, node) is not None for node in old.clients):
-            raise PlanError(f"the cluster in {folder} is running: stop it with `pyspec cluster down`")
-        if old.protocol != core.name or bool(old.source) != bool(source) or nodes not in (None, len(old.members)):
-            held = f"{folder} holds a cluster of {old.source or old.protocol} with {len(old.members)} nodes"
-            raise PlanError(f"{held}; name another folder with --folder")
-        if any(old.options.get(key) != value for key, value in options.items()):
-            raise PlanError(f"{folder} holds a cluster with other options; see {folder / 'cluster.json'}")
-        if source is not None:  # the file may have moved
-            plan.save(replace(old, source=str(source), source_folder=source.folder), folder)
-    else:
-        cluster.create(folder, core.name, nodes or usual, port, password, traces, options=options, source=source)
-    made = plan.load(folder)
-    taken = cluster.taken(made)
-    if taken:
-        advice = "stop the program that listens there, or start with --port 0 (free ports) in another --folder"
-        raise PlanError(f"{', '.join(taken)} is in use: {advice}")
+    if detach and seconds is not None:
+        raise Usage("--seconds cannot stop a cluster that --detach leaves running; give one of them")
+    made = startup.prepare(folder, startup.Wanted(*named(name), nodes, port, password, settings, traces))
     processes = {node: cluster.start(folder, node) for node in made.clients}
     try:
         if not cluster.wait_ready(folder):

@@ -122,7 +122,7 @@ def drop(folder: Path, name: str, member: bool = False) -> None:
 
 def start(folder: Path, name: str, program: str = NODE) -> subprocess.Popen[bytes]:
     """Start one node's process. Tests may pass another `program` that takes the same arguments."""
-    plan.load(folder).node(folder, name)
+    plan.load(folder).node(folder, name).check_exposure()
     if pid_of(folder, name) is not None:
         raise PlanError(f"{name} is running already")
     home = folder / name

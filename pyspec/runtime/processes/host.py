@@ -65,6 +65,7 @@ class Host:
     """Runs one node until it is stopped."""
 
     def __init__(self, protocol: Protocol, plan: NodePlan, journal: Journal) -> None:
+        plan.check_exposure()
         self._protocol = protocol
         self._plan = plan
         self._journal = journal

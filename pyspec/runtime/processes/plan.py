@@ -6,6 +6,7 @@ n1/            data/, log.jsonl, pid
 traces/        n1.jsonl ..., if traces were asked for
 """
 
+import ipaddress
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, fields
@@ -22,6 +23,8 @@ FIRST = frozenset(
     ("protocol", "members", "clients", "peers", "password", "tick_ms", "options", "traces", "exact", "faults")
 )
 """The fields that `cluster.json` had in its first version; each later one needs a default."""
+
+LAST_PORT = 65535
 
 
 class PlanError(Exception):
@@ -46,6 +49,13 @@ class NodePlan:
     exact: bool = False
     faults: bool = False
     clients: Mapping[str, str] = field(default_factory=dict)
+
+    def check_exposure(self) -> None:
+        """Raise PlanError if the node would listen beyond loopback without a password."""
+        for address in (self.client_address, self.peer_address):
+            if not self.password and not is_loopback(parse_address(address)[0]):
+                advice = "give `up` a --password, or set `password` in cluster.json"
+                raise PlanError(f"{self.name} would listen on {address}, beyond loopback, without a password: {advice}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,9 +111,17 @@ class ClusterPlan:
 def parse_address(address: str) -> tuple[str, int]:
     """`host:port` as a pair."""
     host, _, port = address.rpartition(":")
-    if not host or not port.isdigit() or int(port) > 65535:
+    if not host or not port.isdigit() or int(port) > LAST_PORT:
         raise PlanError(f"{address!r} is not host:port")
     return host, int(port)
+
+
+def is_loopback(host: str) -> bool:
+    """Whether only this machine can reach a host. Names other than `localhost` may resolve to anything."""
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
 
 
 def save(plan: ClusterPlan, folder: Path) -> None:
@@ -111,21 +129,26 @@ def save(plan: ClusterPlan, folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     late = {field.name: field.default for field in fields(plan) if field.name not in FIRST}
     said = {name: value for name, value in asdict(plan).items() if name not in late or value != late[name]}
-    path = folder / "cluster.json"
-    path.touch(mode=0o600)
-    path.write_text(json.dumps(said, indent=2) + "\n", encoding="utf-8")
+    # Only the owner may read the password, and a node that starts meanwhile must find a whole file.
+    draft = folder / "cluster.json.new"
+    draft.unlink(missing_ok=True)
+    draft.touch(mode=0o600)
+    draft.write_text(json.dumps(said, indent=2) + "\n", encoding="utf-8")
+    draft.replace(folder / "cluster.json")
 
 
 def load(folder: Path) -> ClusterPlan:
     """Read `cluster.json`. Raises PlanError if it is missing or invalid."""
     path = folder / "cluster.json"
     try:
-        data = json.loads(path.read_text(encoding="utf-8"))
+        data = json.loads(path.read_text(encoding="utf-8-sig"))
         form = data.pop("form", FORM)
         unknown = sorted(set(data) - {field.name for field in fields(ClusterPlan)})
         if form != FORM or unknown:
             what = ", ".join(unknown) or f"form {form}"
             raise PlanError(f"{path} is of a later version: this one does not know {what}")
+        if not isinstance(data.get("password") or "", str):
+            raise TypeError("the password must be a string")
         return ClusterPlan(**{**data, "members": tuple(data["members"])})
     except FileNotFoundError as problem:
         raise PlanError(f"no cluster in {folder}: start one with `pyspec cluster up PROTOCOL`") from problem
