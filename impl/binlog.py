@@ -16,6 +16,7 @@ from impl.shared.sessions import NONE, Entry
 from impl.shared.tentative import Logged, Tentative
 from impl.shared.timeless import STORE
 from pyspec.runtime.core.effects import Failure, Persist, Request, Rewrite, Tick
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn
 
 NEVER, AFTER_SYNC, AFTER_COMMIT = WAITS = ("never", "after_sync", "after_commit")
@@ -96,6 +97,8 @@ class Binlog(Tentative):
     state = State
     options = Options
     stored = (Logged, Follows)
+    # The node starts as a clone of the source. If it were empty, the first member would take itself for the source.
+    replacing = AfterBarrier(seed=lambda setup, records: records)
     orders = {"compact": "compact", "propose": "write", "campaign": "stop", "heartbeat": "report_position"}
 
     def request(self, turn: Turn[State], event: Request) -> None:

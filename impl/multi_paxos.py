@@ -15,6 +15,7 @@ from impl.shared.copies import Decided
 from impl.shared.keys import KEYS
 from impl.shared.leading import Leading
 from impl.shared.sessions import NONE, NOOP, Entry
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
@@ -142,6 +143,7 @@ class MultiPaxos(Leading):
     state = State
     stored = (Vote, Promised, Voted)
     reads_ordered = False
+    replacing = AfterBarrier()
     orders = {**Leading.orders, "heartbeat": "prove", "repeat": "repeat"}
     renamed = {"tell": "send_heartbeat"}
 

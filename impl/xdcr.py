@@ -11,6 +11,7 @@ the previous one. In an odd phase the clusters store a set of tombstones, and in
 carry their sender's phase; those from two phases ago are ignored.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -18,6 +19,8 @@ from impl.shared import joined
 from impl.shared.joined import Change, DataType, Item, Joined
 from impl.shared.strings import Strings
 from pyspec.runtime.core.effects import Send, Tick
+from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.core.replacing import FromPeers, Records
 from pyspec.runtime.core.turn import Turn, timer
 
 Document = tuple[int, int, str, bytes | None]
@@ -194,6 +197,14 @@ class Replication(Joined):
         """Return the whole state as records: the phase and the documents."""
         return (s.purge, *Joined.records(self, s))
 
+    def seed(self, setup: Setup, donors: Sequence[Records], random: int) -> Records:
+        """Copy only the cluster in the latest phase. One that is behind may have documents that were purged."""
+
+        def phase(records: Records) -> int:
+            return max([record.phase for record in records if type(record) is Purge], default=0)
+
+        return Joined.seed(self, setup, [max(donors, key=phase)], random)
+
     def ticked(self, turn: Turn[Any], event: Tick) -> None:
         """Advance a running purge ten times per `purge_ticks`. Start one every `purge_ticks`, or after a full one."""
         Joined.ticked(self, turn, event)
@@ -207,5 +218,6 @@ class Replication(Joined):
         return {**super().observe(s), "purges": s.purge.phase // 2}
 
 
-PROTOCOL = Replication(POLICIES["revision"]).protocol("xdcr", (Mutations, Purge))
-PROTOCOL = replace(PROTOCOL, records=(*PROTOCOL.records, Purge))
+CORE = Replication(POLICIES["revision"])
+PROTOCOL = CORE.protocol("xdcr", (Mutations, Purge))
+PROTOCOL = replace(PROTOCOL, records=(*PROTOCOL.records, Purge), replacing=FromPeers(CORE.seed, all_peers=True))

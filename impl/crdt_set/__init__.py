@@ -12,6 +12,7 @@ from impl.crdt_set.messages import CODEC, MESSAGES, RECORDS
 from impl.crdt_set.state import State
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.replacing import FromPeers
 
 
 def workload(random: Random) -> Command:
@@ -48,4 +49,5 @@ PROTOCOL = Protocol(
     workload=workload,
     quiet_notes=frozenset(("merge",)),
     open=True,
+    replacing=FromPeers(CORE.seed),
 )

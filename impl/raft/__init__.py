@@ -16,6 +16,7 @@ from impl.shared.keys import workload
 from impl.shared.sessions import decode_batch
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.replacing import ByMembership
 from pyspec.runtime.core.turn import untimed
 
 
@@ -51,4 +52,5 @@ PROTOCOL = Protocol(
     quiet_notes=frozenset(("commit",)),
     canonical=untimed,
     describe=describe,
+    replacing=ByMembership(),
 )

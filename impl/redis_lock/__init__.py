@@ -15,6 +15,7 @@ from impl.shared.commands import READS, WRITES, check
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.packing import unpack
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import untimed
 
 
@@ -60,4 +61,5 @@ PROTOCOL = Protocol(
     workload=workload,
     canonical=canonical,
     describe=describe,
+    replacing=AfterBarrier(("at_epoch", "offset")),
 )

@@ -5,6 +5,7 @@ from typing import Any
 
 from impl import redis_lock
 from pyspec.runtime.core.protocol import Setup, Stepped
+from pyspec.runtime.core.replacing import AfterLeases
 
 
 def boot(setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Stepped:
@@ -12,4 +13,4 @@ def boot(setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Ste
     return redis_lock.PROTOCOL.boot(replace(setup, members=(setup.node,)), records, clock, random)
 
 
-PROTOCOL = replace(redis_lock.PROTOCOL, name="redlock", boot=boot)
+PROTOCOL = replace(redis_lock.PROTOCOL, name="redlock", boot=boot, replacing=AfterLeases())

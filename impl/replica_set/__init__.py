@@ -17,6 +17,7 @@ from impl.shared.machine import beside
 from impl.shared.sessions import NONE, NOOP, Entry
 from impl.shared.tentative import Logged, Tentative
 from pyspec.runtime.core.effects import Failure, Request, Tick
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 
 SECONDARY, DRY_RUN, CANDIDATE, PRIMARY = "follower", "dry run", "candidate", "leader"
@@ -112,6 +113,7 @@ class ReplicaSet(Tentative):
     state = State
     options = tentative.Options
     stored = (Logged, Terms)
+    replacing = AfterBarrier()
     orders = {**Tentative.orders, "campaign": "stand", "resign": "resign", "heartbeat": "heartbeat"}
 
     def request(self, turn: Turn[State], event: Request) -> None:

@@ -4,7 +4,7 @@ Data is split into shards, whose fingerprints the nodes compare. Each incarnatio
 `life` in the code) is a separate actor. `joined` specializes this service to one value per key.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
@@ -13,9 +13,13 @@ from immutables import Map
 from impl.shared.sessions import NONE
 from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
 from pyspec.runtime.core.protocol import Setup, Stepped
+from pyspec.runtime.core.replacing import Records
 from pyspec.runtime.core.turn import Core, Turn, timer
 
 Changes = tuple[Any, ...]
+
+REPLACED = 1 << 28
+"""A replaced node counts its incarnations from a random number between this one and twice as much."""
 
 
 @dataclass(frozen=True)
@@ -106,6 +110,11 @@ class Gossip(Core):
         turn.persist(Life(turn.s.life))
         turn.note("boot", life=turn.s.life)
         return turn.s, tuple(turn.out)
+
+    def seed(self, setup: Setup, donors: Sequence[Records], random: int) -> Records:
+        """Return the records for a node that has lost its disk: all that the others have, and unused actor names."""
+        theirs = [record for records in donors for record in records if type(record) is not Life]
+        return (Life(REPLACED + random % REPLACED), *theirs)
 
     def request(self, turn: Turn[Any], event: Request) -> None:
         """Run a local client's commands, then broadcast and reply once they are durable here."""

@@ -23,6 +23,7 @@ from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Result
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.replacing import FromPeers
 from pyspec.runtime.core.turn import Turn, untimed
 
 NONE: Map[Any, Any] = Map()
@@ -167,6 +168,7 @@ class Joined(Gossip):
             workload=self.kind.workload,
             canonical=untimed,
             open=True,
+            replacing=FromPeers(self.seed),
             admin_commands=tuple(self.orders),
         )
 

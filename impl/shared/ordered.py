@@ -27,6 +27,7 @@ from impl.shared.sessions import NONE, Entry, Kind, Replica
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Changed, Effect, Peers, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed
 from pyspec.runtime.core.versions import ANY, DataVersions, stated
 
@@ -108,6 +109,8 @@ class Ordered(Copies, Gateway, Core):
     reads_ordered: ClassVar[bool] = True
     """Whether reads go through the log. If not, the core implements `prove`."""
     orders: ClassVar[Mapping[str, str]] = {"compact": "compact", "retry": "resend", "propose": "write"}
+    replacing: ClassVar[AfterBarrier | None] = None
+    """How a node that has lost its disk is replaced, if the core is known to allow it."""
 
     def order(self, turn: Turn[Any], entry: Entry) -> None:
         """Propose an entry for the total order."""
@@ -148,6 +151,7 @@ class Ordered(Copies, Gateway, Core):
             workload=self.machine.workload,
             canonical=untimed,
             admin_commands=tuple(self.orders),
+            replacing=self.replacing,
         )
 
     def data_versions(self) -> DataVersions:

@@ -20,6 +20,7 @@ from impl.shared.leading import Leading
 from impl.shared.machine import beside
 from impl.shared.sessions import NONE, Entry
 from impl.zab.tree import ZNODES
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 
 NOBODY: frozenset[str] = frozenset()
@@ -138,6 +139,7 @@ class Zab(Leading):
     name = "zab"
     state = State
     stored = (Promised, Propose)
+    replacing = AfterBarrier()
     orders = {**Leading.orders, "heartbeat": "heartbeat"}
     on_decided = None  # type: ignore[assignment]  # followers catch up only by Propose from their leader
 

@@ -180,6 +180,11 @@ class Node:
         return self._durable
 
     @property
+    def persisted(self) -> int:
+        """The number of writes since boot, durable or not."""
+        return self._persisted
+
+    @property
     def idle(self) -> bool:
         """Whether nothing waits for the disk."""
         return self._durable == self._persisted

@@ -11,6 +11,8 @@ from typing import Any
 import pytest
 import redis
 from click.testing import CliRunner, Result
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from pyspec.cli.commands.cluster import main
 from pyspec.runtime.core import protocol
@@ -43,7 +45,10 @@ def test_a_password_for_an_existing_cluster_holds_and_guards_fault_and_admin_com
         subprocess.run([sys.executable, "-m", "pyspec", "cluster", *words], check=True, capture_output=True)
         host, port = plan.parse_address(plan.load(tmp_path).clients["n1"])
         for command in ("SET a 1", "STATUS", "INFO", "FAULT LOSS 1", "FAULT ADMIN resign", "MEMBER ADD n9"):
-            with redis.Redis(host, port, protocol=2) as stranger, pytest.raises(redis.AuthenticationError):
+            with (
+                redis.Redis(host, port, protocol=2, retry=Retry(NoBackoff(), 0)) as stranger,
+                pytest.raises(redis.AuthenticationError),
+            ):
                 stranger.execute_command(*command.split())
         view = cluster.status(tmp_path)["n1"]
         assert (view["loss"], view["learners"]) == (0, [])

@@ -5,7 +5,7 @@ what its sender had delivered. Every node keeps a packet until all have it, and 
 operation that any surviving node has seen outlives its sender. See specs/lib/causal_broadcast.pspec.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import le
 from typing import Any, ClassVar
@@ -17,6 +17,7 @@ from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
+from pyspec.runtime.core.replacing import FromPeers, Inconsistent, Records
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed
 from pyspec.runtime.core.versions import DataVersions
 
@@ -126,6 +127,7 @@ class Causal(Core):
             workload=self.kind.workload,
             canonical=untimed,
             admin_commands=tuple(self.orders),
+            replacing=FromPeers(self.seed, all_peers=True),
         )
 
     def boot(self, setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> Stepped:
@@ -140,6 +142,20 @@ class Causal(Core):
                     self.deliver(s, packet)
         s.records = len(records)
         return s, (Peers(tuple([(node, "") for node in setup.members])),)
+
+    def seed(self, setup: Setup, donors: Sequence[Records], random: int) -> Records:
+        """Return the records for a node that has lost its disk: every packet that any other node has delivered.
+
+        With fewer, it would reuse the numbers of its own packets, or lack packets that the others have pruned.
+        """
+        states = [self.boot(setup, records, 0, random)[0] for records in donors]
+        s = max(states, key=lambda one: sum(one.delivered))
+        for packet in sorted([packet for one in states for packet in one.kept.values()], key=lambda packet: packet[2]):
+            if self.ready(s, packet):
+                self.deliver(s, packet)
+        if not all(all(map(le, one.delivered, s.delivered)) for one in states):
+            raise Inconsistent("a node has pruned a packet that the others did not have yet when they were read")
+        return (self.snapshot(s),)
 
     def request(self, turn: Turn[State], event: Request) -> None:
         """Apply commands locally, then broadcast and reply once they are durable."""
@@ -246,10 +262,13 @@ class Causal(Core):
 
     def compact(self, turn: Turn[State]) -> None:
         """Replace all records on disk with a snapshot."""
-        s = turn.s
+        turn.out.append(Rewrite((self.snapshot(turn.s),)))
+        turn.s.records = 0
+
+    def snapshot(self, s: State) -> Snapshot:
+        """Return the state as one record."""
         kept = tuple([s.kept[name] for name in sorted(s.kept)])
-        turn.out.append(Rewrite((Snapshot(s.delivered, s.time, tuple(sorted(s.data.items())), kept),)))
-        s.records = 0
+        return Snapshot(s.delivered, s.time, tuple(sorted(s.data.items())), kept)
 
     def observe(self, s: State) -> dict[str, Any]:
         """The public fields of a node."""

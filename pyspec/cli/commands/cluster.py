@@ -13,7 +13,7 @@ import click
 from pyspec.base import user_modules
 from pyspec.cli.commands import record_layout
 from pyspec.runtime.core import protocol
-from pyspec.runtime.processes import certs, cluster, plan, startup
+from pyspec.runtime.processes import certs, cluster, plan, replacement, startup
 from pyspec.runtime.processes.node import run
 from pyspec.runtime.processes.plan import PlanError
 
@@ -156,6 +156,7 @@ def watch(folder: Path, seconds: float | None) -> None:
 
 
 HIDDEN = frozenset(["node", "protocol", "match", "granted", "clients", "loss", "delay", "vote", "last_term", "base"])
+HIDDEN |= {"incoming", "machine_version", "persisted", "durable"}
 
 
 def table_of(views: dict[str, dict[str, Any]], hidden: frozenset[str] = HIDDEN) -> str:
@@ -263,6 +264,21 @@ def grow(folder: Path) -> None:
 def drop(name: str, folder: Path) -> None:
     """Remove a stopped node from cluster.json permanently. With Raft, run `MEMBER REMOVE` first."""
     cluster.drop(folder, name, changing(folder).open)
+
+
+@main.command(name="replace")
+@click.argument("name")
+@click.option(
+    "--lease",
+    type=click.FloatRange(0, 7 * 86400),
+    metavar="SECONDS",
+    help="For redlock: the longest lease that clients take. The node stays down for that long.",
+)
+@FOLDER
+def replace_node(name: str, lease: float | None, folder: Path) -> None:
+    """Replace a node whose disk is damaged or lost, while the others serve. Its old files are kept."""
+    new = replacement.replace_node(folder, name, lease)
+    click.echo(f"{new}  redis-cli -h {plan.load(folder).clients[new].replace(':', ' -p ')}")
 
 
 def changing(folder: Path) -> protocol.Protocol:

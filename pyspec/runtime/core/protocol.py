@@ -10,6 +10,7 @@ from pyspec.base import implementations
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Effect, Event
+from pyspec.runtime.core.replacing import Method
 from pyspec.runtime.core.signing import Keys
 
 T = TypeVar("T")
@@ -76,6 +77,7 @@ class Protocol:
     - `admin_commands` names the commands that an `AdminCommand` may carry. `orders` is its earlier name.
     - `nodes` is the default cluster size.
     - `front` names a module that serves a second client protocol on the Redis port.
+    - `replacing` says how a node that has lost its disk is replaced.
     """
 
     name: str
@@ -97,6 +99,7 @@ class Protocol:
     nodes: int = 3
     front: str = ""
     alone: frozenset[bytes] = frozenset()
+    replacing: Method | None = None
 
     @property
     def orders(self) -> tuple[str, ...]:

@@ -1,5 +1,6 @@
 """Start, inspect and stop a local cluster of processes, and inject faults into it."""
 
+import contextlib
 import json
 import os
 import re
@@ -186,7 +187,12 @@ def send_signal(folder: Path, name: str, number: signal.Signals) -> None:
 
 def stop(folder: Path, seconds: float = 5.0) -> list[str]:
     """Send SIGTERM to all nodes and kill those still running after `seconds`. Return the names of the killed ones."""
-    names = [name for name in plan.load(folder).clients if pid_of(folder, name) is not None]
+    return stop_nodes(folder, list(plan.load(folder).clients), seconds)
+
+
+def stop_nodes(folder: Path, names: list[str], seconds: float = 5.0) -> list[str]:
+    """Like `stop`, for some of the nodes."""
+    names = [name for name in names if pid_of(folder, name) is not None]
     for name in names:
         send_signal(folder, name, signal.SIGTERM)
     limit = time.monotonic() + seconds
@@ -194,7 +200,8 @@ def stop(folder: Path, seconds: float = 5.0) -> list[str]:
         time.sleep(0.02)
     left = [name for name in names if pid_of(folder, name) is not None]
     for name in left:
-        send_signal(folder, name, signal.SIGKILL)
+        with contextlib.suppress(PlanError):  # it has just ended
+            kill(folder, name)
     return left
 
 
@@ -283,7 +290,11 @@ def view(folder: Path, cluster: ClusterPlan, name: str) -> dict[str, Any]:
 
 def patience(folder: Path) -> float:
     """Return the startup timeout in seconds, which grows with the data that nodes have to read."""
-    size = sum(path.stat().st_size for path in folder.glob("*/data/**/*") if path.is_file())
+    size = 0
+    for data in folder.glob("*/data"):
+        for parent, _, names in os.walk(data):
+            with contextlib.suppress(FileNotFoundError):  # a running node deletes files when it compacts
+                size += sum(os.path.getsize(os.path.join(parent, name)) for name in names)
     return 10.0 + size / READ_PER_SECOND
 
 

@@ -28,6 +28,7 @@ from pyspec.runtime.core.effects import (
 )
 from pyspec.runtime.core.journal import Journal
 from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.core.versions import FIRST
 from pyspec.runtime.fronts.front import Connection, Done, Front
 from pyspec.runtime.fronts.greeter import Greeter, service
 from pyspec.runtime.fronts.local import ALONE
@@ -342,11 +343,13 @@ class Host:
         self._spawn(self._wire.connect(links))
 
     def status(self) -> dict[str, Any]:
-        """Return the node's status: the protocol's public fields and the active faults."""
+        """Return the node's status: the protocol's public fields, the active faults, its links and its writes."""
         view = self._protocol.observe(self._node.state)
         faults = {"blocked": sorted(self._wire.blocked), "loss": self._wire.loss, "delay": self._wire.delay}
         node = {"node": self._plan.name, "protocol": self._protocol.name, "clients": len(self._front_end.connections)}
-        return node | view | faults
+        links = {"incoming": self._wire.incoming(), "machine_version": max(FIRST, self._wire.data_version())}
+        writes = {"persisted": self._node.persisted, "durable": self._node.durable}
+        return node | view | faults | links | writes
 
     def _fault(self, words: tuple[str, ...]) -> str | None:
         """Run a FAULT command. Return an error text, or None."""

@@ -128,7 +128,7 @@ class Outgoing:
         self._transport: asyncio.Transport | None = None
         self._queue: list[bytes] = []
         self._skipped: set[str] = set()
-        self.version, self.data_version = 1, ANY
+        self.version, self.data_version = 1, wire.codec.data.latest
         self._task = asyncio.get_running_loop().create_task(self._dial())
 
     async def _dial(self) -> None:
@@ -231,7 +231,7 @@ class Wire:
         self._receive = receive
         self._links: dict[str, Outgoing] = {}
         self._known: frozenset[str] = frozenset()
-        self._incoming: set[asyncio.Transport] = set()
+        self._incoming: dict[asyncio.Transport, str] = {}
         self._server: asyncio.Server | None = None
         self.blocked: frozenset[str] = frozenset()
         self.loss = 0.0
@@ -256,12 +256,20 @@ class Wire:
         if not peer or peer == self._node or len(self._incoming) > 64:
             self.journal.write("peer_refused", peer=peer, why="not a peer")
             return False
-        self._incoming.add(transport)
+        self._incoming[transport] = peer
         return True
 
     def left(self, transport: asyncio.Transport) -> None:
         """Forget a closed connection."""
-        self._incoming.discard(transport)
+        self._incoming.pop(transport, None)
+
+    def incoming(self) -> list[str]:
+        """Return the peers from which messages can still arrive."""
+        return sorted(set(self._incoming.values()))
+
+    def data_version(self) -> int:
+        """Return the lowest data version among this node and its peers, as they were when last connected."""
+        return min([self.codec.data.latest, *(link.data_version for link in self._links.values())])
 
     def receive(self, peer: str, message: Any) -> str | None:
         """Deliver a message unless its sender is blocked. Return the reason if the core rejects it."""

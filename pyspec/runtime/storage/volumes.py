@@ -103,6 +103,10 @@ class Volumes:
         """Abandon any image that is being saved. The next start does not need it."""
         self._ended = True
 
+    def close(self) -> None:
+        """Close the files."""
+        self._disk.close()
+
     def _open(self, number: int) -> None:
         self._disk.close()
         self._disk = FileDisk(self._path("volume", number))
