@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from immutables import Map
 
-from impl.raft import spreading
+from impl.raft import config, spreading
 from impl.raft.messages import Kind, RequestVote, TimeoutNow, VoteReply
 from impl.raft.state import CANDIDATE, FOLLOWER, LEADER, PRECANDIDATE, Impossible, Progress, State, Turn, majority
 
@@ -44,10 +44,11 @@ def heed(turn: Turn, sender: str, term: int) -> None:
 
 
 def may_campaign(s: State) -> bool:
-    """Whether this node may start an election. Learners and removed nodes may not."""
-    # Stricter than section 4.2.2, where a node campaigns until its removal is committed. A leader of two voters that
-    # loses leadership before replicating its own removal therefore leaves a cluster that cannot elect anyone.
-    return s.me in s.members.voters
+    """Whether this node may start an election. A voter may, until it knows that its removal is committed."""
+    # Section 4.2.2: the others may need a removed leader's vote, which it refuses because its log is longer. It must
+    # then be elected itself to finish the change. Its own vote does not count.
+    leaving = config.changing(s) and s.me in config.at(s, s.configs[-1][0] - 1).voters
+    return s.me in s.members.voters or leaving
 
 
 def precampaign(turn: Turn) -> None:

@@ -92,10 +92,12 @@ def proposed(step: Step) -> Iterator[str]:
 
 
 def elected(spec: SpecCursor, step: Step) -> Iterator[str]:
-    """Checks that only voters become candidates, and that a leader has the votes of a majority of voters."""
+    """Checks that candidates are voters or not yet finally removed, and that a leader has a majority of the voters."""
     before, s = step.before, step.after
     standing = s.role in (CANDIDATE, PRECANDIDATE) and s.role != before.role
-    if standing and step.node not in before.members.voters:
+    uncommitted = [index for index, _ in changes(before.log.entries()) if index > before.commit]
+    leaving = bool(uncommitted) and step.node in config.at(before, uncommitted[-1] - 1).voters
+    if standing and step.node not in before.members.voters and not leaving:
         yield f"{step.node} stands for election, but has no vote itself in {named(before.members)}"
     for effect in step.effects:
         message = effect.message if isinstance(effect, Send) else None

@@ -5,7 +5,7 @@ Each test steps a single core. The mutant tests call these functions too.
 
 from typing import Any
 
-from impl.raft import core, machine
+from impl.raft import PROTOCOL, core, machine
 from impl.raft.messages import (
     Admin,
     AdminReply,
@@ -31,6 +31,8 @@ from impl.shared import sessions
 from impl.shared.commands import execute
 from pyspec.runtime.core.effects import AdminCommand, Persist, Receive, Reply, Request, Rewrite, Send, Tick
 from pyspec.runtime.core.protocol import Setup
+from pyspec.runtime.schedule import Crash, Heal, Partition, Restart
+from pyspec.runtime.simulator import Simulation
 
 NODES = ("n1", "n2", "n3")
 
@@ -427,6 +429,40 @@ def test_a_leader_that_removes_itself_steps_down_once_that_is_committed() -> Non
     assert drive.state.role == FOLLOWER
     drive.order("campaign")
     assert drive.state.role == FOLLOWER
+
+
+def test_a_removed_leader_campaigns_until_its_removal_is_committed_without_counting_its_own_vote() -> None:
+    """Section 4.2.2. The other of two voters needs n1's vote, and cannot get it with its shorter log."""
+    drive = elected(members=("n1", "n2"))
+    drive.receive("n2", AppendReply(1, True, 1, 0, 0, 0))
+    drive.receive("n1", Admin(1, (b"REMOVE", b"n1")))
+    assert not only(drive.receive("n2", RequestVote(2, 1, 1, False, True)), VoteReply).granted
+    assert (drive.state.role, drive.state.members.voters) == (FOLLOWER, ("n2",))
+    assert only(drive.order("precampaign"), RequestVote).pre
+    assert not only(drive.receive("n2", VoteReply(3, True, True)), RequestVote).pre
+    assert drive.state.role == CANDIDATE
+    drive.receive("n2", VoteReply(3, True, False))
+    assert drive.state.role == LEADER
+    drive.receive("n2", AppendReply(3, True, 3, 0, 0, 0))
+    assert (drive.state.role, drive.state.commit) == (FOLLOWER, 3)
+    drive.order("campaign")
+    assert drive.state.role == FOLLOWER
+
+
+def test_a_cluster_of_two_recovers_if_its_leader_crashes_while_it_removes_itself() -> None:
+    run = Simulation(PROTOCOL, ("n1", "n2"), seed=1)
+    run.run(5)
+    (leader,) = run.leaders()
+    other = "n1" if leader == "n2" else "n2"
+    run.inject(Partition(((leader,), (other,))))
+    run.call(1, leader, (b"MEMBER", b"REMOVE", leader.encode()))
+    run.run(0.5)
+    for fault in (Crash(leader), Restart(leader), Heal()):
+        run.inject(fault)
+    run.run(20)
+    write = run.call(1, other, (b"INCR", b"visits"))
+    run.run(5)
+    assert (run.leaders(), write.result) == ([other], 1)
 
 
 def test_a_new_server_is_a_learner_before_it_votes() -> None:
