@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any
 
+from impl.shared.arguments import NOT_AN_INTEGER, as_integer
 from impl.shared.causal.broadcast import Causal, Operations
 from impl.shared.joined import Item, Parts
 from pyspec.runtime.core.effects import Command, Failure, Result
@@ -27,10 +28,9 @@ class Accounts(Operations):
         """Run a command against this site's balance. Return the reply and the amount to broadcast."""
         if command[0] == b"GET":
             return None if held is None else b"%d" % held, None
-        try:
-            amount = SIGNS[command[0]] * (int(command[2]) if len(command) > 2 else 1)
-        except ValueError:
-            return Failure("ERR value is not an integer or out of range"), None
+        if (amount := as_integer(command[2]) if len(command) > 2 else 1) is None:
+            return Failure(NOT_AN_INTEGER), None
+        amount *= SIGNS[command[0]]
         balance = (held or 0) + amount
         if amount < 0 and balance < 0:
             return Failure("OVERDRAFT the balance at this node does not cover it"), None

@@ -9,6 +9,7 @@ from itertools import pairwise
 from random import Random
 from typing import Any
 
+from impl.shared.arguments import NOT_AN_INTEGER, as_integer
 from impl.shared.joined import DataType, Joined
 from pyspec.runtime.core.effects import Command, Failure, Result
 
@@ -44,10 +45,9 @@ class Counters(DataType):
         """Run a command on the local state. Return the reply and this actor's new row, if it changed."""
         if command[0] == b"GET":
             return None if held is None else b"%d" % value(held), None
-        try:
-            amount = SIGNS[command[0]] * (int(command[2]) if len(command) > 2 else 1)
-        except ValueError:
-            return Failure("ERR value is not an integer or out of range"), None
+        if (amount := as_integer(command[2]) if len(command) > 2 else 1) is None:
+            return Failure(NOT_AN_INTEGER), None
+        amount *= SIGNS[command[0]]
         total, up, down = (amount, amount, 0) if amount > 0 else (amount, 0, -amount)
         known = False
         for name, added, taken in held or ():

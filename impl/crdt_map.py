@@ -11,8 +11,9 @@ from typing import Any, NamedTuple
 
 from immutables import Map
 
-from impl.shared.joined import Joined
+from impl.shared.arguments import NOT_AN_INTEGER, as_integer
 from impl.shared.keyed import Keyed
+from impl.shared.large_maps import LargeMaps
 from pyspec.runtime.core.effects import OK, Command, Failure, Result
 
 LIMIT = 1 << 62
@@ -59,10 +60,9 @@ def cleared(row: Row) -> Row:
 
 
 def integer(text: bytes) -> int | None:
-    """Parse an integer as Redis does. Return None if the text is not one."""
-    digits = text.removeprefix(b"-")
-    right = digits.isdigit() and (digits == b"0" or digits[:1] != b"0") and text != b"-0"
-    return int(text) if right and abs(int(text)) < LIMIT else None
+    """Parse an integer that is small enough to add to. Return None if the text is not one."""
+    number = as_integer(text)
+    return number if number is not None and abs(number) < LIMIT else None
 
 
 def absent(rows: Rows) -> bool:
@@ -130,8 +130,13 @@ class Maps(Keyed):
                 rows[at] = joined(rows[at], row)
             else:
                 rows.insert(at, row)
-            held = held.set(row.field, tuple(rows))
+            if tuple(rows) != held.get(row.field):
+                held = held.set(row.field, tuple(rows))
         return held
+
+    def differs(self, merged: Held, held: Held) -> bool:
+        """`merge` returns the same object if nothing changed, so no field has to be compared."""
+        return merged is not held
 
     def load(self, data: tuple[tuple[Any, ...], ...]) -> Held:
         """Group plain rows by field."""
@@ -175,7 +180,7 @@ class Maps(Keyed):
         amount, text = integer(words[1]), value(rows)
         start = 0 if text is None else integer(text)
         if amount is None:
-            return Failure("ERR value is not an integer or out of range"), None
+            return Failure(NOT_AN_INTEGER), None
         if start is None:
             return Failure("ERR hash value is not an integer"), None
         own = next((row for row in rows if row.actor == actor), Row(words[0], actor))
@@ -215,4 +220,4 @@ class Maps(Keyed):
         return random.choice((*writes, (b"HGETALL", key)))
 
 
-PROTOCOL = Joined(Maps()).protocol("crdt_map")
+PROTOCOL = LargeMaps(Maps()).protocol("crdt_map")

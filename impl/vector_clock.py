@@ -62,7 +62,8 @@ def parsed(text: bytes) -> Clock | None:
         clock = unpack(binascii.a2b_base64(text, strict_mode=True))
     except (binascii.Error, Unreadable):
         return None
-    return clock if is_clock(clock) else None
+    # A write counts on from the context, and peers must still accept the result.
+    return clock if is_clock(clock) and all(count < 1 << 61 for _, count in clock) else None
 
 
 def is_clock(data: Any) -> bool:

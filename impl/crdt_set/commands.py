@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from impl.crdt_set.messages import Piece, piece_of
 from impl.crdt_set.orset import EMPTY, Dot, Element, add, remove
 from impl.crdt_set.state import State
+from impl.shared.arguments import check_flush
 from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
 
 Deltas = list[Piece]
@@ -127,8 +128,8 @@ COMMANDS: dict[bytes, tuple[Run, int, int | None, bool]] = {
     b"EXISTS": (_exists, 1, None, False),
     b"TYPE": (_type, 1, 1, False),
     b"DBSIZE": (_dbsize, 0, 0, False),
-    b"FLUSHDB": (_flush, 0, 1, True),
-    b"FLUSHALL": (_flush, 0, 1, True),
+    b"FLUSHDB": (_flush, 0, None, True),
+    b"FLUSHALL": (_flush, 0, None, True),
 }
 """For each command: its function, minimum and maximum number of arguments, and whether it writes."""
 
@@ -141,7 +142,7 @@ def check(command: Command) -> str | None:
     _, least, most, _ = COMMANDS[command[0]]
     if len(command) - 1 < least or (most is not None and len(command) - 1 > most):
         return f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
-    return None
+    return check_flush(command[1:]) if command[0] in (b"FLUSHDB", b"FLUSHALL") else None
 
 
 def run(s: State, command: Command) -> Ran:

@@ -1,21 +1,19 @@
 """Redis commands on a keyspace: one function for each, dispatched through the table `COMMANDS`."""
 
-import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from itertools import zip_longest
 from typing import Any
 
+from impl.shared.arguments import LIMIT, NOT_AN_INTEGER, SYNTAX, as_integer, check_flush, check_patterns, scan_options
 from impl.shared.keyspace import Draft, Keyspace
 from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
 from pyspec.runtime.fronts.patterns import matcher
 
 Arguments = tuple[Any, ...]
-INTEGER = re.compile(rb"(0|-?[1-9][0-9]{0,18})\Z")
-CURSOR = re.compile(rb"(?:[+-]?[0-9]{1,20})?\Z")
-LIMIT = 2**63
-SYNTAX = "ERR syntax error"
-NOT_AN_INTEGER = "ERR value is not an integer or out of range"
+MOST_READ = 256 << 20
+"""The most bytes of values that one batch returns. Replicas keep the results, and write them into snapshots."""
+MOST_LEASE = 2**53
+"""The longest time to live that a script sets at once, in milliseconds: the largest exact integer in Lua."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +60,9 @@ def run(draft: Draft, command: Command) -> Result:
 
 def integer(text: bytes) -> int:
     """Parse a 64-bit integer as Redis does."""
-    if not INTEGER.match(text) or not -LIMIT <= int(text) < LIMIT:
+    if (number := as_integer(text)) is None:
         raise CommandError(NOT_AN_INTEGER)
-    return int(text)
+    return number
 
 
 def decrement(text: bytes) -> int:
@@ -80,7 +78,23 @@ def _get(draft: Draft, arguments: Arguments) -> Result:
 
 
 def _mget(draft: Draft, arguments: Arguments) -> Result:
-    return tuple(_get(draft, (key,)) for key in arguments)
+    values = tuple([_get(draft, (key,)) for key in arguments])
+    count_read(draft, sum(map(len, filter(None, values))))
+    return values
+
+
+def _get_counted(draft: Draft, arguments: Arguments) -> Result:
+    if (item := draft.find(arguments[0])) is None:
+        return None
+    count_read(draft, len(item.value))
+    return item.value
+
+
+def count_read(draft: Draft, size: int) -> None:
+    """Count bytes that a command returns without changing anything. Raises CommandError above the batch's limit."""
+    if draft.read + size > MOST_READ:
+        raise CommandError(f"ERR replies larger than {MOST_READ >> 20} MB at once")
+    draft.read += size
 
 
 UNITS = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b"PXAT": (1, False)}
@@ -141,7 +155,7 @@ def _set(draft: Draft, arguments: Arguments) -> Result:
         kept = old.deadline if options.keep and old is not None else options.deadline
         draft.put(key, value, kept)
     if options.get:
-        return None if old is None else old.value
+        return _get_counted(draft, arguments) if refused else None if old is None else old.value
     return None if refused else OK
 
 
@@ -309,7 +323,9 @@ def _type(draft: Draft, arguments: Arguments) -> Result:
 
 def matching(draft: Draft, pattern: bytes) -> tuple[bytes, ...]:
     """The live keys that match a glob, in order."""
-    return tuple(filter(matcher(pattern), draft.live()))
+    found = tuple(filter(matcher(pattern), draft.live()))
+    count_read(draft, sum(map(len, found)))
+    return found
 
 
 def _keys(draft: Draft, arguments: Arguments) -> Result:
@@ -318,20 +334,11 @@ def _keys(draft: Draft, arguments: Arguments) -> Result:
 
 def _scan(draft: Draft, arguments: Arguments) -> Result:
     """Return all matching keys at once. The only cursor ever returned is 0."""
-    cursor = int(arguments[0] or b"0") if CURSOR.match(arguments[0]) else 2 * LIMIT
-    if abs(cursor) >= 2 * LIMIT:
-        raise CommandError("ERR invalid cursor")
-    pattern, kind, words = b"*", b"string", arguments[1:]
-    for option, value in zip_longest(words[::2], words[1::2]):
-        name = option.upper()
-        if value is None or name not in (b"MATCH", b"COUNT", b"TYPE"):
-            raise CommandError(SYNTAX)
-        if name == b"COUNT" and integer(value) < 1:
-            raise CommandError(SYNTAX)
-        pattern = value if name == b"MATCH" else pattern
-        kind = value.lower() if name == b"TYPE" else kind
-    found = matching(draft, pattern) if cursor == 0 and kind == b"string" else ()
-    return (b"0", found)
+    options = scan_options(arguments)
+    if isinstance(options, str):
+        raise CommandError(options)
+    cursor, pattern, kind = options
+    return (b"0", matching(draft, pattern) if cursor == 0 and kind in (None, b"string") else ())
 
 
 def _dbsize(draft: Draft, arguments: Arguments) -> Result:
@@ -339,8 +346,8 @@ def _dbsize(draft: Draft, arguments: Arguments) -> Result:
 
 
 def _flush(draft: Draft, arguments: Arguments) -> Result:
-    if len(arguments) > 1 or (arguments and arguments[0].upper() not in (b"SYNC", b"ASYNC")):
-        raise CommandError(SYNTAX)
+    if problem := check_flush(arguments):
+        raise CommandError(problem)
     draft.clear()
     return OK
 
@@ -396,11 +403,26 @@ def _extend(draft: Draft, key: bytes, rest: Arguments) -> Result:
     left = remaining(draft, key)
     if left < 0:
         return 0
-    return expire_at(draft, key, draft.now + integer(rest[1]) + (left if rest[2] == b"0" else 0))
+    moment = draft.now + integer(rest[1]) + (left if rest[2] == b"0" else 0)
+    if moment >= LIMIT:
+        raise CommandError("ERR invalid expire time in 'pexpire' command")
+    return expire_at(draft, key, moment)
 
 
 def _renew(draft: Draft, key: bytes, rest: Arguments) -> Result:
     return expire_at(draft, key, draft.now + integer(rest[1]))
+
+
+def _locks(draft: Draft, arguments: Arguments) -> Result:
+    """Acquire, extend or release several keys as node-redlock's scripts do. Return how many."""
+    body, owner, milliseconds, *keys = arguments
+    if body == b"release":
+        return sum([_get(draft, (key,)) == owner and draft.remove(key) for key in keys])
+    if any(_get(draft, (key,)) != (owner if body == b"extend" else None) for key in keys):
+        return 0
+    for key in keys:
+        draft.put(key, owner, deadline_of(draft, b"PX", milliseconds, "set"))
+    return len(keys)
 
 
 SCRIPT_BODIES: dict[bytes, tuple[Callable[[Draft, bytes, Arguments], Result], int]] = {
@@ -410,7 +432,7 @@ SCRIPT_BODIES: dict[bytes, tuple[Callable[[Draft, bytes, Arguments], Result], in
 }
 
 COMMANDS: dict[bytes, Verb] = {
-    b"GET": Verb(_get, 1, 1, False),
+    b"GET": Verb(_get_counted, 1, 1, False),
     b"MGET": Verb(_mget, 1, None, False),
     b"SET": Verb(_set, 2, None, True),
     b"SETNX": Verb(_setnx, 2, 2, True),
@@ -445,6 +467,7 @@ COMMANDS: dict[bytes, Verb] = {
     b"FLUSHDB": Verb(_flush, 0, None, True),
     b"FLUSHALL": Verb(_flush, 0, None, True),
     b"SCRIPTED": Verb(_scripted, 3, 5, True),
+    b"LOCKS": Verb(_locks, 3, None, True),
     b"FENCE": Verb(_fence, 1, 2, False),
     b"VERSIONS": Verb(_versions, 1, None, False),
     b"EXEC": Verb(_exec, 2, 2, True),
@@ -456,13 +479,20 @@ WRITES = frozenset(name for name, verb in COMMANDS.items() if verb.writes)
 
 
 def check(command: Command) -> str | None:
-    """Return the error for an unknown command or a wrong number of arguments, or None."""
+    """Return the error for an unknown command, a wrong number of arguments or one above a limit, or None."""
     verb = COMMANDS.get(command[0])
     if verb is None:
         return f"ERR unknown command '{command[0].decode('utf-8', 'replace')}'"
     if not verb.accepts(len(command) - 1):
         return f"ERR wrong number of arguments for '{command[0].decode('utf-8', 'replace').lower()}' command"
-    return None
+    if command[0] == b"SCRIPTED" and len(command) > 4 and (as_integer(command[4]) or 0) > MOST_LEASE:
+        return "ERR invalid expire time in 'pexpire' command"
+    return check_patterns(command)
+
+
+def command_version(command: Command) -> int:
+    """Return the data version that a node needs to execute a valid command."""
+    return 2 if any(one[0] == b"LOCKS" for one in (command[2] if command[0] == b"EXEC" else (command,))) else 1
 
 
 def valid_command(command: Any) -> bool:

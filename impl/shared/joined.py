@@ -66,6 +66,10 @@ class DataType:
         """Join a state with plain data."""
         return self.join(held, self.load(data))
 
+    def differs(self, merged: Any, held: Any) -> bool:
+        """Whether the result of `merge` differs from the state before it, which may be None."""
+        return bool(merged != held)
+
     def dump(self, held: Any) -> Any:
         """Convert a state to plain data. Equal states must give equal data."""
         return held
@@ -187,7 +191,7 @@ class Joined(Gossip):
             shard = s.shards.get(number := s.shard(key), NONE)
             held = shard.get(key)
             known = kind.load(more) if held is None else kind.merge(held, more)
-            if known != held:
+            if kind.differs(known, held):
                 fresh.append((key, more))
                 s.put(number, shard.set(key, known))
         return tuple(fresh)

@@ -6,6 +6,7 @@ A subclass defines the value that clients see under a key. Replication is left t
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar
 
+from impl.shared.arguments import check_flush, check_patterns, scan_options
 from impl.shared.joined import FIRST, DataType, Item, Parts
 from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
 from pyspec.runtime.fronts.patterns import matcher
@@ -16,15 +17,14 @@ Usage = tuple[int, int | None, bool]
 GENERAL: dict[bytes, Usage] = {
     b"DEL": (1, None, True),
     b"UNLINK": (1, None, True),
-    b"FLUSHDB": (0, 1, True),
-    b"FLUSHALL": (0, 1, True),
+    b"FLUSHDB": (0, None, True),
+    b"FLUSHALL": (0, None, True),
     b"EXISTS": (1, None, False),
     b"TYPE": (1, 1, False),
     b"KEYS": (1, 1, False),
     b"SCAN": (1, None, False),
     b"DBSIZE": (0, 0, False),
 }
-SYNTAX = Failure("ERR syntax error")
 
 
 class Keyed(DataType):
@@ -80,15 +80,16 @@ class Keyed(DataType):
         """Return the reply to KEYS or SCAN. SCAN returns all keys at once, with cursor 0."""
         if name == b"KEYS":
             return tuple(filter(matcher(words[0]), keys))
-        options = {word.upper(): value for word, value in zip(words[1::2], words[2::2], strict=False)}
-        if len(words) % 2 == 0 or not options.keys() <= {b"MATCH", b"COUNT", b"TYPE"}:
-            return SYNTAX
-        wanted = words[0] == b"0" and options.get(b"TYPE", b"").lower() in (b"", self.word.encode())
-        return (b"0", tuple(filter(matcher(options.get(b"MATCH", b"*")), keys if wanted else ())))
+        options = scan_options(words)
+        if isinstance(options, str):
+            return Failure(options)
+        cursor, pattern, kind = options
+        wanted = cursor == 0 and kind in (None, self.word.encode())
+        return (b"0", tuple(filter(matcher(pattern), keys if wanted else ())))
 
     def check(self, command: Command) -> str | None:
         """Return the error for an invalid client command, or None."""
         least, most, _ = self.usages[command[0]]
         if (count := len(command) - 1) < least or (most is not None and count > most):
             return f"ERR wrong number of arguments for '{command[0].decode().lower()}' command"
-        return None
+        return check_flush(command[1:]) if command[0] in (b"FLUSHDB", b"FLUSHALL") else check_patterns(command)

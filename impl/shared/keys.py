@@ -49,4 +49,6 @@ KEYS = StateMachine(
     workload=workload,
     timed=lambda keys: bool(keys.volatile),
     tell=tell,
+    version=2,
+    command_version=commands.command_version,
 )

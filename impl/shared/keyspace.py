@@ -114,6 +114,7 @@ class Draft:
         self.clock = self.now + base.offset if clock is None else clock
         self.version = base.version
         self.least = base.least
+        self.read = 0  # bytes returned so far
         if self.now - self._swept >= SWEEP_EVERY:
             self.sweep()
 

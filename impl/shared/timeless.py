@@ -5,12 +5,12 @@ from random import Random
 from typing import Any
 
 from impl.shared.keys import KEYS
-from impl.shared.machine import clockless
+from impl.shared.machine import clockless, unchanged
 from pyspec.runtime.core.effects import Command
 
 TIMED = frozenset(
     b"SETEX PSETEX EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST "
-    b"EXPIRETIME PEXPIRETIME TTL PTTL TIME CLOCK SCRIPTED".split()
+    b"EXPIRETIME PEXPIRETIME TTL PTTL TIME CLOCK SCRIPTED LOCKS".split()
 )
 
 
@@ -46,4 +46,6 @@ STORE = replace(
     valid=valid,
     workload=workload,
     tell=clockless,
+    version=1,
+    command_version=unchanged,
 )

@@ -14,6 +14,7 @@ from pyspec.runtime.core.effects import (
     Persist,
     Receive,
     Reply,
+    Request,
     Result,
     Rewrite,
     Save,
@@ -81,10 +82,10 @@ class Node:
         self._step(event)
         self._drain(event.clock)
 
-    def receive(self, event: Receive) -> Exception | None:
-        """Handle a peer's message. If the core raises, leave the state unchanged and return the exception.
+    def receive(self, event: Receive | Request) -> Exception | None:
+        """Handle a message or a request. If the core raises, leave the state unchanged and return the exception.
 
-        Dropping a message is always allowed, so no peer can crash this node.
+        Dropping a message or refusing a request is always allowed, so no peer or client can crash this node.
         """
         try:
             state, effects = self._protocol.step(self.state, event)

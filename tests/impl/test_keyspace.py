@@ -53,8 +53,8 @@ def hold(seed: int) -> None:
 def test_every_command_is_among_the_random_ones() -> None:
     made = [command for _, commands in batches(0, 3000) for command in commands]
     assert all(map(valid_command, made))
-    assert set(COMMANDS) - {command[0] for command in made} == {b"FLUSHALL", b"FLUSHDB", b"CLOCK"}
-    assert set(COMMANDS) == set(redis_model.COMMANDS)
+    assert set(COMMANDS) - {command[0] for command in made} == {b"FLUSHALL", b"FLUSHDB", b"CLOCK", b"LOCKS"}
+    assert set(COMMANDS) - {b"LOCKS"} == set(redis_model.COMMANDS)
 
 
 def test_a_command_error_counts_as_a_served_request() -> None:

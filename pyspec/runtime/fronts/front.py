@@ -10,14 +10,14 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from itertools import chain, count, repeat
+from itertools import chain, count
 from operator import itemgetter
 from typing import Any
 
 from pyspec.runtime.core.effects import Command, Failure, Result
 from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.fronts import local
-from pyspec.runtime.fronts.resp import STRANGER, Limits, Parser, ProtocolError, encode
+from pyspec.runtime.fronts.resp import STRANGER, Limits, Parser, ProtocolError, ReplyTooLarge, encode, encode_all
 
 Results = tuple[Result, ...]
 Done = Callable[[Results], None]
@@ -199,8 +199,7 @@ class Connection(asyncio.Protocol):
 
     def _dispatch(self, commands: tuple[Command, ...], reads: bool, size: int) -> None:
         def answer(results: Results) -> bytes:
-            version = self.version
-            reply = b"".join(map(encode, results, repeat(version)))
+            reply = encode_all(results, self.version)
             self._run = min(2 * self._run, MOST_IN_RUN) if len(reply) < LARGE_REPLY else max(1, self._run // 8)
             return reply
 
@@ -218,7 +217,14 @@ class Connection(asyncio.Protocol):
             self._writes += count
 
         def done(results: Results) -> None:
-            reply = answer(results)
+            try:
+                reply = answer(results)
+            except ReplyTooLarge as problem:
+                reply = encode(Failure(str(problem)))
+                # Later replies would be taken for those that are left out.
+                while any(one is slot for one in self._segments) and self._segments[-1] is not slot:
+                    self._segments.pop()
+                self.end()
             slot[0] = b"" if muted else reply
             if reads:
                 self._reads -= count

@@ -229,8 +229,8 @@ def _executed(connection: "Connection", queued: tuple[Command, ...], found: Resu
     for command in queued:
         handler = HANDLERS.get(command[0])
         reply = next(results) if handler is None else handler(connection, command)
-        replies.append(encode(OK if reply is LATER else reply, connection.version))
-    return b"*%d\r\n%s" % (len(replies), b"".join(replies))
+        replies.append(OK if reply is LATER else reply)
+    return encode(replies, connection.version)
 
 
 def _watch(connection: "Connection", command: Command) -> Result:
@@ -261,20 +261,27 @@ def resolve(connection: "Connection", command: Command) -> Command | Failure:
     script = find_script(connection, command)
     if script is None:
         return NO_SCRIPT if command[0] == b"EVALSHA" else Failure("ERR Only the scripts of lock libraries can be run")
-    if command[2] != b"%d" % script.keys or len(command) - 3 != script.keys + script.arguments:
+    keys = len(command) - 3 - script.arguments
+    if keys < 0 or command[2] != b"%d" % keys or (isinstance(script, scripts.Script) and keys != script.keys):
         return Failure("ERR Number of keys or arguments is not what the script takes")
-    return (b"SCRIPTED", script.body, *command[3:])
+    if isinstance(script, scripts.Script):
+        made: Command = (b"SCRIPTED", script.body, *command[3:])
+    else:
+        owner, milliseconds, *_ = (*command[3 + keys :], b"")
+        made = (b"LOCKS", script.body, owner, milliseconds, *command[3 : 3 + keys])
+    problem = connection.front.protocol.check(made)
+    return made if problem is None else Failure(problem)
 
 
 NO_SCRIPT = Failure("NOSCRIPT No matching script. Please use EVAL.")
 
 
-def find_script(connection: "Connection", command: Command) -> scripts.Script | None:
+def find_script(connection: "Connection", command: Command) -> scripts.Script | scripts.ManyKeys | None:
     """The known script that a text or a digest stands for."""
     if command[0] == b"EVALSHA":
         digest = command[1].lower()
-        return scripts.BY_DIGEST.get(digest) or connection.front.scripts.get(digest)
-    return scripts.recognise(command[1])
+        return scripts.by_digest(digest) or connection.front.scripts.get(digest)
+    return scripts.by_text(command[1])
 
 
 def _eval(connection: "Connection", command: Command) -> Result:
@@ -283,7 +290,7 @@ def _eval(connection: "Connection", command: Command) -> Result:
 
 
 def _script_load(connection: "Connection", command: Command) -> Result:
-    script = scripts.recognise(command[2])
+    script = scripts.by_text(command[2])
     if script is None:
         return Failure("ERR Only the scripts of lock libraries can be loaded")
     digest = scripts.digest_of(command[2])
@@ -293,8 +300,7 @@ def _script_load(connection: "Connection", command: Command) -> Result:
 
 
 def _script_exists(connection: "Connection", command: Command) -> Result:
-    known = (scripts.BY_DIGEST, connection.front.scripts)
-    return tuple(int(any(digest.lower() in table for table in known)) for digest in command[2:])
+    return tuple([int(find_script(connection, (b"EVALSHA", digest)) is not None) for digest in command[2:]])
 
 
 def _script_flush(connection: "Connection", command: Command) -> Result:
@@ -369,7 +375,7 @@ CONTAINERS: dict[bytes, dict[bytes, tuple[Handler, int, int | None]]] = {
 }
 """Subcommands, with how many arguments they take."""
 
-INTERNAL = frozenset((b"SCRIPTED", b"CLOCK"))
+INTERNAL = frozenset((b"SCRIPTED", b"LOCKS", b"CLOCK"))
 """Core commands that only the front end or the core may create, never a client."""
 
 SPECIAL = frozenset(HANDLERS) | ALONE | INTERNAL

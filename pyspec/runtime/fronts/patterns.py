@@ -6,6 +6,9 @@ from functools import lru_cache
 
 Matcher = Callable[[bytes], bool]
 NOTHING = b"(?!)"
+MOST_BYTES = 4096
+"""The longest pattern. Compiling one takes time, during which the node does nothing else."""
+TOO_LONG = f"ERR pattern longer than {MOST_BYTES} bytes"
 
 
 @lru_cache(maxsize=64)

@@ -5,7 +5,7 @@ count a header announces, so a short message could claim gigabytes.
 """
 
 import re
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -204,6 +204,24 @@ NO_ARRAY = {2: b"*-1\r\n", 3: b"_\r\n"}
 """The reply to an EXEC that was aborted by WATCH."""
 
 
+MOST_REPLY = 512 << 20
+"""The most bytes of replies that are built at once. A short request can name a large value many times."""
+
+
+class ReplyTooLarge(Exception):
+    """Replies are above `MOST_REPLY`. The connection must be closed, as Redis does at its output buffer limit."""
+
+
+def encode_all(values: Iterable[Any], version: int) -> bytes:
+    """The bytes of several replies. Raises ReplyTooLarge."""
+    parts, size = [], 0
+    for value in values:
+        parts.append(part := encode(value, version))
+        if (size := size + len(part)) > MOST_REPLY:
+            raise ReplyTooLarge(f"UNKNOWN replies larger than {MOST_REPLY >> 20} MB at once; the connection is closed")
+    return b"".join(parts)
+
+
 def encode(value: Any, version: int = 2) -> bytes:
     """The bytes of a reply."""
     if value is OK:
@@ -223,11 +241,10 @@ def encode(value: Any, version: int = 2) -> bytes:
     if kind is str:
         return encode(value.encode(), version)
     if kind is frozenset:
-        members = [encode(item, version) for item in sorted(value)]
-        return b"%s%d\r\n%s" % (b"~" if version == 3 else b"*", len(members), b"".join(members))
+        return b"%s%d\r\n%s" % (b"~" if version == 3 else b"*", len(value), encode_all(sorted(value), version))
     if kind is dict:
-        flat = [encode(item, version) for pair in value.items() for item in pair]
-        return (b"%%%d\r\n" % len(value) if version == 3 else b"*%d\r\n" % len(flat)) + b"".join(flat)
+        flat = encode_all([item for pair in value.items() for item in pair], version)
+        return (b"%%%d\r\n" % len(value) if version == 3 else b"*%d\r\n" % (2 * len(value))) + flat
     if kind is tuple or kind is list:
-        return b"*%d\r\n%s" % (len(value), b"".join([encode(item, version) for item in value]))
+        return b"*%d\r\n%s" % (len(value), encode_all(value, version))
     raise TypeError(f"no reply form for {value!r}")

@@ -2,10 +2,11 @@
 
 import hmac
 import re
+from collections import deque
 from typing import TYPE_CHECKING
 
 from pyspec.runtime.core.effects import OK, Command, Failure, Result, Status
-from pyspec.runtime.fronts.patterns import matcher
+from pyspec.runtime.fronts.patterns import MOST_BYTES, TOO_LONG, matcher
 from pyspec.runtime.fronts.resp import Limits
 
 if TYPE_CHECKING:
@@ -47,20 +48,20 @@ def auth(connection: "Connection", command: Command) -> Result:
 
 def hello(connection: "Connection", command: Command) -> Result:
     """HELLO [version [AUTH user password] [SETNAME name]]."""
-    words, version, name = list(command[1:]), connection.version, connection.name
+    words, version, name = deque(command[1:]), connection.version, connection.name
     if words:
         if not NUMBER.match(words[0]):
             return Failure("ERR Protocol version is not an integer or out of range")
-        version = int(words.pop(0))
+        version = int(words.popleft())
         if version not in (2, 3):
             return Failure("NOPROTO unsupported protocol version")
     who: tuple[bytes, ...] = ()
     while words:
-        option = words.pop(0)
+        option = words.popleft()
         if option.upper() == b"AUTH" and len(words) >= 2:
-            who = (words.pop(0), words.pop(0))
+            who = (words.popleft(), words.popleft())
         elif option.upper() == b"SETNAME" and words:
-            name = words.pop(0)
+            name = words.popleft()
             if not NAME.match(name):
                 return BAD_NAME
         else:
@@ -130,6 +131,8 @@ def never_evict(connection: "Connection", command: Command) -> Result:
 
 def config_get(connection: "Connection", command: Command) -> Result:
     """CONFIG GET pattern...: the few settings that clients ask for."""
+    if sum(map(len, command[2:])) > MOST_BYTES:
+        return Failure(TOO_LONG)
     wanted = [matcher(pattern.lower()) for pattern in command[2:]]
     return {name: value for name, value in SETTINGS.items() if any(matches(name) for matches in wanted)}
 

@@ -232,8 +232,12 @@ class Host:
         if self._failure is not None:
             return
         try:
-            self._node.handle(event)
-        except Exception as problem:  # noqa: BLE001  # after any error in the core, the node must stop
+            if not isinstance(event, Request):
+                self._node.handle(event)
+            elif (bug := self._node.receive(event)) is not None:
+                refusal = Failure(f"ERR internal error, and nothing was changed: {type(bug).__name__}: {bug}"[:300])
+                self._answer(event.ticket, (refusal,) * len(event.commands))
+        except Exception as problem:  # noqa: BLE001  # after any other error in the core, the node must stop
             self._fail(problem)
             return
         self._flush()
