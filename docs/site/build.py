@@ -38,6 +38,7 @@ NAVIGATION = {
         "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
         "refinement", "clusters", "databases", "large-models", "diagrams",
     ],
+    "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
     "Reference": ["glossary", "language", "cli", "python", "errors", "formats", "performance", "api"],
     "Background": ["findings", "architecture", "decisions/index", "contributing"],
 }  # fmt: skip

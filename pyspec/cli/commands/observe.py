@@ -1,4 +1,4 @@
-"""`pyspec observe`: validate the logs of real servers against the specification of their protocol."""
+"""`pyspec observe`: check the logs and data files of real servers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from pyspec.observe.systems import systems
 @click.command("observe", epilog=f"Bundled systems: {', '.join(systems())}.")
 @click.argument("name", metavar="SYSTEM")
 @click.argument("sources", nargs=-1, metavar="SOURCE...", type=click.Path(path_type=Path))
-@click.option("--demo", is_flag=True, help="Run a small local cluster of the real server, and validate its logs.")
+@click.option("--demo", is_flag=True, help="Run a small local cluster of the real server, and check its files.")
 @click.option("--seconds", type=click.FloatRange(2, 600), default=6, show_default=True, help="Duration of a demo.")
 @click.option("--chart", type=click.Path(path_type=Path), metavar="FILE", help="Draw the last steps: .svg or .html.")
 @click.option(
@@ -25,9 +25,11 @@ from pyspec.observe.systems import systems
 @click.option("--max-seconds", type=click.FloatRange(min=0, min_open=True), metavar="S", help="Stop after S seconds.")
 @options.output_options()
 def command(name: str, sources: tuple[Path, ...], **given: Any) -> int:
-    """Validate the logs of real servers against the specification of their protocol.
+    """Compare the files of real servers, and name lost or diverging writes.
 
     SYSTEM is a bundled system, or your own folder with an observe.py and a map.toml. Each SOURCE is a log, recording
     or data folder of its servers or clients; it is only read. See docs/observing.md.
+
+    Exit codes: 0 accepted, 1 harmful or rejected, 2 the input is not understood, 3 no verdict.
     """
     return call(run.observe, name, sources, progress=True, **given).exit_code

@@ -1,4 +1,4 @@
-"""`pyspec.run.observe`: validate the logs of real servers against the specification of their protocol."""
+"""`pyspec.run.observe`: check the logs and data files of real servers."""
 
 from __future__ import annotations
 
