@@ -32,6 +32,11 @@ def clockless(value: Any, ahead: int) -> Command | None:
     return None
 
 
+def no_command(value: Any) -> Command | None:
+    """The default `elected`: a new leader has nothing to order."""
+    return None
+
+
 def unchanged(data: Any) -> int:
     """The default `command_version` and `value_version`: the first."""
     return versions.FIRST
@@ -53,6 +58,7 @@ class StateMachine:
 
     `local` names the reads that a node answers from its own state. `due(value, time)` returns a command that must be
     ordered at that time, if any. `events(value)` returns what the last commands changed, for watches.
+    `elected(value)` returns a command that a new Zab leader orders before any that is due.
 
     `version` is the machine's latest data version. `command_version(command)` is the lowest version that gives a
     replicated command the same effect, and `value_version(value)` the lowest that loads a value's dump. A command keeps
@@ -78,6 +84,7 @@ class StateMachine:
     version: int = versions.FIRST
     command_version: Callable[[Command], int] = unchanged
     value_version: Callable[[Any], int] = unchanged
+    elected: Callable[[Any], Command | None] = no_command
 
     def needed(self, commands: Iterable[Command]) -> int:
         """Return the data version that a node needs to execute these commands."""
@@ -145,6 +152,7 @@ def beside(first: StateMachine, second: StateMachine) -> StateMachine:
         local=first.local | second.local,
         due=lambda pair, time: first.due(pair.first, time) or second.due(pair.second, time),
         events=lambda pair: (*first.events(pair.first), *second.events(pair.second)),
+        elected=lambda pair: first.elected(pair.first) or second.elected(pair.second),
         version=max(first.version, second.version),
         command_version=lambda command: (second if second.valid(command) else first).command_version(command),
         value_version=lambda pair: max(first.value_version(pair.first), second.value_version(pair.second)),

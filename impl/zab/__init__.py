@@ -18,8 +18,8 @@ from impl.shared.copies import Missing, Snapshot, first_of
 from impl.shared.keys import KEYS
 from impl.shared.leading import Leading
 from impl.shared.machine import beside
-from impl.shared.sessions import NONE, Entry
-from impl.zab.tree import ZNODES
+from impl.shared.sessions import NONE, Entry, Kind, unowned
+from impl.zab.tree import LOOK, ZNODES
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 
@@ -110,6 +110,7 @@ class State(leading.State):
 
     Candidate only: `wanted` is the epoch and whether the pre-vote is over, and `followers` are the nodes that agreed.
     Leader only: `initial` is the length of its history when the epoch began, and `acked` how much each node has stored.
+    `announced` is the last epoch in which it has ordered the machine's `elected` command.
     """
 
     promised: int = 0
@@ -121,6 +122,7 @@ class State(leading.State):
     initial: int = 0
     acked: Map[str, int] = NONE
     heard: frozenset[str] = timer(NOBODY)
+    announced: int = timer()
 
     @property
     def length(self) -> int:
@@ -352,6 +354,16 @@ class Zab(Leading):
         if majority(s.members, s.heard):
             s.heard, s.quiet = NOBODY, 0
 
+    def set_clock(self, turn: Turn[State], ahead: int) -> None:
+        """As leader, order what is due, but first renew all sessions: without a leader, no client could renew one."""
+        s = turn.s
+        if s.announced == s.epoch:
+            super().set_clock(turn, ahead)
+        elif s.chosen >= s.initial:
+            s.announced = s.epoch
+            if command := self.machine.elected(s.replica.value):
+                self.enter(turn, Kind.BATCH, unowned(command))
+
     def resign(self, turn: Turn[State]) -> None:
         """Admin command: transfer leadership to the node that has acknowledged the most."""
         s = turn.s
@@ -392,4 +404,5 @@ class Zab(Leading):
         return {"role": role, **super().observe(s), "epoch": s.epoch, "promised": s.promised}
 
 
-PROTOCOL = replace(Zab(beside(KEYS, ZNODES)).protocol(), front=f"{__name__}.front.zookeeper")
+# In one request with a Redis read, a read of the tree would go through the log.
+PROTOCOL = replace(Zab(beside(KEYS, ZNODES)).protocol(), front=f"{__name__}.front.zookeeper", alone=frozenset({LOOK}))

@@ -1,14 +1,18 @@
 """ZooKeeper's data model as a state machine: znodes, sessions, and the events that trigger watches.
 
 It follows the ZooKeeper Programmer's Guide (data model, sessions, access control lists), with the errors of ZooKeeper
-3.8. A write is `(TREE, session, identities, name, arguments...)`. A read is `(LOOK, identities, name, path)` and is
+3.9. A write is `(TREE, session, identities, name, arguments...)`. A read is `(LOOK, identities, name, argument)` and is
 answered locally. A result is the last zxid, an error code (0 for none), and a value.
+
+Logs are replayed by later releases, so the outcome of a write must never change. Version 2 adds the writes `container`
+and `reap`.
 """
 
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
+from functools import lru_cache
 from ipaddress import ip_address, ip_network
 from random import Random
 from typing import Any
@@ -20,11 +24,11 @@ from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.packing import pack, unpack
 
 TREE, LOOK = b"TREE", b"LOOK"
-CREATED, DELETED, CHANGED, CHILD, CLOSED = 1, 2, 3, 4, -1
-"""Event kinds. CLOSED concerns a session, the others a znode."""
+CREATED, DELETED, CHANGED, CHILD, CLOSED, MOVED = 1, 2, 3, 4, -1, -2
+"""Event kinds. CLOSED and MOVED concern a session, the others a znode."""
 
 READ, WRITE, CREATE, DELETE, ADMIN = 1, 2, 4, 8, 16
-EPHEMERAL, SEQUENTIAL = 1, 2
+EPHEMERAL, SEQUENTIAL, CONTAINER = 1, 2, 4
 ANYONE = ((31, "world", "anyone"),)
 NOTHING: Map[Any, Any] = Map()
 BAD = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff]|//|/\\.\\.?(/|$)|./$")
@@ -33,14 +37,23 @@ BAD = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff]|//|/\\.\\.?(/|$
 NOTICED = 500
 """Milliseconds by which wall-clock time must drift from log time before the new offset is replicated."""
 
+REAP_AFTER = 60_000
+"""Milliseconds between two deletions of empty containers, as ZooKeeper's znode.container.checkIntervalMs."""
+
+MOST_READ = 16 << 20
+"""The maximum number of bytes that one `multi` reads."""
+
 Identity = tuple[str, str]
-Event = tuple[int, str | int]
+Acl = tuple[tuple[int, str, str], ...]
+Event = tuple[int, str | int] | tuple[int, str, Acl]
+"""A kind and a session or path. If not everyone may read the znode, its access control list follows."""
 
 
 class Code(IntEnum):
     """ZooKeeper's error codes."""
 
     INCONSISTENT = -2
+    MARSHALLING_ERROR = -5
     UNIMPLEMENTED = -6
     BAD_ARGUMENTS = -8
     NO_NODE = -101
@@ -51,6 +64,8 @@ class Code(IntEnum):
     NOT_EMPTY = -111
     SESSION_EXPIRED = -112
     INVALID_ACL = -114
+    NO_WATCHER = -121
+    AUTH_REQUIRED = -124
 
 
 class Refused(Exception):
@@ -96,6 +111,15 @@ class Session:
 
 
 @dataclass(frozen=True, slots=True)
+class Containers:
+    """The paths of container znodes. The `vacant` ones have lost their last child, and are deleted at time `due`."""
+
+    paths: Map[str, None] = NOTHING
+    vacant: Map[str, None] = NOTHING
+    due: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class Tree:
     """All znodes and sessions, and the events of the latest commands.
 
@@ -107,6 +131,7 @@ class Tree:
     zxid: int = 0
     ahead: int = 0
     events: tuple[Event, ...] = field(default=(), compare=False)
+    containers: Containers = Containers()
 
 
 def split(path: str) -> tuple[str, str]:
@@ -115,6 +140,7 @@ def split(path: str) -> tuple[str, str]:
     return parent or "/", name
 
 
+@lru_cache(maxsize=64)  # a transaction may check one long list of addresses thousands of times
 def permits(acl: tuple[tuple[int, str, str], ...], wanted: int, identities: tuple[Identity, ...]) -> bool:
     """Whether an access control list grants any of the `wanted` permissions to one of these identities."""
     return any(rights & wanted and _is(scheme, who, identities) for rights, scheme, who in acl)
@@ -138,14 +164,24 @@ class Draft:
     """A tree being edited. Its parts are immutable, so a failed command is undone by restoring them."""
 
     def __init__(self, tree: Tree, now: int) -> None:
-        self.nodes, self.sessions = tree.nodes, tree.sessions
+        self.nodes, self.sessions, self.containers = tree.nodes, tree.sessions, tree.containers
         self.zxid, self.ahead, self.now = tree.zxid, tree.ahead, now
         self.events: list[Event] = []
         self.session, self.identities = 0, tuple[Identity, ...]()
 
     def freeze(self) -> Tree:
         """Return the edited tree."""
-        return Tree(self.nodes, self.sessions, self.zxid, self.ahead, tuple(self.events))
+        return Tree(self.nodes, self.sessions, self.zxid, self.ahead, tuple(self.events), self.containers)
+
+    def _savepoint(self) -> tuple[Any, ...]:
+        return self.nodes, self.sessions, self.containers, len(self.events)
+
+    def _roll_back(self, savepoint: tuple[Any, ...]) -> None:
+        self.nodes, self.sessions, self.containers, events = savepoint
+        del self.events[events:]
+
+    def _notify(self, kind: int, path: str, node: Node) -> None:
+        self.events.append((kind, path) if node.acl == ANYONE else (kind, path, node.acl))
 
     @property
     def date(self) -> int:
@@ -155,15 +191,14 @@ class Draft:
     def run(self, session: int, identities: tuple[Identity, ...], name: str, *arguments: Any) -> Any:
         """Run one command atomically."""
         self.session, self.identities = session, identities
-        before = (self.nodes, self.sessions, len(self.events))
+        before = self._savepoint()
         self.zxid += 1
         try:
             if name not in FREE and session not in self.sessions:
                 raise Refused(Code.SESSION_EXPIRED)
             value = WRITES[name](self, *arguments)
         except Refused as problem:
-            self.nodes, self.sessions = before[:2]
-            del self.events[before[2] :]
+            self._roll_back(before)
             return (self.zxid, int(problem.code), None)
         return (self.zxid, 0, value)
 
@@ -180,6 +215,7 @@ class Draft:
         if self.sessions[self.session].password != password:
             raise Refused(Code.SESSION_EXPIRED)
         self.touch(self.session)
+        self.events.append((MOVED, self.session))
         return self.sessions[self.session].timeout
 
     def clock(self, ahead: int) -> None:
@@ -256,8 +292,24 @@ class Draft:
         if owner:
             session = self.sessions[owner]
             self.sessions = self.sessions.set(owner, replace(session, nodes=session.nodes.set(path, None)))
-        self.events += [(CREATED, path), (CHILD, above)]
+        if above in self.containers.vacant:
+            self.containers = replace(self.containers, vacant=self.containers.vacant.delete(above))
+        self._notify(CREATED, path, node)
+        self._notify(CHILD, above, parent)
         return path, node.stat()
+
+    def container(self, path: str, data: bytes | None, acl: Acl) -> Any:
+        """Create a container: a znode that is deleted some time after its last child."""
+        created = self.create(path, data, acl, 0)
+        self.containers = replace(self.containers, paths=self.containers.paths.set(path, None))
+        return created
+
+    def reap(self) -> None:
+        """Delete the vacant containers if that is due. Parents that become vacant wait for the next time."""
+        if self.containers.vacant and self.containers.due <= self.now:
+            self.containers = replace(self.containers, due=self.now + REAP_AFTER)
+            for path in sorted(self.containers.vacant):
+                self.remove(path)
 
     def delete(self, path: str, version: int) -> None:
         """Delete a znode that has no children."""
@@ -271,21 +323,28 @@ class Draft:
 
     def remove(self, path: str) -> None:
         """Remove a znode from the tree and from its session, without checks."""
-        owner, (above, name) = self.nodes[path].owner, split(path)
-        parent = self.nodes[above]
+        node, (above, name) = self.nodes[path], split(path)
+        owner, parent = node.owner, self.nodes[above]
         parent = replace(parent, children=parent.children.delete(name), touched=self.zxid)
         self.nodes = self.nodes.delete(path).set(above, parent)
         if owner:
             session = self.sessions[owner]
             self.sessions = self.sessions.set(owner, replace(session, nodes=session.nodes.delete(path)))
-        self.events += [(DELETED, path), (CHILD, above)]
+        paths, vacant, due = self.containers.paths, self.containers.vacant, self.containers.due
+        if above in paths and not parent.children:
+            vacant, due = vacant.set(above, None), due if vacant else self.now + REAP_AFTER
+        if path in paths:
+            paths, vacant = paths.delete(path), vacant.delete(path) if path in vacant else vacant
+        self.containers = Containers(paths, vacant, due if vacant else 0)
+        self._notify(DELETED, path, node)
+        self._notify(CHILD, above, parent)
 
     def set(self, path: str, data: bytes | None, version: int) -> tuple[int, ...]:
         """Set a znode's data."""
         node = self.find(path, version, WRITE)
         node = replace(node, data=data, version=node.version + 1, changed=self.zxid, mtime=self.date)
         self.nodes = self.nodes.set(path, node)
-        self.events.append((CHANGED, path))
+        self._notify(CHANGED, path, node)
         return node.stat()
 
     def set_acl(self, path: str, acl: tuple[tuple[int, str, str], ...], version: int) -> tuple[int, ...]:
@@ -304,13 +363,12 @@ class Draft:
 
     def multi(self, *commands: tuple[Any, ...]) -> Any:
         """Run all commands or none. Return each one's name and value, or its error code."""
-        before, results = (self.nodes, self.sessions, len(self.events)), list[tuple[Any, ...]]()
+        before, results = self._savepoint(), list[tuple[Any, ...]]()
         for place, (name, *arguments) in enumerate(commands):
             try:
                 results.append((name, WRITES[name](self, *arguments)))
             except Refused as problem:
-                self.nodes, self.sessions = before[:2]
-                del self.events[before[2] :]
+                self._roll_back(before)
                 after = [int(Code.INCONSISTENT)] * (len(commands) - place - 1)
                 return tuple([("error", code) for code in (*[0] * place, int(problem.code), *after)])
         return tuple(results)
@@ -329,9 +387,11 @@ WRITES: dict[str, Callable[..., Any]] = {
     "set_acl": Draft.set_acl,
     "check": Draft.check,
     "multi": Draft.multi,
+    "container": Draft.container,
+    "reap": Draft.reap,
 }
-FREE = frozenset(("open", "touch", "expire", "clock"))
-INNER = frozenset(("create", "delete", "set", "check"))
+FREE = frozenset(("open", "touch", "expire", "clock", "reap"))
+INNER = frozenset(("create", "container", "delete", "set", "check"))
 """The operations allowed inside `multi`."""
 
 SHAPES: dict[str, tuple[type, ...]] = {
@@ -345,6 +405,8 @@ SHAPES: dict[str, tuple[type, ...]] = {
     "set": (str, bytes, int),
     "set_acl": (str, tuple, int),
     "check": (str, int),
+    "container": (str, bytes, tuple),
+    "reap": (),
 }
 
 
@@ -353,8 +415,23 @@ def overdue(sessions: Map[int, Session], now: int) -> list[int]:
     return sorted([number for number, session in sessions.items() if session.heard + session.timeout < now])
 
 
-def look(tree: Tree, identities: tuple[Identity, ...], name: str, path: str) -> Any:
-    """Read a znode's data, children, access control list or existence, together with its Stat."""
+def due(tree: Tree, now: int) -> Command | None:
+    """Return the command that expires sessions or deletes vacant containers, if it is time for one."""
+    if overdue(tree.sessions, now):
+        return (TREE, 0, (), "expire")
+    return (TREE, 0, (), "reap") if tree.containers.vacant and tree.containers.due <= now else None
+
+
+def look(tree: Tree, identities: tuple[Identity, ...], name: str, path: Any) -> Any:
+    """Read a znode's `data`, `children`, `acl`, number of `descendants`, or nothing (`stat`), together with its Stat.
+
+    `exists` is `stat` without a permission check. In place of a path, `ephemerals` takes a session, and `multi` takes
+    pairs of a name and a path.
+    """
+    if name == "ephemerals":
+        return (tree.zxid, 0, tuple(sorted(tree.sessions[path].nodes)) if path in tree.sessions else ())
+    if name == "multi":
+        return _look_at_all(tree, identities, path)
     node = tree.nodes.get(path)
     if node is None:
         return (tree.zxid, int(Code.NO_NODE), None)
@@ -365,10 +442,25 @@ def look(tree: Tree, identities: tuple[Identity, ...], name: str, path: str) -> 
         value = node.data
     elif name == "children":
         value = tuple(sorted(node.children))
+    elif name == "descendants":
+        prefix = path.rstrip("/") + "/"
+        value = sum([other.startswith(prefix) for other in tree.nodes if other != "/"])
     elif name == "acl":
         open_ = permits(node.acl, ADMIN, identities)
         value = tuple([(rights, scheme, who if open_ else _masked(scheme, who)) for rights, scheme, who in node.acl])
     return (tree.zxid, 0, (value, node.stat()))
+
+
+def _look_at_all(tree: Tree, identities: tuple[Identity, ...], reads: tuple[tuple[str, str], ...]) -> Any:
+    results, size = list[tuple[str, Any]](), 0
+    for name, path in reads:
+        _, error, found = look(tree, identities, name, path)
+        results.append(("error", error) if error else (name, found))
+        if not error:
+            size += len(found[0] or b"") if name == "data" else sum([4 + len(child) for child in found[0]])
+        if size > MOST_READ:
+            return (tree.zxid, int(Code.BAD_ARGUMENTS), None)
+    return (tree.zxid, 0, tuple(results))
 
 
 def _masked(scheme: str, who: str) -> str:
@@ -419,8 +511,20 @@ def valid(command: Any) -> bool:
     return sound and type(name) is str and _fits(name, *arguments)
 
 
+def command_version(command: Any) -> int:
+    """Return the data version that a node needs to execute a command."""
+    if not (valid(command) and command[0] == TREE):
+        return 1
+    names = [one[0] for one in command[4:]] if command[3] == "multi" else [command[3]]
+    return 2 if "container" in names or "reap" in names else 1
+
+
 def _look(name: Any, path: Any) -> bool:
-    return name in ("data", "children", "acl", "exists") and type(path) is str
+    if name == "multi":
+        return type(path) is tuple and all(_identity(one) and one[0] in ("data", "children") for one in path)
+    if name == "ephemerals":
+        return type(path) is int
+    return name in ("data", "children", "acl", "exists", "stat", "descendants") and type(path) is str
 
 
 def _identity(value: Any) -> bool:
@@ -441,10 +545,11 @@ def _fits(name: str, *arguments: Any) -> bool:
 
 
 def dump(tree: Tree, same: bool) -> Iterator[bytes]:
-    """Serialize a tree. Children are not stored; `load` derives them from the paths."""
+    """Serialize a tree. `load` derives children from the paths. Without containers, the format is version 1."""
     rows = sorted(tree.nodes.items()) if same else tree.nodes.items()
     sessions = tuple([(n, s.password, s.timeout, s.heard) for n, s in sorted(tree.sessions.items())])
-    yield pack((tree.zxid, tree.ahead, sessions, tuple([(path, *_row(node)) for path, node in rows])))
+    containers = (sorted(tree.containers.paths), tree.containers.due) if tree.containers.paths else ()
+    yield pack((tree.zxid, tree.ahead, sessions, tuple([(path, *_row(node)) for path, node in rows]), *containers))
 
 
 def _row(node: Node) -> tuple[Any, ...]:
@@ -453,7 +558,8 @@ def _row(node: Node) -> tuple[Any, ...]:
 
 def load(data: bytes) -> Tree:
     """The tree that `dump` described."""
-    zxid, ahead, sessions, rows = unpack(data)
+    zxid, ahead, sessions, rows, *later = unpack(data)
+    paths, reap_at = later or ((), 0)
     children: dict[str, dict[str, None]] = {}
     owned: dict[int, dict[str, None]] = {}
     for path, *row in rows:
@@ -463,7 +569,9 @@ def load(data: bytes) -> Tree:
             owned.setdefault(row[4], {})[path] = None
     nodes = {path: replace(Node(*row), children=Map(children.get(path, {}))) for path, *row in rows}
     known = {n: Session(secret, timeout, heard, Map(owned.get(n, {}))) for n, secret, timeout, heard in sessions}
-    return Tree(Map(nodes), Map(known), zxid, ahead)
+    vacant = [path for path in paths if nodes[path].born and not nodes[path].children]
+    containers = Containers(Map(dict.fromkeys(paths)), Map(dict.fromkeys(vacant)), reap_at)
+    return Tree(Map(nodes), Map(known), zxid, ahead, containers=containers)
 
 
 def _empty() -> Tree:
@@ -484,6 +592,10 @@ ZNODES = StateMachine(
     example=lambda text: (TREE, 0, (), "expire"),
     local=frozenset((LOOK,)),
     tell=lambda tree, ahead: (TREE, 0, (), "clock", ahead) if abs(ahead - tree.ahead) >= NOTICED else None,
-    due=lambda tree, time: (TREE, 0, (), "expire") if overdue(tree.sessions, time) else None,
+    due=due,
     events=lambda tree: tree.events,
+    version=2,
+    command_version=command_version,
+    value_version=lambda tree: 2 if tree.containers.paths else 1,
+    elected=lambda tree: (TREE, 0, (), "touch", *sorted(tree.sessions)) if tree.sessions else None,
 )

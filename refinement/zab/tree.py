@@ -44,5 +44,5 @@ class TreeMapping(OrderedMapping):
                 owed |= {(tree.DELETED if was else tree.CREATED, path), (tree.CHILD, tree.split(path)[0])}
             elif was.version != now.version:
                 owed.add((tree.CHANGED, path))
-        if missing := owed.difference(*filter(None, events)):
+        if missing := owed - {event[:2] for some in events for event in some or ()}:
             yield f"{step.node} changes the tree, but does not notify watchers of {sorted(missing, key=str)}"

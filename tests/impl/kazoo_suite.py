@@ -18,7 +18,7 @@ from unittest import mock
 from pyspec.runtime.processes import cluster
 from tests.impl.live import Live, running
 
-os.environ.setdefault("ZOOKEEPER_VERSION", "3.8.0")
+os.environ.setdefault("ZOOKEEPER_VERSION", "3.9.4")
 for name in ("OpenSSL", "jks"):  # with which kazoo makes certificates for the Java servers
     sys.modules.setdefault(name, mock.MagicMock())
 

@@ -197,6 +197,6 @@ def test_both_kinds_of_clients_share_a_port(live: Live) -> None:
     host, port = plan.parse_address(live.plan.clients["n1"])
     word = kazoo.KazooClient(f"{host}:{port}")
     word.start(15)
-    assert word.command(b"ruok") == "imok" and word.server_version()[:2] == (3, 8)
+    assert word.command(b"ruok") == "imok" and word.server_version()[:2] == (3, 9)
     word.stop()
     word.close()

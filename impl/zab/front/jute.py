@@ -1,6 +1,7 @@
 """ZooKeeper's client wire format (Jute, zookeeper.jute): decode requests and encode replies."""
 
 import struct
+from collections.abc import Sequence
 from typing import Any
 
 Named = tuple[Any, ...]
@@ -26,11 +27,26 @@ NAMES = {
     13: "check",
     14: "multi",
     15: "create2",
+    17: "check_watches",
+    18: "remove_watches",
+    19: "container",
+    21: "create_ttl",
+    22: "multi_read",
     100: "auth",
     101: "watch",
+    103: "ephemerals",
+    104: "descendants",
+    105: "watch2",
+    106: "add_watch",
+    107: "who_am_i",
     -11: "close",
 }
 NUMBERS = {name: number for number, name in NAMES.items()}
+INNER = {
+    "multi": ("create", "create2", "container", "create_ttl", "delete", "set", "check"),
+    "multi_read": ("data", "children"),
+}
+"""The operations that each kind of transaction may contain."""
 
 
 class Reader:
@@ -84,34 +100,36 @@ def request(data: bytes) -> tuple[int, Named]:
 
 def operation(r: Reader, name: str) -> Named:
     """Decode an operation's arguments. The last argument of a read is its watch flag."""
-    if name in ("create", "create2"):
+    if name in ("create", "create2", "container"):
         return (name, r.text(), r.buffer(), r.rights(), r.take("i"))
-    if name in ("delete", "check"):
+    if name == "create_ttl":
+        return (name, r.text(), r.buffer(), r.rights(), r.take("i"), r.take("q"))
+    if name in ("delete", "check", "add_watch", "check_watches", "remove_watches"):
         return (name, r.text(), r.take("i"))
     if name in ("exists", "data", "children", "children2"):
         return (name, r.text(), r.take("?"))
     if name == "set":
         return (name, r.text(), r.buffer(), r.take("i"))
-    if name in ("acl", "sync"):
+    if name in ("acl", "sync", "descendants", "ephemerals"):
         return (name, r.text(), False)
     if name == "set_acl":
         return (name, r.text(), r.rights(), r.take("i"))
     if name == "auth":
         r.take("i")
         return (name, r.text(), r.buffer() or b"")
-    if name == "watch":
-        return (name, r.take("q"), *[r.texts() for _ in range(3)])
-    return (name, *_inner(r)) if name == "multi" else (name,)
+    if name in ("watch", "watch2"):
+        return (name, r.take("q"), *[r.texts() for _ in range(3 if name == "watch" else 5)])
+    return (name, *_inner(r, INNER[name])) if name in INNER else (name,)
 
 
-def _inner(r: Reader) -> list[Named]:
+def _inner(r: Reader, allowed: tuple[str, ...]) -> list[Named]:
     """The operations of a transaction."""
     found: list[Named] = []
     while True:
         kind, done, _ = r.take("i"), r.take("?"), r.take("i")
         if done:
             return found
-        if NAMES.get(kind) not in ("create", "create2", "delete", "set", "check"):
+        if NAMES.get(kind) not in allowed:
             raise ValueError(f"operation {kind} within a transaction")
         found.append(operation(r, NAMES[kind]))
 
@@ -128,12 +146,20 @@ def body(name: str, value: Any) -> bytes:
     """Encode the result of a successful operation."""
     if name == "create":
         return text(value[0])
-    if name == "create2":
+    if name in ("create2", "container"):
         return text(value[0]) + STAT.pack(*value[1])
     if name in ("set", "set_acl"):
         return STAT.pack(*value)
     if name == "sync":
         return text(value)
+    if name == "descendants":
+        return struct.pack("!i", value[0])
+    if name == "add_watch":
+        return struct.pack("!i", 0)
+    if name == "ephemerals":
+        return _vector([(path,) for path in value])
+    if name == "who_am_i":
+        return _vector(value)
     if name in ("exists", "data", "acl", "children", "children2"):
         return _read(name, *value)
     return b""
@@ -145,9 +171,12 @@ def _read(name: str, value: Any, stat: tuple[int, ...]) -> bytes:
         return stat_bytes
     if name == "data":
         return text(value) + stat_bytes
-    rows = value if name == "acl" else [(child,) for child in value]
+    return _vector(value if name == "acl" else [(child,) for child in value]) + stat_bytes
+
+
+def _vector(rows: Sequence[tuple[Any, ...]]) -> bytes:
     packed = [b"".join([struct.pack("!i", x) if type(x) is int else text(x) for x in row]) for row in rows]
-    return struct.pack("!i", len(rows)) + b"".join(packed) + stat_bytes
+    return struct.pack("!i", len(rows)) + b"".join(packed)
 
 
 def results(asked: tuple[Named, ...], value: tuple[Named, ...]) -> bytes:
@@ -157,7 +186,8 @@ def results(asked: tuple[Named, ...], value: tuple[Named, ...]) -> bytes:
         if said == "error":
             parts.append(struct.pack("!i?ii", -1, False, result, result))
         else:
-            parts.append(struct.pack("!i?i", NUMBERS[name], False, 0) + body(name, result))
+            kind = NUMBERS["create2" if name == "container" else name]
+            parts.append(struct.pack("!i?i", kind, False, 0) + body(name, result))
     return b"".join(parts) + struct.pack("!i?i", -1, True, -1)
 
 

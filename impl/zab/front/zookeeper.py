@@ -6,32 +6,59 @@ A watch is set at the moment its read's reply is written, so no event precedes t
 import asyncio
 import base64
 import hashlib
+import hmac
 import os
 import struct
-from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from impl.zab.front import jute
-from impl.zab.tree import CHANGED, CHILD, CLOSED, CREATED, DELETED, LOOK, TREE, Code, Identity
+from impl.zab.front import jute, writes
+from impl.zab.front.watches import ANY, Mode, Watches
+from impl.zab.front.writes import LARGEST, LONGEST_ID
+from impl.zab.tree import (
+    CHANGED,
+    CHILD,
+    CLOSED,
+    CREATED,
+    DELETED,
+    LOOK,
+    MOVED,
+    READ,
+    TREE,
+    Code,
+    Identity,
+    Refused,
+    permits,
+)
 from pyspec.runtime.core.effects import Command, Failure
 from pyspec.runtime.fronts.front import Front
 
-VERSION = "3.8.0"
+VERSION = "3.9.4"
 """The ZooKeeper version whose behaviour is followed."""
-
-LARGEST = 0xFFFFF
-"""The maximum size of a request in bytes (jute.maxbuffer)."""
 
 SHORTEST, LONGEST = 4000, 40_000
 """The range of session timeouts in milliseconds, as in ZooKeeper with a tickTime of 2000."""
 
 GATHER = 0.25
-"""Seconds for which pings are collected, so that they share one log entry."""
+"""Seconds for which session renewals are collected, so that they share one log entry."""
 
-MOST_WAITING = 1000
-READS = {"exists": "exists", "data": "data", "acl": "acl", "children": "children", "children2": "children"}
-WRITES = frozenset(("create", "create2", "delete", "set", "set_acl", "check", "multi"))
+MOST_WAITING = 2 * LARGEST
+"""A connection is not read while this many bytes of its requests wait."""
+
+MOST_UNSENT = 64 << 20
+"""A connection is closed if this many bytes of replies and watch events wait for the client to read them."""
+
+LARGEST_BEFORE_AUTH = 4096
+MOST_IDENTITIES = 32
+READS = {
+    "exists": "stat",
+    "data": "data",
+    "acl": "acl",
+    "children": "children",
+    "children2": "children",
+    "descendants": "descendants",
+}
+WRITES = frozenset(("create", "create2", "container", "create_ttl", "delete", "set", "set_acl", "check", "multi"))
 WORDS = frozenset((b"ruok", b"srvr", b"stat", b"envi", b"isro"))
 """The supported four-letter admin commands."""
 
@@ -45,7 +72,7 @@ class Service:
 
     def __init__(self, front: Front) -> None:
         self.front = front
-        self.watches: dict[tuple[bool, str], set[Connection]] = {}
+        self.watches: Watches[Connection] = Watches()
         self.clients: set[Connection] = set()
         self._alive: set[int] = set()
 
@@ -62,16 +89,14 @@ class Service:
         if events is None:
             self.close()
             return
-        for kind, what in events:
-            if kind == CLOSED:
+        for kind, what, *acl in events:
+            if kind in (CLOSED, MOVED):
                 for client in [one for one in self.clients if one.session == what and not one.closing]:
                     client.end()
                 continue
-            slots = [(kind == CHILD, what)]  # True stands for a watch on the children
-            if kind == DELETED:
-                slots.append((True, what))
-            for client in {one for slot in slots for one in self.watches.pop(slot, ())}:
-                client.write(jute.event(kind, what))
+            for client in self.watches.trigger(kind, what):
+                if not acl or permits(acl[0], READ, client.identities):
+                    client.write(jute.event(kind, what))
 
     def close(self) -> None:
         """Close all connections."""
@@ -79,7 +104,7 @@ class Service:
             client.end()
 
     def alive(self, session: int) -> None:
-        """Note a ping, to be replicated with the next batch of session renewals."""
+        """Note a request of a session, to be replicated with the next batch of session renewals."""
         if not self._alive:
             asyncio.get_running_loop().call_later(GATHER, self._renew_sessions)
         self._alive.add(session)
@@ -103,31 +128,32 @@ class Connection(asyncio.Protocol):
         self.session = 0
         self.closing = False
         self.identities: tuple[Identity, ...] = ()
+        self._trusted = not service.front.password
+        self._unopened: tuple[bytes, int] | None = None
         self._transport: asyncio.Transport | None = None
-        self._rest = b""
-        self._frames: deque[bytes] = deque()
+        self._input = bytearray()
+        self._to_skip = 0
+        self._request_size = 0
         self._busy = False
+        self._congested = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Accept the client if there is room. A cluster with a password accepts no ZooKeeper clients."""
+        """Accept the client if there is room."""
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
-        self.identities = (("ip", transport.get_extra_info("peername")[0]),)
+        peer = transport.get_extra_info("peername")
         front = self.service.front
-        if front.password or len(self.service.clients) + len(front.connections) >= front.most_connections:
+        if not peer or len(self.service.clients) + len(front.connections) >= front.most_connections:
             self.end()
         else:
+            self.identities = (("ip", peer[0]),)
             self.service.clients.add(self)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Drop the connection's watches. Its session lives on until it is closed or expires."""
-        self._transport = None
-        self._frames.clear()
+        self._transport, self.closing = None, True
         self.service.clients.discard(self)
-        for slot in [slot for slot, clients in self.service.watches.items() if self in clients]:
-            self.service.watches[slot].discard(self)
-            if not self.service.watches[slot]:
-                del self.service.watches[slot]
+        self.service.watches.forget(self)
 
     def end(self) -> None:
         """Close the connection."""
@@ -137,27 +163,31 @@ class Connection(asyncio.Protocol):
 
     def write(self, data: bytes) -> None:
         """Send data if the connection is still open."""
-        if self._transport is not None and not self._transport.is_closing():
+        if self._transport is None or self._transport.is_closing():
+            return
+        if self._transport.get_write_buffer_size() > MOST_UNSENT:
+            self.closing = True
+            self._transport.abort()
+        else:
             self._transport.write(data)
+
+    def pause_writing(self) -> None:
+        """Stop executing requests while the client does not read its replies."""
+        self._congested = True
+
+    def resume_writing(self) -> None:
+        """Continue once the client reads its replies again."""
+        self._congested = False
+        self._process_frames()
 
     # ------------------------------------------------------------------------------------------ requests
 
     def data_received(self, data: bytes) -> None:
-        """Take whole frames out of the stream."""
-        self._rest += data
-        if not self.session and not self._busy and self._rest.strip() in WORDS:
-            self.write(self._four_letter_reply(self._rest.strip()))
+        """Execute the requests that are complete."""
+        self._input += data
+        if not self.session and not self._busy and (word := bytes(self._input[:16]).strip()) in WORDS:
+            self.write(self._four_letter_reply(word))
             self.end()
-            return
-        while len(self._rest) >= 4 and not self.closing:
-            size = int.from_bytes(self._rest[:4], "big", signed=True)
-            if not 0 <= size <= LARGEST:
-                self.end()
-            elif len(self._rest) < 4 + size:
-                break
-            else:
-                self._frames.append(self._rest[4 : 4 + size])
-                self._rest = self._rest[4 + size :]
         self._process_frames()
 
     def _four_letter_reply(self, word: bytes) -> bytes:
@@ -166,53 +196,87 @@ class Connection(asyncio.Protocol):
             return b"imok" if word == b"ruok" else b"rw"
         if word == b"envi":
             return f"Environment:\nzookeeper.version={VERSION}\n".encode()
+        if not self._trusted:
+            return word + b" is not executed because the cluster has a password.\n"
         status = self.service.front.status()
         rows = {"Zookeeper version": VERSION, "Connections": len(self.service.clients), "Mode": status["role"]}
         return "".join([f"{name}: {value}\n" for name, value in rows.items()]).encode()
 
     def _process_frames(self) -> None:
-        while self._frames and not self._busy and not self.closing:
-            frame = self._frames.popleft()
-            try:
-                if self.session:
-                    self._answer(*jute.request(frame))
-                else:
-                    self._greet(*jute.greeting(frame))
-            except (struct.error, ValueError):
-                self.end()
-        self._apply_backpressure()
-
-    def _apply_backpressure(self) -> None:
-        """Apply backpressure: stop reading while too many requests are queued."""
+        while not (self._busy or self._congested or self.closing) and self._take_frame():
+            pass
         if self._transport is not None and not self._transport.is_closing():
-            full = len(self._frames) > MOST_WAITING
-            if full and self._transport.is_reading():
+            if len(self._input) > MOST_WAITING:
                 self._transport.pause_reading()
-            elif not full and not self._transport.is_reading():
+            else:
                 self._transport.resume_reading()
 
-    def _submit(self, commands: tuple[Command, ...], size: int, then: Callable[[tuple[Any, ...]], None]) -> None:
+    def _take_frame(self) -> bool:
+        """Execute the next request. Return False if it has not arrived yet."""
+        skipped = min(self._to_skip, len(self._input))
+        self._to_skip -= skipped
+        del self._input[:skipped]
+        if len(self._input) < 4:
+            return False
+        size = int.from_bytes(self._input[:4], "big", signed=True)
+        if size < 8 or (size > LARGEST_BEFORE_AUTH and not (self.session and self._trusted)):
+            self.end()
+            return False
+        # Of a request that is too large, only the number is read.
+        if len(self._input) < 4 + (size if size <= LARGEST else 4):
+            return False
+        number = int.from_bytes(self._input[4:8], "big", signed=True)
+        self._to_skip, self._request_size = 4 + size, size
+        if size > LARGEST:
+            self.write(jute.frame(number, 0, Code.BAD_ARGUMENTS))
+        else:
+            self._execute(number, bytes(self._input[4 : 4 + size]))
+        return True
+
+    def _execute(self, number: int, frame: bytes) -> None:
+        try:
+            decoded: Any = jute.request(frame) if self.session else jute.greeting(frame)
+        except (struct.error, ValueError):
+            if self.session and self._trusted:
+                self.write(jute.frame(number, 0, Code.MARSHALLING_ERROR))
+            else:
+                self.end()
+            return
+        try:
+            (self._answer if self.session else self._greet)(*decoded)
+        except Refused as problem:
+            self.write(jute.frame(number, 0, problem.code))
+
+    def _submit(self, commands: tuple[Command, ...], then: Callable[[tuple[Any, ...]], None]) -> None:
         """Submit commands to the core.
 
         On failure, close the connection: that is how clients learn of unknown outcomes.
         """
+        loop = asyncio.get_running_loop()
 
         def done(results: tuple[Any, ...]) -> None:
             self._busy = False
+            if isinstance(results[0], Failure) and results[0].text.startswith("ERR"):
+                results = ((0, Code.UNIMPLEMENTED, None),)  # an older member could not execute it
             if isinstance(results[0], Failure):
                 self.end()
             elif self._transport is not None:
-                then(results)
-                self._process_frames()
+                try:
+                    then(results)
+                    self._process_frames()
+                except Exception as problem:  # noqa: BLE001  # this runs in a step of the core, which must not fail
+                    loop.call_exception_handler({"message": "cannot answer a ZooKeeper client", "exception": problem})
+                    self.end()
 
         self._busy = True
+        size = self._request_size + sum([len(who) for _, who in self.identities])
         self.service.front.submit(commands, commands[0][0] == LOOK, done, size)
 
-    def _ask(self, command: Command, size: int, then: Then) -> None:
-        self._submit((command,), size, lambda results: then(*results[0]))
+    def _look(self, name: str, argument: Any, then: Then) -> None:
+        self._submit(((LOOK, self.identities, name, argument),), lambda results: then(*results[0]))
 
-    def _order(self, session: int, name: str, arguments: tuple[Any, ...], size: int, then: Then) -> None:
-        self._ask((TREE, session, self.identities, name, *arguments), size, then)
+    def _order(self, session: int, command: jute.Named, then: Then) -> None:
+        self._submit(((TREE, session, self.identities, *command),), lambda results: then(*results[0]))
 
     # ------------------------------------------------------------------------------------------ sessions
 
@@ -228,105 +292,171 @@ class Connection(asyncio.Protocol):
                 self.write(jute.welcome(0, 0, bytes(16)))
             elif seen <= zxid:
                 self.session = session
-                self.write(jute.welcome(timeout if new else granted or timeout, session, password))
+                self.write(jute.welcome(granted or timeout, session, password))
             if not self.session:
                 self.end()
 
-        if new:
-            self._order(session, "open", (password, timeout), 64, welcome)
-        else:
-            self._order(session, "resume", (password,), 64, welcome)
+        if not new:
+            self._order(session, ("resume", password), welcome)
+        elif self._trusted:
+            self._order(session, ("open", password, timeout), welcome)
+        else:  # clients authenticate only after the reply, and until then nothing is stored for them
+            self._unopened = (password, timeout)
+            welcome(seen, 0, None)
 
-    def _prove(self, number: int, scheme: str, proof: bytes) -> None:
-        """Authenticate with the `digest` scheme: the identity is the user name and the SHA1 of `name:password`."""
-        if scheme != "digest" or proof.count(b":") != 1:
+    def _authenticate(self, number: int, scheme: str, proof: bytes) -> None:
+        """Add an identity of the `digest` scheme: the user name and the SHA1 of `name:password`.
+
+        The cluster's password counts with any user name. Other passwords are valid too, for access control lists.
+        """
+        user, _, password = proof.partition(b":")
+        digest = base64.b64encode(hashlib.sha1(proof, usedforsecurity=False).digest()).decode()
+        who = f"{user.decode(errors='replace')}:{digest}"
+        if scheme == "digest":
+            self.identities = tuple(dict.fromkeys((*self.identities, (scheme, who))))
+            self._trusted |= hmac.compare_digest(password, self.service.front.password.encode())
+        if scheme not in ("digest", "ip") or len(who.encode()) > LONGEST_ID or len(self.identities) > MOST_IDENTITIES:
             self.write(jute.frame(number, 0, jute.AUTH_FAILED))
             self.end()
-            return
-        digest = base64.b64encode(hashlib.sha1(proof, usedforsecurity=False).digest()).decode()
-        who = ("digest", f"{proof.partition(b':')[0].decode()}:{digest}")
-        self.identities = tuple(dict.fromkeys((*self.identities, who)))
-        self.write(jute.frame(number, 0))
+        elif self._trusted and self._unopened is not None:
+            opening, self._unopened = ("open", *self._unopened), None
+            self._order(self.session, opening, lambda zxid, error, _: self.write(jute.frame(number, 0, error)))
+        else:
+            self.write(jute.frame(number, 0))
+
+    def _answer_stranger(self, number: int, name: str) -> None:
+        """Answer a client that has not given the cluster's password."""
+        error = jute.AUTH_FAILED if len(self.identities) > 1 else Code.AUTH_REQUIRED
+        self.write(jute.frame(number, 0, 0 if name in ("ping", "close") else error))
+        if name != "ping":
+            self.end()
 
     # ------------------------------------------------------------------------------------------ operations
 
     def _answer(self, number: int, operation: jute.Named) -> None:
         name, *arguments = operation
-        if name == "ping":
-            if self.service.front.status()["leader"] is None:
-                self.end()
-            self.service.alive(self.session)
-            self.write(jute.frame(number, 0))
-        elif name == "auth":
-            self._prove(number, *arguments)
-        elif name == "watch":
-            self._watch(number, *arguments)
-        elif name in READS:
-            self._read(number, name, *arguments)
-        elif name in WRITES or name in ("sync", "close"):
-            self._write(number, operation)
+        if name == "auth":
+            self._authenticate(number, *arguments)
+        elif not self._trusted:
+            self._answer_stranger(number, name)
+        elif self.service.front.status()["leader"] is None:
+            # This node cannot renew the session, so its client must not take a reply as a sign that the session lives.
+            self.end()
         else:
-            self.write(jute.frame(number, 0, int(Code.UNIMPLEMENTED)))
+            self.service.alive(self.session)
+            if name in WRITES:
+                self._write(number, operation, writes.command(operation, self.identities))
+            elif name in READS:
+                self._read(number, name, *arguments)
+            else:
+                self._other(number, name, arguments)
+
+    def _other(self, number: int, name: str, arguments: list[Any]) -> None:
+        """Execute an operation that neither reads nor writes one znode."""
+
+        def reply(zxid: int, error: int, value: Any) -> None:
+            self._reply(number, (name, *arguments), zxid, error, value)
+
+        if name == "ping":
+            reply(0, 0, None)
+        elif name == "sync":
+            self._order(self.session, ("touch", self.session), lambda zxid, error, _: reply(zxid, error, arguments[0]))
+        elif name == "close":
+            self.closing = True
+            self._order(self.session, ("close",), reply)
+        elif name == "multi_read":
+            self._look("multi", tuple([one[:2] for one in arguments]), reply)
+        elif name == "ephemerals":
+            prefix = "" if arguments[0].strip() in ("", "/") else arguments[0]
+            self._look(name, self.session, lambda zxid, _, all_: reply(zxid, 0, _starting(prefix, all_)))
+        elif name == "who_am_i":
+            reply(0, 0, [(kind, who if kind == "ip" else who.partition(":")[0]) for kind, who in self.identities])
+        elif name in ("watch", "watch2"):
+            self._restore_watches(number, *arguments)
+        elif name in ("add_watch", "check_watches", "remove_watches"):
+            self._change_watches(name, *arguments)
+            reply(0, 0, None)
+        else:
+            raise Refused(Code.UNIMPLEMENTED)
+
+    def _reply(self, number: int, operation: jute.Named, zxid: int, error: int, value: Any) -> None:
+        name = operation[0]
+        if error:
+            data = b""
+        else:
+            data = jute.results(operation[1:], value) if name in jute.INNER else jute.body(name, value)
+        self.write(jute.frame(number, zxid, error, data))
+        if name == "close" or error == Code.SESSION_EXPIRED:
+            self.end()
+
+    def _write(self, number: int, operation: jute.Named, command: jute.Named) -> None:
+        self._order(self.session, command, lambda *result: self._reply(number, operation, *result))
 
     def _read(self, number: int, name: str, path: str, watch: bool) -> None:
         def reply(zxid: int, error: int, value: Any) -> None:
             if watch and (not error or (name == "exists" and error == Code.NO_NODE)):
-                self.service.watches.setdefault((READS[name] == "children", path), set()).add(self)
-            self.write(jute.frame(number, zxid, error, b"" if error else jute.body(name, value)))
+                try:
+                    self.service.watches.add(self, (Mode.CHILDREN if READS[name] == "children" else Mode.DATA, path))
+                except Refused as problem:
+                    error = problem.code
+            self._reply(number, (name,), zxid, error, value)
 
-        self._ask((LOOK, self.identities, READS[name], path), len(path), reply)
+        self._look(READS[name], path, reply)
 
-    def _watch(self, number: int, seen: int, data: Paths, absent: Paths, children: Paths) -> None:
-        """Restore the watches of a client that has reconnected, and fire those whose events it has missed."""
-        watches = {"data": data, "absent": absent, "children": children}
-        wanted = [(kind, path) for kind, paths in watches.items() for path in paths]
+    # ------------------------------------------------------------------------------------------ watches
+
+    def _change_watches(self, name: str, path: str, kind: int) -> None:
+        """Add a persistent watch, or check or remove this connection's watches of a WatcherType."""
+        watches = self.service.watches
+        if kind not in ((0, 1) if name == "add_watch" else (*Mode, ANY)):
+            raise Refused(Code.MARSHALLING_ERROR)
+        if name == "add_watch":
+            watches.add(self, (Mode.RECURSIVE if kind else Mode.PERSISTENT, path))
+            return
+        found = [(mode, path) for mode in Mode if kind in (mode, ANY) and watches.has(self, (mode, path))]
+        if not found:
+            raise Refused(Code.NO_WATCHER)
+        if name == "remove_watches":
+            for watch in found:
+                watches.remove(self, watch)
+
+    def _restore_watches(self, number: int, seen: int, *lists: Paths) -> None:
+        """Restore the watches of a client that has reconnected, and fire the one-time ones that have missed a change.
+
+        `lists` has the paths of data, existence and child watches, and perhaps of persistent and recursive ones.
+        """
+        modes = (Mode.DATA, None, Mode.CHILDREN, Mode.PERSISTENT, Mode.RECURSIVE)
+        wanted = [(mode, path) for mode, paths in zip(modes, lists) for path in paths]
 
         def reply(results: tuple[Any, ...]) -> None:
-            for (kind, path), (_, error, value) in zip(wanted, results, strict=True):
-                changed, touched = (0, 0) if error else (value[1][1], value[1][-1])
-                if kind == "absent":
-                    event = 0 if error else CREATED
-                elif error:
-                    event = DELETED
-                elif kind == "data":
-                    event = CHANGED if changed > seen else 0
-                else:
-                    event = CHILD if touched > seen else 0
-                if event:
-                    self.write(jute.event(event, path))
-                else:
-                    self.service.watches.setdefault((kind == "children", path), set()).add(self)
+            try:
+                for (mode, path), (_, error, value) in zip(wanted, results, strict=True):
+                    if event := _missed(mode, None if error else value[1], seen):
+                        self.write(jute.event(event, path))
+                    else:
+                        self.service.watches.add(self, (mode or Mode.DATA, path))
+            except Refused:  # clients ignore an error in this reply, and would wait for events that never come
+                self.end()
             self.write(jute.frame(number, results[0][0] if results else 0))
 
-        commands = tuple([(LOOK, self.identities, "exists", path) for _, path in wanted])
-        if commands:
-            self._submit(commands, sum([len(path) for _, path in wanted]), reply)
+        if wanted:
+            self._submit(tuple([(LOOK, self.identities, "exists", path) for _, path in wanted]), reply)
         else:
             reply(())
 
-    def _write(self, number: int, operation: jute.Named) -> None:
-        name, *arguments = operation
-        inner = tuple([_plain(one) for one in arguments]) if name == "multi" else ()
-        size = sum([len(word) for one in (operation, *inner) for word in one if isinstance(word, bytes | str)])
 
-        def reply(zxid: int, error: int, value: Any) -> None:
-            if error:
-                data = b""
-            elif name == "multi":
-                data = jute.results(tuple(arguments), value)
-            else:
-                data = jute.body(name, arguments[0] if name == "sync" else value)
-            self.write(jute.frame(number, zxid, error, data))
-            if name == "close" or error == Code.SESSION_EXPIRED:
-                self.end()
-
-        if name == "sync":
-            self._order(self.session, "touch", (self.session,), size, reply)
-        else:
-            self.closing = name == "close"
-            self._order(self.session, _plain(operation)[0], inner or tuple(arguments), size, reply)
+def _starting(prefix: str, paths: Paths) -> list[str]:
+    return [path for path in paths if path.startswith(prefix)]
 
 
-def _plain(operation: jute.Named) -> jute.Named:
-    """Map `create2` to `create`. They differ only in the reply."""
-    return ("create", *operation[1:]) if operation[0] == "create2" else operation
+def _missed(mode: Mode | None, stat: tuple[int, ...] | None, seen: int) -> int:
+    """Return the event that a watch has missed since zxid `seen`, or 0. The mode None waits for a znode's creation."""
+    if mode is None:
+        return CREATED if stat else 0
+    if mode in (Mode.PERSISTENT, Mode.RECURSIVE):
+        return 0
+    if stat is None:
+        return DELETED
+    if mode == Mode.DATA:
+        return CHANGED if stat[1] > seen else 0
+    return CHILD if stat[-1] > seen else 0
