@@ -9,7 +9,7 @@ from typing import Any
 
 from immutables import Map
 
-from impl.replica_set.documents.store import CONCERN, DOCUMENTS, LOCAL
+from impl.replica_set.documents.store import CONCERN, DOCUMENTS, LOCAL, for_oplog
 from impl.shared import tentative
 from impl.shared.copies import Part
 from impl.shared.keys import KEYS
@@ -129,7 +129,12 @@ class ReplicaSet(Tentative):
         if command[0] in self.machine.reads | self.machine.local:
             self.read(turn, event, turn.s.end if concern == LOCAL else turn.s.executed)
         elif turn.s.role == PRIMARY:
-            self.execute(turn, event, waits=concern != LOCAL)
+            turn.s.written = self.after(turn.s, turn.s.written, turn.s.end)
+            logged = for_oplog(turn.s.written.value.second, command)
+            if isinstance(logged, Failure):
+                turn.reply(event.ticket, (logged,))
+            else:
+                self.execute(turn, replace(event, commands=(logged,)), waits=concern != LOCAL)
         else:
             turn.reply(event.ticket, (NOT_PRIMARY,))
 

@@ -1,4 +1,4 @@
-"""Indexes of a collection. Unique indexes are enforced; no index is used to speed up queries."""
+"""Indexes of a collection. They enforce uniqueness, and find the documents in which a field equals a value."""
 
 from dataclasses import dataclass, replace
 from itertools import product
@@ -7,7 +7,7 @@ from typing import Any
 from immutables import Map
 
 from impl.replica_set.documents import queries
-from impl.replica_set.documents.queries import Document, Problem, not_offered
+from impl.replica_set.documents.queries import Document, Problem, index_key, not_offered
 from impl.shared.sessions import NONE
 
 PRIMARY = {"v": 2, "key": {"_id": 1}, "name": "_id_"}
@@ -15,12 +15,16 @@ PRIMARY = {"v": 2, "key": {"_id": 1}, "name": "_id_"}
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    """An index: its fields with their directions and, if it is unique, the keys that are `taken`."""
+    """An index: its fields with their directions and, if it is unique, the keys that are `taken`.
+
+    `holders` has, for each of the fields and each of its values, the `_id` keys of the documents with that value.
+    """
 
     name: str
     fields: tuple[tuple[str, int], ...]
     unique: bool
     taken: Map[Any, None] = NONE
+    holders: Map[tuple[str, Any], Map[Any, None]] = NONE
 
     @property
     def described(self) -> Document:
@@ -31,7 +35,7 @@ class Index:
         """Return a document's unique keys. An array has one for each element, and an absent field counts as null."""
         if document is None or not self.unique:
             return set()
-        ranks = [set(queries.ranks(document, name)) or {(-1, 0)} for name, _ in self.fields]
+        ranks = [set(map(queries.unique_key, _indexed(document, name))) or {(-1, 0)} for name, _ in self.fields]
         if sum([len(some) > 1 for some in ranks]) > 1:
             raise not_offered("a unique index on several arrays")
         return set(product(*ranks))
@@ -45,7 +49,19 @@ class Index:
             if key in taken:
                 raise Problem(f"E11000 duplicate key error index: {self.name}", 11000)
             taken = taken.set(key, None)
-        return replace(self, taken=taken)
+        holders, before, after = self.holders, self._entries(old), self._entries(new)
+        for value, owner in before - after:
+            rest = holders[value].delete(owner)
+            holders = holders.set(value, rest) if rest else holders.delete(value)
+        for value, owner in after - before:
+            holders = holders.set(value, holders.get(value, NONE).set(owner, None))
+        return replace(self, taken=taken, holders=holders)
+
+    def _entries(self, document: Document | None) -> set[tuple[tuple[str, Any], Any]]:
+        if document is None:
+            return set()
+        owner = index_key(document["_id"])
+        return {((name, index_key(item)), owner) for name, _ in self.fields for item in _indexed(document, name)}
 
     def filled(self, documents: list[Document]) -> "Index":
         """Return the index with these documents added."""
@@ -53,6 +69,12 @@ class Index:
         for document in documents:
             index = index.moved(None, document)
         return index
+
+
+def _indexed(document: Document, name: str) -> list[Any]:
+    """Return a field's values as version 1 finds them, because commands of both versions share an index."""
+    with queries.version(1):
+        return queries.items(document, name)
 
 
 def index_of(asked: Document) -> Index:

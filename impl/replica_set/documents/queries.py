@@ -1,13 +1,19 @@
-"""The supported subset of MongoDB's filters and updates. Anything else is refused, never ignored."""
+"""The supported subset of MongoDB's filters and updates. Anything else is refused, never ignored.
 
+Logs are replayed by later releases, so what these functions do for a write of version 1 must never change.
+"""
+
+import contextlib
 import datetime
 import operator
+import re
 from collections.abc import Callable, Iterator
+from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
 import bson
-from bson import Decimal128, Int64, ObjectId, Regex
+from bson import Code, DatetimeMS, DBRef, Decimal128, Int64, MaxKey, MinKey, ObjectId, Regex, Timestamp
 
 Document = dict[str, Any]
 ABSENT: Any = object()
@@ -28,27 +34,108 @@ def not_offered(what: object) -> Problem:
 
 NUMBER = 2
 KINDS = ((bool, 8), (int, NUMBER), (float, NUMBER), (str, 3), (bytes, 6), (ObjectId, 7), (datetime.datetime, 9))
+SCALARS = frozenset((type(None), type(ABSENT), bool, int, Int64, float, str, ObjectId, datetime.datetime))
+"""The types that both versions compare in the same way. All others, except documents and arrays, are called rare."""
+
+VERSION: ContextVar[int] = ContextVar("VERSION", default=2)
+"""The version of the command that is running. Version 1 differs from MongoDB for rare types, for positions in a
+filter's paths, for sorts by dotted paths, and in the fields that an upsert takes from its filter."""
+
+DEEPEST_REPLAYED = 975
+"""The depth up to which a write of version 1 may nest a document. Before there was a limit, deeper ones failed."""
+
+
+@contextlib.contextmanager
+def version(number: int) -> Iterator[None]:
+    """Set `VERSION` within a block."""
+    token = VERSION.set(number)
+    try:
+        yield
+    finally:
+        VERSION.reset(token)
 
 
 def rank(value: Any) -> tuple[int, Any]:
     """Return a value's sort key: first its type in BSON's order, then its content. All numbers are one type."""
+    return _rank(value, VERSION.get())
+
+
+def index_key(value: Any) -> tuple[int, Any]:
+    """Return a value's key in an index, which is the same in both versions."""
+    return _rank(value, 2)
+
+
+def unique_key(value: Any) -> tuple[int, Any]:
+    """Return `index_key`, or raise if the running command's version cannot keep the value in a unique index."""
+    if type(value) not in SCALARS:
+        hash(rank(value))
+    return index_key(value)
+
+
+def _rank(value: Any, version: int) -> tuple[int, Any]:
     if value is None or value is ABSENT:
         return 0, 0
     if isinstance(value, dict):
-        return 4, tuple([(kind, name, key) for name, one in value.items() for kind, key in [rank(one)]])
+        return 4, tuple([(kind, name, key) for name, one in value.items() for kind, key in [_rank(one, version)]])
     if isinstance(value, list):
-        return 5, tuple(map(rank, value))
+        return 5, tuple([_rank(one, version) for one in value])
+    if version > 1 and type(value) not in SCALARS:
+        return _rare_rank(value)
     if isinstance(value, Regex | Decimal128):
         raise not_offered(f"comparing with a {type(value).__name__}")
     if value != value:
         return 1, 0
+    if isinstance(value, datetime.datetime):
+        return 9, int(DatetimeMS(value))
     kind = next((number for cls, number in KINDS if isinstance(value, cls)), None)
     return (10, bson.encode({"": value})) if kind is None else (kind, value)
 
 
+def _rare_rank(value: Any) -> tuple[int, Any]:
+    if isinstance(value, Decimal128):
+        try:
+            number = value.to_decimal()
+        except ArithmeticError:  # IEEE 754 reads a coefficient of more than 34 digits as zero
+            return NUMBER, 0
+        return (1, 0) if number.is_nan() else (NUMBER, number)
+    if isinstance(value, bytes):
+        return 6, (len(value), getattr(value, "subtype", 0), bytes(value))
+    if isinstance(value, DatetimeMS):
+        return 9, int(value)
+    if isinstance(value, Timestamp):
+        return 10, (value.time, value.inc)
+    if isinstance(value, Regex):
+        return 11, (value.pattern, value.flags)
+    if isinstance(value, MinKey | MaxKey):
+        return -2 if isinstance(value, MinKey) else 13, 0
+    return 12, bson.encode({"": value})
+
+
+def survey(value: Any) -> tuple[int, set[type]]:
+    """Return how many levels of documents and arrays a value has, and the rare types in it."""
+    depth, kinds, level = 0, set[type](), [value]
+    while True:
+        kinds.update(map(type, level))
+        nested = [parts for one in level if type(one) not in SCALARS and (parts := _parts(one)) is not None]
+        if not nested:
+            return depth, kinds - SCALARS - {dict, list}
+        depth, level = depth + 1, [part for parts in nested for part in parts]
+
+
+def _parts(value: Any) -> Any:
+    if isinstance(value, DBRef | Code):
+        value = value.as_doc() if isinstance(value, DBRef) else value.scope
+    return value.values() if isinstance(value, dict) else value if isinstance(value, list) else None
+
+
 def is_number(value: Any) -> bool:
-    """Whether a value is a number, including NaN, which has its own rank."""
-    return isinstance(value, float) or rank(value)[0] == NUMBER
+    """Whether a value is a number, including NaN, which has its own rank. Raises Problem for a decimal."""
+    if isinstance(value, float):
+        return True
+    kind = rank(value)[0]
+    if isinstance(value, Decimal128):
+        raise not_offered("arithmetic with a Decimal128")
+    return kind == NUMBER
 
 
 def distinct(values: list[Any]) -> list[Any]:
@@ -57,16 +144,29 @@ def distinct(values: list[Any]) -> list[Any]:
     return [first[key] for key in sorted(first)]
 
 
+POSITION = re.compile("0|[1-9][0-9]{0,8}")
+
+
+class Element(list[Any]):
+    """An array that a path has selected by its position in another. Comparisons do not look at its elements."""
+
+
 def found(value: Any, path: list[str]) -> Iterator[Any]:
     """Yield the values at a dotted path. A path through an array continues in each of its documents."""
     if not path:
         yield value
     elif isinstance(value, dict):
         yield from found(value.get(path[0], ABSENT), path[1:])
-    elif isinstance(value, list) and path[0].isdecimal():
+    elif isinstance(value, list) and path[0].isdecimal() and VERSION.get() == 1:
         yield from found(value[int(path[0])] if int(path[0]) < len(value) else ABSENT, path[1:])
     elif isinstance(value, list):
         yield from (one for item in value if isinstance(item, dict) for one in found(item, path))
+        if POSITION.fullmatch(path[0]) and int(path[0]) < len(value):
+            item = value[int(path[0])]
+            if len(path) == 1:
+                yield Element(item) if isinstance(item, list) else item
+            elif isinstance(item, dict | list):
+                yield from found(item, path[1:])
     else:
         yield ABSENT
 
@@ -111,7 +211,10 @@ def _holds(values: list[Any], test: str, operand: Any, inside: bool) -> bool:
     """Evaluate one operator on a field's values. With `inside`, comparisons also look at array elements."""
     arrays = [value for value in values if isinstance(value, list)]
     if test in COMPARE:
-        wanted, within = rank(operand), [item for array in arrays if inside for item in array]
+        wanted, within = (
+            rank(operand),
+            [item for array in arrays if inside and type(array) is not Element for item in array],
+        )
         return any(one[0] == wanted[0] and COMPARE[test](one, wanted) for one in map(rank, values + within))
     if test == "$not" and operators(operand):
         return not _all_hold(values, operand, inside)
@@ -123,6 +226,8 @@ def _holds(values: list[Any], test: str, operand: Any, inside: bool) -> bool:
         return bool(operand) and all(_holds(values, "$eq", one, inside) for one in operand)
     if test in NEGATED:
         return not _holds(values, NEGATED[test], operand, inside)
+    if test == "$in" and isinstance(operand, Choices) and SCALARS.issuperset(map(type, values)):
+        return not operand.ranks.isdisjoint(map(rank, values))
     if test == "$in":
         return any(_holds(values, "$eq", one, inside) for one in operand)
     if test == "$exists":
@@ -133,9 +238,21 @@ def _holds(values: list[Any], test: str, operand: Any, inside: bool) -> bool:
 def ordered(documents: list[Document], by: Document) -> list[Document]:
     """Sort documents by fields. An array sorts by its least element, or by its greatest when descending."""
     for name, direction in reversed(by.items()):
-        keys = [(min if direction > 0 else max)(ranks(one, name), default=(-1, 0)) for one in documents]
+        ranked = _sort_ranks if "." in name and VERSION.get() > 1 else ranks
+        keys = [(min if direction > 0 else max)(ranked(one, name), default=(-1, 0)) for one in documents]
         documents = [documents[i] for i in sorted(range(len(keys)), key=keys.__getitem__, reverse=direction < 0)]
     return documents
+
+
+def _sort_ranks(document: Document, name: str) -> list[tuple[int, Any]]:
+    """Like `ranks` for a dotted path, but each element of an array in which the path ends early counts as null."""
+    values: list[Any] = [document]
+    for part in name.split("."):
+        if part.isdecimal() and any(isinstance(value, list) for value in values):
+            raise not_offered("a sort by a position in an array")
+        inner = [item for value in values for item in (value if value and isinstance(value, list) else [value])]
+        values = [item.get(part) if isinstance(item, dict) else None for item in inner]
+    return [key for value in values for key in ranks({"": value}, "") or [(-1, 0)]]
 
 
 def items(document: Document, name: str) -> list[Any]:
@@ -175,13 +292,20 @@ def _pushed(old: Any, new: Any, once: bool = False) -> list[Any]:
     if operators(new) and list(new) != ["$each"]:
         raise not_offered(" with ".join(new))
     array = _array(old)
-    for item in new["$each"] if operators(new) else [new]:
+    added = list(new["$each"]) if operators(new) else [new]
+    if once and (VERSION.get() > 1 or not survey([array, added])[1]):  # otherwise `rank` may raise
+        present = set(map(rank, array))
+        first = {rank(item): item for item in reversed(added)}
+        return array + [first[key] for key in dict.fromkeys(map(rank, added)) if key not in present]
+    for item in added:
         if not once or rank(item) not in map(rank, array):
             array.append(item)
     return array
 
 
 def _pulled(old: Any, which: Any) -> Any:
+    which = prepared(which)
+
     def goes(item: Any) -> bool:
         if operators(which) and not which.keys() & LOGIC.keys():
             return _all_hold([item], which)
@@ -218,27 +342,41 @@ def updated(document: Document, update: Any, inserts: bool = False) -> Document:
     """Return a document after an update or a replacement."""
     if not isinstance(update, dict):
         raise not_offered("an update by a pipeline")
-    new = document if operators(update) else projected(document, {"_id": 1}) | update
+    new = dict(document) if operators(update) else projected(document, {"_id": 1}) | update
+    copies: dict[int, Document] = {}
     for name, fields in update.items() if operators(update) else ():
         if name not in UPDATES:
             raise not_offered(name)
         for path, value in fields.items() if inserts or name != "$setOnInsert" else ():
-            new = _changed(new, path.split("."), UPDATES[name], value)
+            _change(new, path.split("."), UPDATES[name], value, copies)
     if "_id" in document and rank(new.get("_id", ABSENT)) != rank(document["_id"]):
         raise Problem("Performing an update on the path '_id' would modify the immutable field '_id'", 66)
     return new
 
 
-def _changed(old: Any, path: list[str], change: Callable[[Any, Any], Any], value: Any) -> Any:
-    if not path:
-        return change(old, value)
-    if old is not ABSENT and not isinstance(old, dict):
-        raise not_offered(f"an update of '{path[0]}' within what is no document")
-    fields = {} if old is ABSENT else old
-    new = _changed(fields.get(path[0], ABSENT), path[1:], change, value)
+def _change(
+    document: Document, path: list[str], change: Callable[[Any, Any], Any], value: Any, copies: dict[int, Document]
+) -> None:
+    """Change a field in place. Inner documents are shared, so each is copied once, and noted in `copies`."""
+    old: Any = document
+    for name in path[:DEEPEST_REPLAYED]:
+        if old is not ABSENT and not isinstance(old, dict):
+            raise not_offered(f"an update of '{name}' within what is no document")
+        old = ABSENT if old is ABSENT else old.get(name, ABSENT)
+    if len(path) > DEEPEST_REPLAYED:
+        raise ValueError("the path is too long")
+    new = change(old, value)
     if new is ABSENT and old is ABSENT:
-        return ABSENT
-    return {name: one for name, one in (fields | {path[0]: new}).items() if one is not ABSENT}
+        return
+    for name in path[:-1]:
+        if id(document.get(name)) not in copies:
+            document[name] = copy = dict(document.get(name, {}))
+            copies[id(copy)] = copy
+        document = document[name]
+    if new is ABSENT:
+        del document[path[-1]]
+    else:
+        document[path[-1]] = new
 
 
 def equalities(query: Document) -> Document:
@@ -246,3 +384,41 @@ def equalities(query: Document) -> Document:
     tests = {name: wanted if operators(wanted) else {"$eq": wanted} for name, wanted in query.items()}
     fixed = {name: test["$eq"] for name, test in tests.items() if "$eq" in test and name not in LOGIC}
     return fixed | {name: value for part in query.get("$and", ()) for name, value in equalities(part).items()}
+
+
+def implied(query: Document) -> Iterator[tuple[str, Any]]:
+    """Yield the fields and values that an upsert takes from a valid filter. Version 1 takes only `equalities`."""
+    for name, wanted in query.items():
+        if name == "$and" or (name == "$or" and len(wanted) == 1):
+            yield from (pair for part in wanted for pair in implied(part))
+        elif name not in LOGIC:
+            for test, operand in wanted.items() if operators(wanted) else [("$eq", wanted)]:
+                if test in ("$eq", "$all") or (test == "$in" and len(distinct(operand)) == 1):
+                    values = [operand] if test == "$eq" else operand if test == "$all" else operand[:1]
+                    yield from ((name, value) for value in values)
+
+
+def alternatives(query: Document) -> Iterator[tuple[str, list[Any]]]:
+    """Yield fields of a valid filter, each with values of which it must have one."""
+    for name, wanted in query.items():
+        if name == "$and":
+            yield from (pair for part in wanted for pair in alternatives(part))
+        elif name not in LOGIC:
+            tests = wanted if operators(wanted) else {"$eq": wanted}
+            if "$eq" in tests or "$in" in tests:
+                yield name, [tests["$eq"]] if "$eq" in tests else tests["$in"]
+
+
+class Choices(list[Any]):
+    """The scalar operands of `$in` or `$nin`, with a set of their ranks."""
+
+    def __init__(self, values: list[Any]) -> None:
+        super().__init__(values)
+        self.ranks = frozenset(map(rank, values))
+
+
+def prepared(query: Any) -> Any:
+    """Return an equivalent filter in which `$in` and `$nin` take constant time."""
+    if isinstance(query, list):
+        return Choices(query) if SCALARS.issuperset(map(type, query)) else [prepared(part) for part in query]
+    return {name: prepared(part) for name, part in query.items()} if isinstance(query, dict) else query

@@ -2,11 +2,17 @@
 
 A command is `(FIND or CHANGE, BSON)`, and its result is BSON. Each session's last write is stored atomically with its
 reply, as in config.transactions. A driver that retries the write, at this or any later primary, gets that reply.
+
+`CHANGE_2` is a write of version 2, which corrects some differences from MongoDB (see `queries.VERSION`).
 """
 
+import contextlib
 import hashlib
-from collections.abc import Callable, Iterator
+import re
+import sys
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
+from itertools import islice
 from typing import Any
 
 import bson
@@ -14,23 +20,40 @@ from bson import CodecOptions, DatetimeConversion, ObjectId
 from bson.errors import BSONError
 from immutables import Map
 
-from impl.replica_set.documents import queries
+from impl.replica_set.documents import checks, queries
+from impl.replica_set.documents.checks import LARGEST as LARGEST
 from impl.replica_set.documents.indexes import PRIMARY, Index, index_of
 from impl.replica_set.documents.pipelines import aggregated
-from impl.replica_set.documents.queries import Document, Problem, not_offered, rank
+from impl.replica_set.documents.queries import Document, Problem, index_key, not_offered, survey, unique_key
 from impl.shared.machine import Results, StateMachine
 from impl.shared.sessions import NONE
-from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.effects import Command, Failure
 from pyspec.runtime.core.packing import pack, unpack
 
-FIND, CHANGE = b"DOCUMENTS.FIND", b"DOCUMENTS.CHANGE"
+FIND, CHANGE, CHANGE_2 = b"DOCUMENTS.FIND", b"DOCUMENTS.CHANGE", b"DOCUMENTS.CHANGE2"
 CONCERN, LOCAL, MAJORITY = b"CONCERN", b"local", b"majority"
 """`(CONCERN, LOCAL or MAJORITY, command)` gives the core a command with its read or write concern."""
 SESSION_MINUTES = 30
-LARGEST = 16 << 20
+POSITIONAL = re.compile(r"(^|\.)\d+(\.|$)")
+"""Matches a path with a part that may be a position in an array."""
+MOST_GROWTH = 256 << 20
+"""The limit on the size of an update times the number of documents that it matches."""
+FRAMES = 6 * queries.DEEPEST_REPLAYED
+"""Enough stack frames for any command on any stored document."""
 ANY_DATE: CodecOptions[Document] = CodecOptions(datetime_conversion=DatetimeConversion.DATETIME_AUTO)
-MALFORMED = (BSONError, TypeError, ValueError, LookupError, AttributeError, OverflowError, RecursionError)
+MALFORMED = (BSONError, TypeError, ValueError, LookupError, AttributeError, OverflowError)
 """The exceptions that a malformed command may raise."""
+
+
+@contextlib.contextmanager
+def deep_stack() -> Iterator[None]:
+    """Make room for `FRAMES` more stack frames, so that no outcome depends on the caller or the recursion limit."""
+    limit = sys.getrecursionlimit()
+    sys.setrecursionlimit(limit + FRAMES)
+    try:
+        yield
+    finally:
+        sys.setrecursionlimit(limit)
 
 
 def decode(data: bytes) -> Document:
@@ -43,7 +66,7 @@ class Store:
     """All collections, with each document and its insertion number under its `_id`.
 
     `sessions` has the txnNumber, reply and time of each session's last write. `swept` is when expired sessions were
-    last removed.
+    last removed. `rare` has the `_id` keys of the documents with a value of a rare type (see `queries.SCALARS`).
     """
 
     collections: Map[str, Map[Any, tuple[int, bytes]]] = NONE
@@ -51,6 +74,7 @@ class Store:
     inserted: int = 0
     swept: int = 0
     indexes: Map[str, tuple[Index, ...]] = NONE
+    rare: Map[str, Map[Any, None]] = NONE
 
 
 class Edit:
@@ -76,23 +100,64 @@ class Edit:
         known = known if indexes else known.delete(self.name)
         self.store = replace(self.store, collections=self.store.collections.set(self.name, rows), indexes=known)
 
-    def select(self, query: Document, sort: Document | None = None) -> list[Document]:
-        """Return the documents that match a filter. Only the index on `_id` is used."""
-        fixed = queries.equalities(query)
-        rows = [self.rows.get(rank(fixed["_id"]))] if "_id" in fixed else sorted(self.rows.values())
-        documents = (decode(row[1]) for row in rows if row)
-        return queries.ordered([one for one in documents if queries.matches(one, query)], sort or {})
+    def select(self, query: Document, sort: Document | None = None, limit: int | None = None) -> list[Document]:
+        """Return the first documents that match a filter, in the order of `sort` or else of their insertion."""
+        if not self._cannot_fail(query):
+            # A write of version 1 fails if its filter fails on any document, so none may be skipped.
+            fixed = queries.equalities(query)
+            rows = [self.rows.get(unique_key(fixed["_id"]))] if "_id" in fixed else sorted(self.rows.values())
+            return queries.ordered(list(_matching(filter(None, rows), query)), sort or {})[:limit]
+        found = _matching(sorted(self._candidates(query)), queries.prepared(query))
+        if sort or type(limit) is not int or not 0 < limit < len(self.rows):
+            return queries.ordered(list(found), sort or {})[:limit]
+        return list(islice(found, limit))
+
+    def _cannot_fail(self, query: Document) -> bool:
+        try:
+            checks.check_filter(query)
+        except Problem:
+            return False
+        return queries.VERSION.get() > 1 or not (self.name in self.store.rare or survey(query)[1])
+
+    def _candidates(self, query: Document) -> Iterable[tuple[int, bytes]]:
+        """Return the rows that may match a filter: those that its most selective index finds, or else all."""
+        rows, choices = self.rows, list[list[Any]]()
+        for name, values in queries.alternatives(query):
+            if POSITIONAL.search(name) or any(isinstance(value, list) for value in values):
+                continue  # indexes have the elements of arrays, not their positions or whole arrays
+            keys = set(map(index_key, values))
+            if name == "_id":
+                choices.append([keys])
+            for index in self.indexes:
+                if name in dict(index.fields):
+                    choices.append([index.holders.get((name, key), NONE) for key in keys])
+        if not choices:
+            return rows.values()
+        best = min(choices, key=lambda sets: sum(map(len, sets)))
+        return [rows[key] for key in set().union(*best) if key in rows]
 
     def put(self, document: Document) -> bool:
         """Store a document. Return whether that changed anything."""
-        key, data = rank(document["_id"]), bson.encode(document)
+        depth, rare = survey(document)
+        if depth > queries.DEEPEST_REPLAYED:
+            raise ValueError("the document is too deep")
+        key, data = unique_key(document["_id"]), bson.encode(document)
         if len(data) > LARGEST:
             raise Problem(f"Resulting document is larger than {LARGEST}", 17419)
         number, old = self.rows.get(key, (self.store.inserted + 1, b""))
-        indexes = tuple([index.moved(decode(old) if old else None, document) for index in self.indexes])
+        indexes = tuple([index.moved(decode(old) if old else None, decode(data)) for index in self.indexes])
         self.keep(self.rows.set(key, (number, data)), indexes)
         self.store = replace(self.store, inserted=max(number, self.store.inserted))
+        self._mark(key, _is_rare(document, rare))
         return data != old
+
+    def _mark(self, key: Any, rare: bool) -> None:
+        """Note whether a document has a value of a rare type."""
+        keys = self.store.rare.get(self.name, NONE)
+        if rare != (key in keys):
+            keys = keys.set(key, None) if rare else keys.delete(key)
+            known = self.store.rare.set(self.name, keys) if keys else self.store.rare.delete(self.name)
+            self.store = replace(self.store, rare=known)
 
     def add(self, document: Document) -> Document:
         """Insert a document.
@@ -101,19 +166,21 @@ class Edit:
         """
         made = hashlib.sha256(b"%d %d" % (self.time, self.store.inserted)).digest()[:12]
         document = {"_id": ObjectId(made)} | document
-        if rank(document["_id"]) in self.rows:
+        if unique_key(document["_id"]) in self.rows:
             raise Problem(f"E11000 duplicate key error collection: {self.name} index: _id_", 11000)
         self.put(document)
         return document
 
     def upsert(self, query: Document, update: Document) -> Document:
         """Insert the document that an update makes of the filter's equality fields."""
-        return self.add(queries.updated(queries.updated({}, {"$set": queries.equalities(query)}), update, True))
+        fields = dict(queries.implied(query)) if queries.VERSION.get() > 1 else queries.equalities(query)
+        return self.add(queries.updated(queries.updated({}, {"$set": fields}), update, True))
 
     def remove(self, document: Document) -> None:
         """Delete a document."""
         indexes = tuple([index.moved(document, None) for index in self.indexes])
-        self.keep(self.rows.delete(rank(document["_id"])), indexes)
+        self.keep(self.rows.delete(index_key(document["_id"])), indexes)
+        self._mark(index_key(document["_id"]), False)
 
     def each(self, statements: str, reply: Document, run: Callable[["Edit", int, Document], Document]) -> Document:
         """Run the statements of a write and combine their replies. An ordered write stops at its first error."""
@@ -128,20 +195,29 @@ class Edit:
         return reply
 
 
+def _is_rare(document: Document, rare_types: set[type]) -> bool:
+    """Whether the versions may treat a document differently. Only earlier releases stored an array as `_id`."""
+    return bool(rare_types) or isinstance(document["_id"], list)
+
+
+def _matching(rows: Iterable[tuple[int, bytes]], query: Document) -> Iterator[Document]:
+    return (document for _, data in rows if queries.matches(document := decode(data), query))
+
+
 def _insert(edit: Edit, index: int, document: Document) -> Document:
     edit.add(document)
     return {"n": 1}
 
 
 def _update(edit: Edit, index: int, statement: Document) -> Document:
-    found = edit.select(_plain(statement)["q"], statement.get("sort"))[: None if statement.get("multi") else 1]
+    found = edit.select(_plain(statement)["q"], statement.get("sort"), None if statement.get("multi") else 1)
     if not found and statement.get("upsert"):
         return {"n": 1, "upserted": [{"index": index, "_id": edit.upsert(statement["q"], statement["u"])["_id"]}]}
     return {"n": len(found), "nModified": sum([edit.put(queries.updated(one, statement["u"])) for one in found])}
 
 
 def _delete(edit: Edit, index: int, statement: Document) -> Document:
-    found = edit.select(_plain(statement)["q"])[: statement["limit"] or None]
+    found = edit.select(_plain(statement)["q"], None, statement["limit"] or None)
     for document in found:
         edit.remove(document)
     return {"n": len(found)}
@@ -149,7 +225,7 @@ def _delete(edit: Edit, index: int, statement: Document) -> Document:
 
 def _find_and_modify(edit: Edit) -> Document:
     command, new = edit.command, None
-    old = next(iter(edit.select(command.get("query", {}), command.get("sort"))), None)
+    old = next(iter(edit.select(command.get("query", {}), command.get("sort"), 1)), None)
     if old and command.get("remove"):
         edit.remove(old)
     elif old:
@@ -166,7 +242,8 @@ def _find_and_modify(edit: Edit) -> Document:
 def _drop(edit: Edit, dropped: Callable[[str], bool]) -> Document:
     kept = {name: rows for name, rows in edit.store.collections.items() if not dropped(name)}
     indexes = {name: some for name, some in edit.store.indexes.items() if name in kept}
-    edit.store = replace(edit.store, collections=Map(kept), indexes=Map(indexes))
+    rare = {name: keys for name, keys in edit.store.rare.items() if name in kept}
+    edit.store = replace(edit.store, collections=Map(kept), indexes=Map(indexes), rare=Map(rare))
     return {}
 
 
@@ -204,11 +281,28 @@ def _indexes(edit: Edit) -> Document:
     return {"found": [PRIMARY, *(index.described for index in edit.indexes)]}
 
 
+def _page(edit: Edit, query: Document) -> list[Document]:
+    """Return the documents that a read selects with its `sort`, `skip` and `limit`."""
+    skip, limit = int(edit.command.get("skip", 0)), abs(int(edit.command.get("limit", 0)))
+    return edit.select(query, edit.command.get("sort"), skip + limit if limit else None)[skip:]
+
+
 def _find(edit: Edit) -> Document:
-    command = edit.command
-    found = edit.select(command.get("filter", {}), command.get("sort"))[command.get("skip", 0) :]
-    fields = command.get("projection", {})
-    return {"found": [queries.projected(one, fields) for one in found[: command.get("limit") or None]]}
+    fields = edit.command.get("projection", {})
+    return {"found": [queries.projected(one, fields) for one in _page(edit, edit.command.get("filter", {}))]}
+
+
+def _count(edit: Edit) -> Document:
+    if not any(edit.command.get(option) for option in ("query", "skip", "limit")):
+        return {"n": len(edit.rows)}
+    return {"n": len(_page(edit, edit.command.get("query", {})))}
+
+
+def _aggregate(edit: Edit) -> Document:
+    stages = edit.command["pipeline"]
+    if stages and "$match" in stages[0]:
+        return {"found": aggregated(edit.select(stages[0]["$match"]), stages[1:])}
+    return {"found": aggregated(edit.select({}), stages)}
 
 
 def _distinct(edit: Edit) -> Document:
@@ -239,9 +333,9 @@ def _plain(command: Document) -> Document:
 
 READS: dict[str, Callable[[Edit], Document]] = {
     "find": _find,
-    "aggregate": lambda edit: {"found": aggregated(edit.select({}), edit.command["pipeline"])},
+    "aggregate": _aggregate,
     "distinct": _distinct,
-    "count": lambda edit: {"n": len(edit.select(edit.command.get("query", {})))},
+    "count": _count,
     "listCollections": _collections,
     "listDatabases": _databases,
     "listIndexes": _indexes,
@@ -278,15 +372,71 @@ def run(store: Store, command: Document, time: int) -> tuple[Store, bytes]:
     return replace(edit.store, sessions=store.sessions.set(session, (int(number), answer, time))), answer
 
 
+def _run_encoded(store: Store, kind: bytes, data: bytes, time: int) -> tuple[Store, bytes]:
+    with deep_stack():
+        command = decode(data)
+        checks.check_depth(command, checks.DEEPEST_COMMAND)
+        with queries.version(1 if kind == CHANGE and next(iter(command), "") in WRITES else 2):
+            return run(store, command, time)
+
+
+def for_oplog(store: Store, command: Command) -> Command | Failure:
+    """Return the command for the primary to log, or its refusal. These decisions need the store.
+
+    A write of version 2 becomes one of version 1 if that has the same effect, so that older members can execute it.
+    """
+    if command[0] not in (CHANGE, CHANGE_2):
+        return command
+    with deep_stack():
+        edit = Edit(store, decode(command[1]), 0)
+        if _grows_too_much(edit):
+            return Failure(f"TOOLARGE the update may add more than {MOST_GROWTH} bytes; update fewer documents at once")
+        return command if _needs_version_2(edit) else (CHANGE, command[1])
+
+
+def _needs_version_2(edit: Edit) -> bool:
+    """Whether the versions may give a checked write different effects."""
+    command = edit.command
+    if "documents" in command:
+        keyed = any(index.unique for index in edit.indexes)
+        return bool(survey([one if keyed else one.get("_id") for one in command["documents"]])[1])
+    alone = {"q": command.get("query", {}), "u": command.get("update", {})}
+    alone |= {name: command[name] for name in ("sort", "upsert") if name in command}
+    statements = command.get("updates") or command.get("deletes") or [alone]
+    return edit.name in edit.store.rare or bool(survey(statements)[1]) or any(map(_is_corrected, statements))
+
+
+def _is_corrected(statement: Document) -> bool:
+    query = statement["q"]
+    return (
+        any("." in path for path in statement.get("sort", ()))
+        or _has_position([query, statement.get("u", {}).get("$pull")])
+        or (bool(statement.get("upsert")) and list(dict(queries.implied(query))) != list(queries.equalities(query)))
+    )
+
+
+def _has_position(value: Any) -> bool:
+    if isinstance(value, dict):
+        return any(POSITIONAL.search(name) or _has_position(part) for name, part in value.items())
+    return isinstance(value, list) and any(map(_has_position, value))
+
+
+def _grows_too_much(edit: Edit) -> bool:
+    many = [(one["q"], len(bson.encode(one["u"]))) for one in edit.command.get("updates", ()) if one.get("multi")]
+    if sum([size for _, size in many]) * len(edit.rows) <= MOST_GROWTH:
+        return False
+    return sum([size * len(edit.select(query)) for query, size in many]) > MOST_GROWTH
+
+
 def execute(store: Store, commands: tuple[Command, ...], time: int, clock: int | None) -> tuple[Store, Results]:
     """Run commands. One that fails as a whole changes nothing."""
     if store.sessions and time >= store.swept + 60_000:
         young = {key: last for key, last in store.sessions.items() if last[2] > time - SESSION_MINUTES * 60_000}
         store = replace(store, sessions=Map(young), swept=time)
     results = []
-    for _, data in commands:
+    for kind, data in commands:
         try:
-            store, answer = run(store, decode(data), time)
+            store, answer = _run_encoded(store, kind, data, time)
         except Problem as problem:
             answer = bson.encode({"ok": 0.0, **problem.fields})
         except MALFORMED as problem:
@@ -309,22 +459,54 @@ def dump(store: Store, same: bool) -> Iterator[bytes]:
 def load(data: bytes) -> Store:
     """The store that `dump` described."""
     collections, sessions, inserted, swept, *indexed = unpack(data)
-    found = {name: Map([(rank(decode(row[1])["_id"]), row) for row in rows]) for name, rows in collections}
-    indexes = {}
-    for name, some in indexed:
-        documents = [decode(data) for _, data in found[name].values()]
-        indexes[name] = tuple([Index(*one).filled(documents) for one in some])
-    return Store(Map(found), Map(sessions), inserted, swept, Map(indexes))
+    found, indexes, rare = {}, {}, {}
+    with deep_stack():
+        for name, rows in collections:
+            keyed, rare_keys = {}, []
+            for row in rows:
+                document = decode(row[1])
+                keyed[key := index_key(document["_id"])] = row
+                rare_keys += [key] if _is_rare(document, survey(document)[1]) else []
+            found[name] = Map(keyed)
+            if rare_keys:
+                rare[name] = Map(dict.fromkeys(rare_keys))
+        for name, some in indexed:
+            documents = [decode(data) for _, data in found[name].values()]
+            indexes[name] = tuple([Index(*one).filled(documents) for one in some])
+    return Store(Map(found), Map(sessions), inserted, swept, Map(indexes), Map(rare))
+
+
+def _loads_in_version_1(store: Store) -> bool:
+    """Whether version 1 can keep all `_id` values and unique keys in its indexes."""
+    try:
+        with deep_stack(), queries.version(1):
+            for name, keys in store.rare.items():
+                for document in (decode(store.collections[name][key][1]) for key in keys):
+                    unique_key(document["_id"])
+                    for index in store.indexes.get(name, ()):
+                        index.keys(document)
+    except (Problem, TypeError):
+        return False
+    return True
+
+
+def valid(command: Any) -> bool:
+    """Whether untrusted data is a command of the store."""
+    pair = type(command) is tuple and len(command) == 2
+    return pair and command[0] in (FIND, CHANGE, CHANGE_2) and type(command[1]) is bytes
 
 
 DOCUMENTS = StateMachine(
     empty=Store(),
     execute=execute,
-    valid=lambda one: type(one) is tuple and len(one) == 2 and one[0] in (FIND, CHANGE) and type(one[1]) is bytes,
+    valid=valid,
     dump=dump,
     load=load,
     reads=frozenset(),
     writes=frozenset(),
     local=frozenset({FIND}),
+    version=2,
+    command_version=lambda command: 2 if command[0] == CHANGE_2 else 1,
+    value_version=lambda store: 1 if _loads_in_version_1(store) else 2,
     example=lambda text: (CHANGE, bson.encode({"insert": "example", "documents": [{"_id": text}], "$db": "test"})),
 )

@@ -6,31 +6,35 @@ retryable writes, causal consistency. The cluster time is a position in the oplo
 
 import asyncio
 import contextlib
-import secrets
 import struct
 import time
-from collections import deque
 from collections.abc import Callable
 from typing import Any
 
 import bson
 from bson import Int64, ObjectId, Timestamp
 
-from impl.replica_set.documents import store
-from impl.replica_set.documents.queries import Document, Problem, not_offered
-from impl.replica_set.documents.store import CHANGE, CONCERN, FIND, LOCAL, MAJORITY, MALFORMED
+from impl.replica_set.documents import checks, store
+from impl.replica_set.documents.checks import DEEPEST as DEEPEST
+from impl.replica_set.documents.queries import Document, Problem
+from impl.replica_set.documents.store import CHANGE, CHANGE_2, CONCERN, FIND, LOCAL, MAJORITY
+from impl.replica_set.front import messages
+from impl.replica_set.front.cursors import DEFAULT_BATCH, Cursors
+from impl.replica_set.front.cursors import MOST_CURSORS as MOST_CURSORS
+from impl.replica_set.front.messages import CHECKSUM as CHECKSUM
+from impl.replica_set.front.messages import EXHAUST_ALLOWED, HEADER, MORE_TO_COME, OP_MSG, OP_QUERY
+from impl.replica_set.front.messages import OP_REPLY as OP_REPLY
+from impl.replica_set.front.scram import MECHANISM, Login, Secret
 from pyspec.runtime.core.effects import Failure
 from pyspec.runtime.fronts.front import Front
 
-OP_REPLY, OP_QUERY, OP_MSG = 1, 2004, 2013
-CHECKSUM, MORE_TO_COME, EXHAUST_ALLOWED = 1, 2, 1 << 16
-HEADER = struct.Struct("<iiiiI")
-"""Message length, request id, the id being answered, opcode and flags."""
 LONGEST = store.LARGEST + (1 << 20)
-DEEPEST = 100
-MOST_CURSORS = 1000
+LONGEST_BEFORE_AUTH = 16 << 10
+LONGEST_AWAIT_MS = 60_000
 ELECTION_MS = 3000
 NOT_PRIMARY, NOT_PRIMARY_TO_READ, INTERRUPTED = 10107, 13435, 11602
+FAILURES = {"READONLY": NOT_PRIMARY, "TOOLARGE": 292, "ERR": 115}
+"""The error codes for the core's failures, by their first word. All others may be retried, like INTERRUPTED."""
 FIXED: dict[str, Document] = {
     "ping": {},
     "endsessions": {},
@@ -43,7 +47,7 @@ LIMITS = {
     "maxWireVersion": 21,
     "maxBsonObjectSize": store.LARGEST,
     "maxMessageSizeBytes": LONGEST,
-    "maxWriteBatchSize": 1000,
+    "maxWriteBatchSize": checks.MOST_STATEMENTS,
     "logicalSessionTimeoutMinutes": store.SESSION_MINUTES,
 }
 
@@ -54,7 +58,7 @@ class Service:
     def __init__(self, front: Front) -> None:
         self.front = front
         self.clients: set[asyncio.StreamWriter] = set()
-        self._cursors: dict[int, deque[Document]] = {}
+        self._cursors, self._secret = Cursors(), Secret(front.password)
         self._process, self._changes = ObjectId(), 0
         self._known: tuple[Any, ...] = ()
 
@@ -75,66 +79,74 @@ class Service:
             client.close()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Serve commands one at a time, until the client disconnects or sends a malformed message."""
+        """Serve commands one at a time, until the client disconnects or sends something that is not a message."""
         self.clients.add(writer)
-        room = len(self.clients) + len(self.front.connections) <= self.front.most_connections
-        with contextlib.suppress(EOFError, OSError, struct.error, asyncio.CancelledError, *MALFORMED):
-            while room and not self.front.password:
-                await self._exchange(reader, writer)
-        self.clients.discard(writer)
-        writer.close()
+        login = Login(self._secret)
+        try:
+            with contextlib.suppress(EOFError, OSError, asyncio.CancelledError):
+                if len(self.clients) + len(self.front.connections) <= self.front.most_connections:
+                    while await self._exchange(reader, writer, login):
+                        await asyncio.sleep(0)  # buffered requests must not starve the core
+        finally:
+            self.clients.discard(writer)
+            writer.close()
 
-    async def _exchange(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        size, number, _, kind, flags = HEADER.unpack(await reader.readexactly(HEADER.size))
-        if size > LONGEST or kind not in (OP_QUERY, OP_MSG):
-            raise ValueError("not a MongoDB message")
-        command = _command(kind, flags, await reader.readexactly(size - HEADER.size))
-        while True:
-            reply = await self.answer(command)
-            streams = bool(flags & EXHAUST_ALLOWED and reply["ok"] and command.get("maxAwaitTimeMS"))
-            if kind == OP_QUERY:
-                body = struct.pack("<qii", 0, 0, 1) + bson.encode(reply)
-                writer.write(HEADER.pack(HEADER.size + len(body), 0, number, OP_REPLY, 0) + body)
-            elif not flags & MORE_TO_COME:
-                body = b"\0" + bson.encode(reply)
-                writer.write(HEADER.pack(HEADER.size + len(body), 0, number, OP_MSG, MORE_TO_COME * streams) + body)
+    async def _exchange(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, login: Login) -> bool:
+        """Answer one message. Return whether the connection stays open."""
+        header = await reader.readexactly(HEADER.size)
+        size, number, _, kind, flags = HEADER.unpack(header)
+        if kind not in (OP_QUERY, OP_MSG) or size < HEADER.size or (size > LONGEST_BEFORE_AUTH and not login.trusted):
+            return False
+        flags = flags if kind == OP_MSG else 0
+        command = Document()
+        try:
+            command = messages.request(header + await _rest(reader, size))
+            reply = await self.answer(command, login)
+        except Problem as problem:
+            reply = {"ok": 0.0, **problem.fields}
+        while not flags & MORE_TO_COME:
+            streams = bool(flags & EXHAUST_ALLOWED and "topologyVersion" in reply and command.get("maxAwaitTimeMS"))
+            writer.write(messages.reply(kind, number, reply, streams))
             await writer.drain()
             if not streams:
-                return
-            command["topologyVersion"] = reply["topologyVersion"]
+                break
+            reply = await self.answer(command | {"topologyVersion": reply["topologyVersion"]}, login)
+        return True
 
-    async def answer(self, command: Document) -> Document:
-        """The reply to a command."""
+    async def answer(self, command: Document, login: Login | None = None) -> Document:
+        """Return the reply to a command on the connection of `login`, or on a new one."""
         try:
-            return {"ok": 1.0} | await self._run(next(iter(command)), command)
+            return {"ok": 1.0} | await self._run(next(iter(command)), command, login or Login(self._secret))
         except Problem as problem:
             retryable = problem.fields["code"] in (NOT_PRIMARY, INTERRUPTED) and "txnNumber" in command
             return {"ok": 0.0, **problem.fields, "errorLabels": ["RetryableWriteError"] if retryable else []}
-        except MALFORMED as problem:
-            return {"ok": 0.0, **Problem(f"malformed command ({type(problem).__name__})", 9).fields}
 
-    async def _run(self, name: str, command: Document) -> Document:
-        if _depth(command) > DEEPEST:
-            raise Problem(f"a command is nested deeper than {DEEPEST} levels", 15)
-        if name.lower() in ("hello", "ismaster"):
+    async def _run(self, name: str, command: Document, login: Login) -> Document:
+        if name.lower() in ("hello", "ismaster"):  # its options are offers, which a server may pass over
             return await self._hello(command)
+        if not (name in checks.OPTIONS or name in ORDERS or name.lower() in FIXED or name == "replSetGetStatus"):
+            raise Problem(f"no such command: '{name[:100]}'", 59)
+        if not (login.trusted or name.lower() in FIXED or name in ("saslStart", "saslContinue")):
+            raise Problem(f"Command {name} requires authentication", 13)
+        with store.deep_stack():
+            checks.check_depth(command, checks.DEEPEST_COMMAND)
+            checks.check_command(command)
+        if name in ("saslStart", "saslContinue"):
+            return login.start(command) if name == "saslStart" else login.proceed(command)
+        if name in checks.STATEMENTS:
+            return await self._write_batch(name, command)
         if name in store.WRITES:
             return await self._write(command)
         if name in store.READS:
             return await self._read(name, command)
         if name == "getMore":
-            if command[name] not in self._cursors:
-                raise Problem(f"cursor id {command[name]} not found", 43)
-            return self._batch(command[name], command, command["collection"], "nextBatch")
+            namespace = f"{command['$db']}.{command['collection']}"
+            return self._cursors.more(command[name], namespace, command.get("batchSize") or DEFAULT_BATCH)
         if name == "killCursors":
-            return {"cursorsKilled": [one for one in command["cursors"] if self._cursors.pop(one, None)]}
+            return self._cursors.kill(command["cursors"])
         if name == "replSetGetStatus":
             return self._members()
-        if name in ORDERS:
-            return await self._order(*ORDERS[name])
-        if name.lower() in FIXED:
-            return FIXED[name.lower()]
-        raise Problem(f"no such command: '{name}'", 59)
+        return await self._order(*ORDERS[name]) if name in ORDERS else FIXED[name.lower()]
 
     def _topology(self) -> Document:
         """Return the topologyVersion, which changes whenever the term or the known primary does."""
@@ -145,7 +157,8 @@ class Service:
 
     async def _hello(self, command: Document) -> Document:
         """Answer `hello`. With a topologyVersion, first wait until it is out of date or `maxAwaitTimeMS` passes."""
-        await _until(lambda: self._topology() != command.get("topologyVersion"), command.get("maxAwaitTimeMS", 0))
+        checks.milliseconds(wait := command.get("maxAwaitTimeMS", 0))
+        await _until(lambda: self._topology() != command.get("topologyVersion"), min(wait, LONGEST_AWAIT_MS))
         status, hosts, leads = self.front.status(), self.front.addresses, self._leads()
         reply: Document = {"topologyVersion": self._topology(), "helloOk": True, "setName": "rs0", "setVersion": 1}
         reply |= {"hosts": list(hosts.values()), "me": hosts[status["node"]]}
@@ -154,6 +167,8 @@ class Service:
             reply["primary"] = hosts[status["leader"]]
         if leads:
             reply["electionId"] = ObjectId(status["term"].to_bytes(12))
+        if "saslSupportedMechs" in command:
+            reply["saslSupportedMechs"] = [MECHANISM]
         return reply | LIMITS
 
     def _members(self) -> Document:
@@ -179,22 +194,49 @@ class Service:
             raise Problem("Election failed." if leads else "No electable secondaries", 125)
         return {}
 
+    async def _write_batch(self, name: str, command: Document) -> Document:
+        """Run the valid statements of a batch, and report the others as write errors without replicating them."""
+        with store.deep_stack():
+            valid, errors = checks.sift(command)
+        if not errors:
+            return await self._write(command)
+        field = checks.STATEMENTS[name][0]
+        reply: Document = {"n": 0, "nModified": 0} if name == "update" else {"n": 0}
+        if valid:
+            reply = await self._write(command | {field: [command[field][index] for index in valid]})
+        for result in (*reply.get("writeErrors", ()), *reply.get("upserted", ())):
+            result["index"] = valid[result["index"]]
+        errors = sorted(reply.get("writeErrors", []) + errors, key=lambda error: error["index"])
+        return reply | {"writeErrors": errors[:1] if command.get("ordered", True) else errors}
+
     async def _write(self, command: Document) -> Document:
         """Run a write with its write concern. A numeric `w` above 1 waits for at least a majority."""
         concern, nodes = command.get("writeConcern", {}), len(self.front.addresses)
-        w, patience = concern.get("w", "majority"), concern.get("wtimeout")
+        w = concern.get("w", "majority")
         if w not in ("majority", *range(nodes + 1)):
-            raise Problem(f"w: {w!r} cannot be satisfied: there are {nodes} members, and no tags", 100)
+            raise Problem(f"w: {w!r:.100} cannot be satisfied: there are {nodes} members, and no tags", 100)
+        patience = min(filter(None, (concern.get("wtimeout"), command.get("maxTimeMS"))), default=None)
         reply: Document = {"n": 0}
         try:
             async with asyncio.timeout(patience / 1000 if patience else None):
-                reply = await self._ask(LOCAL if w in (0, 1) else MAJORITY, CHANGE, command, None)
+                reply = await self._change(LOCAL if w in (0, 1) else MAJORITY, command)
                 if w != "majority" and w > nodes // 2 + 1:
                     await self._replicated(w)
         except TimeoutError:
+            if patience != concern.get("wtimeout"):
+                return reply | {"writeConcernError": {"code": 50, "errmsg": "operation exceeded time limit"}}
             late = {"code": 64, "errmsg": "waiting for replication timed out", "errInfo": {"wtimeout": True}}
             return reply | {"writeConcernError": late}
         return reply
+
+    async def _change(self, concern: bytes, command: Document) -> Document:
+        """Submit a write as version 2, or as version 1 while a member of an earlier release is connected."""
+        try:
+            return await self._ask(concern, CHANGE_2, command, None)
+        except Problem as problem:
+            if problem.fields["code"] != FAILURES["ERR"]:
+                raise
+        return await self._ask(concern, CHANGE, command, None)
 
     async def _replicated(self, nodes: int) -> None:
         """Wait until `nodes` members have stored everything that is committed now."""
@@ -209,8 +251,6 @@ class Service:
         """Run a read with its read concern. A linearizable read goes through the oplog."""
         concern = command.get("readConcern", {})
         level, patience = concern.get("level", "local"), command.get("maxTimeMS") or 10_000
-        if level not in ("local", "available", "majority", "linearizable"):
-            raise not_offered(f"the read concern {level!r}")
         if command.get("$readPreference", {}).get("mode", "primary") == "primary" and not self._leads():
             raise Problem("not primary and secondaryOk=false", NOT_PRIMARY_TO_READ)
         how = LOCAL if level in ("local", "available") else MAJORITY
@@ -220,42 +260,34 @@ class Service:
             reply = await self._ask(how, CHANGE if level == "linearizable" else FIND, command, patience)
         except TimeoutError:
             raise Problem("operation exceeded time limit", 50) from None
-        if "found" not in reply:
-            return reply
-        if len(self._cursors) >= MOST_CURSORS:
-            del self._cursors[next(iter(self._cursors))]
-        number = secrets.randbits(62) + 1
-        self._cursors[number] = deque(reply.pop("found"))
-        return reply | self._batch(number, command | command.get("cursor", {}), command[name], "firstBatch")
-
-    def _batch(self, number: int, command: Document, collection: object, name: str) -> Document:
-        """Return a cursor's next batch, limited by `batchSize` and by the size of a reply."""
-        rest, batch, size = self._cursors.pop(number), list[Document](), 0
-        while rest and len(batch) < command.get("batchSize", 1000):
-            size += len(bson.encode(rest[0])) + 16
-            if batch and size > store.LARGEST:
-                break
-            batch.append(rest.popleft())
-        has_more = bool(rest) and not command.get("singleBatch")
-        if has_more:
-            self._cursors[number] = rest
-        return {"cursor": {name: batch, "id": Int64(number if has_more else 0), "ns": f"{command['$db']}.{collection}"}}
+        options = command | command.get("cursor", {})
+        collection = "$cmd.listCollections" if name == "listCollections" else command[name]
+        with store.deep_stack():
+            if "found" not in reply:
+                checks.require(len(bson.encode(reply)) <= store.LARGEST, "the result is larger than 16 MB", 10334)
+                return reply
+            found, count = reply.pop("found"), options.get("batchSize", DEFAULT_BATCH)
+            return reply | self._cursors.first(
+                f"{command['$db']}.{collection}", found, count, bool(options.get("singleBatch"))
+            )
 
     def _time(self, concern: bytes) -> Timestamp:
         return Timestamp(*divmod(self.front.status()["oplog" if concern == LOCAL else "executed"], 1 << 32))
 
     async def _ask(self, concern: bytes, kind: bytes, command: Document, milliseconds: int | None) -> Document:
         """Submit a command to the core and return its reply."""
-        data, answers = bson.encode(command), asyncio.Queue[tuple[Any, ...]]()
+        with store.deep_stack():
+            data, answers = bson.encode(command), asyncio.Queue[tuple[Any, ...]]()
         seconds = milliseconds / 1000 if milliseconds else None
         self.front.submit(((CONCERN, concern, (kind, data)),), False, answers.put_nowait, len(data))
         (result,) = await asyncio.wait_for(answers.get(), seconds)
         if isinstance(result, Failure):
             word, _, text = result.text.partition(" ")
-            raise Problem(text, NOT_PRIMARY if word == "READONLY" else INTERRUPTED)
+            raise Problem(text, FAILURES.get(word, INTERRUPTED))
         now = self._time(concern)
         signed = {"clusterTime": now, "signature": {"hash": bytes(20), "keyId": Int64(0)}}
-        return store.decode(result) | {"operationTime": now, "$clusterTime": signed}
+        with store.deep_stack():
+            return store.decode(result) | {"operationTime": now, "$clusterTime": signed}
 
 
 async def _until(condition: Callable[[], bool], milliseconds: int) -> bool:
@@ -265,27 +297,10 @@ async def _until(condition: Callable[[], bool], milliseconds: int) -> bool:
     return condition()
 
 
-def _depth(value: Any) -> int:
-    if not isinstance(value, dict | list):
-        return 1
-    parts = value.values() if isinstance(value, dict) else value
-    return 1 + max(map(_depth, parts), default=0)
-
-
-def _command(kind: int, flags: int, data: bytes) -> Document:
-    """Decode a message's command. OP_MSG document sequences become fields of it."""
-    if kind == OP_QUERY:
-        return store.decode(data.partition(b"\0")[2][8:])
-    body, sequences = Document(), Document()
-    place, end = 0, len(data) - 4 * (flags & CHECKSUM)
-    while place < end:
-        sequence, size = struct.unpack_from("<BI", data, place)
-        section, place = data[place + 1 : place + 1 + size], place + 1 + size
-        if sequence:
-            name, _, documents = section[4:].partition(b"\0")
-            sequences[name.decode()] = bson.decode_all(documents, store.ANY_DATE)
-        else:
-            body = store.decode(section)
-    if not body:
-        raise ValueError("no command")
-    return body | sequences
+async def _rest(reader: asyncio.StreamReader, size: int) -> bytes:
+    """Read a message after its header. One that is too long is discarded, and raises Problem."""
+    if size <= LONGEST:
+        return await reader.readexactly(size - HEADER.size)
+    for start in range(HEADER.size, size, LONGEST):
+        await reader.readexactly(min(LONGEST, size - start))
+    raise Problem(f"a message may have {LONGEST} bytes", 10334)
