@@ -33,7 +33,7 @@ jobs:
           apt-get update -q
           apt-get install -y -q --no-install-recommends chromium graphviz procps rustc-web \
             redis-server redis-tools etcd-server postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
-            zookeeper default-jre-headless libslf4j-java liblog4j1.2-java
+            zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
       - name: code-server and MongoDB, which Debian does not have
         uses: mamba-org/setup-micromamba@v2
         with:
@@ -41,6 +41,12 @@ jobs:
           environment-name: tools
           create-args: -c conda-forge code-server mongodb
           init-shell: none
+      - name: ZooKeeper 3.9 and Curator, for the tests of the Zab cluster
+        run: |
+          for name in zookeeper-3.9.4 curator-5.7.1; do
+            mvn -q -B -f tests/impl/zookeeper/pom.xml dependency:copy-dependencies -DoutputDirectory=/opt/servers/$name/lib
+          done
+          echo PYSPEC_SERVERS=/opt/servers >> "$GITHUB_ENV"
       - name: optional Python packages and the editor extension
         run: |
           make setup

@@ -423,7 +423,7 @@ COMMON: dict[str, Check] = {
     "comment": anything,
     "maxTimeMS": milliseconds,
     "apiVersion": only("1"),
-    "apiStrict": only(False),
+    "apiStrict": boolean,
     "apiDeprecationErrors": boolean,
 }
 READ = COMMON | {"readConcern": _read_concern("local", "available", "majority", "linearizable")}
@@ -444,8 +444,8 @@ FIND = {
     "skip": whole(),
     "limit": whole(),
     "batchSize": whole(),
-    **dict.fromkeys(("singleBatch", "allowDiskUse", "allowPartialResults"), boolean),
-    **dict.fromkeys(("returnKey", "showRecordId", "noCursorTimeout"), only(False)),
+    **dict.fromkeys(("singleBatch", "allowDiskUse", "allowPartialResults", "noCursorTimeout"), boolean),
+    **dict.fromkeys(("returnKey", "showRecordId"), only(False)),
 }
 FIND_AND_MODIFY = {"query": check_filter, "sort": _sort, "fields": _projection, "update": _update}
 AGGREGATE = {"pipeline": each(_stage, 0, MOST_STAGES), "cursor": CURSOR, "allowDiskUse": boolean}
@@ -469,6 +469,7 @@ OPTIONS: dict[str, tuple[dict[str, Check], tuple[str, ...]]] = {
     "dropDatabase": (WRITE, ()),
     "getMore": (COMMON | {"collection": string, "batchSize": whole()}, ("collection",)),
     "killCursors": (COMMON | {"cursors": each(whole())}, ("cursors",)),
+    "replSetStepDown": (COMMON | {"force": only(True)}, ()),
     "saslStart": (COMMON | {"mechanism": string, "payload": binary, "options": document, "autoAuthorize": flag}, ()),
     "saslContinue": (COMMON | {"conversationId": whole(), "payload": binary}, ()),
 }
@@ -476,6 +477,7 @@ OPTIONS: dict[str, tuple[dict[str, Check], tuple[str, ...]]] = {
 
 SUBJECTS: dict[str, Check] = {
     **dict.fromkeys(("listCollections", "listDatabases", "dropDatabase", "saslStart", "saslContinue"), anything),
+    "replSetStepDown": anything,
     "getMore": whole(),
     "killCursors": string,
 }
@@ -488,6 +490,8 @@ def check_command(command: Document) -> None:
     known, required = OPTIONS.get(name, (COMMON, ()))
     subject = SUBJECTS.get(name, _collection) if name in OPTIONS else anything
     fields(known | {name: subject}, "$db", *required)(command)
+    unstable = name.startswith("replSet") or name.lower() in ("distinct", "buildinfo")
+    require(not (unstable and command.get("apiStrict")), f"{name} is not in API version 1", 323)
     if subject is _collection:
         size = len(f"{command['$db']}.{command[name]}".encode())
         require(size <= LONGEST_NAMESPACE, f"a namespace may have {LONGEST_NAMESPACE} bytes", 73)

@@ -10,6 +10,7 @@ import contextlib
 import hashlib
 import re
 import sys
+import threading
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
@@ -40,6 +41,8 @@ MOST_GROWTH = 256 << 20
 """The limit on the size of an update times the number of documents that it matches."""
 FRAMES = 6 * queries.DEEPEST_REPLAYED
 """Enough stack frames for any command on any stored document."""
+STACK_LOCK = threading.RLock()
+"""The recursion limit is shared with the thread that writes snapshots."""
 ANY_DATE: CodecOptions[Document] = CodecOptions(datetime_conversion=DatetimeConversion.DATETIME_AUTO)
 MALFORMED = (BSONError, TypeError, ValueError, LookupError, AttributeError, OverflowError)
 """The exceptions that a malformed command may raise."""
@@ -48,12 +51,13 @@ MALFORMED = (BSONError, TypeError, ValueError, LookupError, AttributeError, Over
 @contextlib.contextmanager
 def deep_stack() -> Iterator[None]:
     """Make room for `FRAMES` more stack frames, so that no outcome depends on the caller or the recursion limit."""
-    limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(limit + FRAMES)
-    try:
-        yield
-    finally:
-        sys.setrecursionlimit(limit)
+    with STACK_LOCK:
+        limit = sys.getrecursionlimit()
+        sys.setrecursionlimit(limit + FRAMES)
+        try:
+            yield
+        finally:
+            sys.setrecursionlimit(limit)
 
 
 def decode(data: bytes) -> Document:
@@ -105,7 +109,8 @@ class Edit:
         if not self._cannot_fail(query):
             # A write of version 1 fails if its filter fails on any document, so none may be skipped.
             fixed = queries.equalities(query)
-            rows = [self.rows.get(unique_key(fixed["_id"]))] if "_id" in fixed else sorted(self.rows.values())
+            key_of = unique_key if self.rows else queries.rank  # an empty collection took even an unhashable key
+            rows = [self.rows.get(key_of(fixed["_id"]))] if "_id" in fixed else sorted(self.rows.values())
             return queries.ordered(list(_matching(filter(None, rows), query)), sort or {})[:limit]
         found = _matching(sorted(self._candidates(query)), queries.prepared(query))
         if sort or type(limit) is not int or not 0 < limit < len(self.rows):
@@ -479,9 +484,10 @@ def load(data: bytes) -> Store:
 def _loads_in_version_1(store: Store) -> bool:
     """Whether version 1 can keep all `_id` values and unique keys in its indexes."""
     try:
-        with deep_stack(), queries.version(1):
-            for name, keys in store.rare.items():
-                for document in (decode(store.collections[name][key][1]) for key in keys):
+        for name, keys in store.rare.items():
+            for key in keys:
+                with deep_stack(), queries.version(1):
+                    document = decode(store.collections[name][key][1])
                     unique_key(document["_id"])
                     for index in store.indexes.get(name, ()):
                         index.keys(document)

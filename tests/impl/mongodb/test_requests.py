@@ -66,6 +66,7 @@ def path(parts: int) -> str:
         ({"aggregate": "c", "pipeline": [], "cursor": {}, "explain": True}, 115, "'explain'"),
         ({"delete": "c", "deletes": [{"q": {}, "limit": 2}]}, 115, "limit"),
         ({"insert": "c", "documents": [{}], "autocommit": False}, 115, "a transaction"),
+        ({"distinct": "c", "key": "a", "apiVersion": "1", "apiStrict": True}, 323, "API version 1"),
         ({"hello": 1, "maxAwaitTimeMS": -1}, 2, "whole number"),
         *[({name: Int64(1) if name == "getMore" else "c", "new_": 1}, None, "") for name in checks.OPTIONS],
     ],
