@@ -64,12 +64,12 @@ def on_saved(turn: Turn, records: tuple[Any, ...]) -> None:
         return
     s.saving, s.snapshot, s.pieces = None, header, pieces_of(part.data for part in parts)
     s.configs = tuple([change for change in s.configs if change[0] > header.index])
-    s.log = s.log.compact(max(s.log.base, header.index - s.options.keep_entries))
+    trim(s)
     turn.note("compact", index=header.index)
 
 
 def compact(turn: Turn) -> None:
-    """Take a snapshot in this step. The last `keep_entries` entries stay for followers that are slightly behind."""
+    """Take a snapshot in this step."""
     s = turn.s
     if s.applied <= s.snapshot.index:
         return
@@ -80,10 +80,16 @@ def compact(turn: Turn) -> None:
     s.snapshot = Snapshot(s.applied, term or 0, time, members, machine.dump(s.replica))
     s.pieces, s.saving = NO_PIECES, None
     s.configs = tuple([(index, config) for index, config in s.configs if index > s.applied])
-    s.log = s.log.compact(max(s.log.base, s.applied - s.options.keep_entries))
+    trim(s)
     s.applied_bytes = 0
     turn.note("compact", index=s.applied)
     turn.out.append(rewrite(s))
+
+
+def trim(s: State) -> None:
+    """Drop the entries that the snapshot covers, except the last ones, for followers that are slightly behind."""
+    sizes = (len(s.log.entry(index).data) for index in range(s.snapshot.index, s.log.base, -1))
+    s.log = s.log.compact(s.snapshot.index - s.options.kept(sizes))
 
 
 def rewrite(s: State) -> Rewrite:

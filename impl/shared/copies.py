@@ -3,9 +3,9 @@
 A node keeps a snapshot and the entries after it, and a few before it for peers that are slightly behind.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from itertools import accumulate
+from itertools import accumulate, islice
 from typing import Any
 
 from immutables import Map
@@ -26,7 +26,8 @@ class Options:
 
     A snapshot is taken after `compact_entries` entries or `compact_bytes`. One of up to `small_bytes` is written in the
     same step, a larger one in the background. Lagging nodes get entries or a snapshot in messages of about
-    `chunk_bytes`.
+    `chunk_bytes`. The last `keep_entries` entries before a snapshot are kept for them, up to a quarter of
+    `compact_bytes`.
     """
 
     compact_entries: int = 4000
@@ -35,6 +36,11 @@ class Options:
     chunk_bytes: int = 1 << 20
     small_bytes: int = 1 << 20
     most_sessions: int = 1024
+
+    def kept(self, sizes: Iterable[int]) -> int:
+        """Return how many entries to keep before a snapshot, given their sizes from the last one backwards."""
+        totals = accumulate(islice(sizes, self.keep_entries))
+        return sum(total <= self.compact_bytes // 4 for total in totals)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,9 +194,10 @@ class Copies:
             turn.s.copy = replace(turn.s.copy, size=size)
 
     def _settle(self, turn: Turn[Any], snapshot: Snapshot) -> None:
-        """Adopt a snapshot and trim the log, keeping `keep_entries` for nodes that are slightly behind."""
+        """Adopt a snapshot and trim the log, keeping some entries for nodes that are slightly behind."""
         copy: Copy = turn.s.copy
-        least = snapshot.index - turn.s.options.keep_entries
+        before = map(copy.log.get, range(snapshot.index, 0, -1))
+        least = snapshot.index - turn.s.options.kept(len(entry.data) if entry else 0 for entry in before)
         log = Map({place: entry for place, entry in copy.log.items() if place > least})
         turn.s.copy = replace(copy, snapshot=snapshot, log=log, saving=None, size=0)
         self.covered(turn.s)

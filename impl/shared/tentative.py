@@ -80,6 +80,8 @@ class Tentative(Ordered):
         for place in range(s.executed + 1, safe + 1):
             entry, s.tail = s.tail[place], s.tail.delete(place)
             self.deliver(turn, entry)
+        # A cache that the commit point has passed is of no use, and keeps overwritten values in memory.
+        s.written, s.shown = (one if one and one.applied > s.executed else None for one in (s.written, s.shown))
 
     def batch(self, s: State, first: int, last: int) -> tuple[int, tuple[Entry, ...]]:
         """Return a start position and one message's worth of entries.

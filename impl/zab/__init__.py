@@ -372,7 +372,8 @@ class Zab(Leading):
                 s.promised = record.epoch
             elif type(record) is Propose:
                 s.epoch, s.promised = record.epoch, max(s.promised, record.epoch)
-                history = {place: entry for place, entry in history.items() if place < record.first}
+                while history and next(reversed(history)) >= record.first:
+                    history.popitem()
                 history.update(enumerate(record.entries, record.first))
                 committed = max(committed, record.committed)
         s.tail = Map({place: entry for place, entry in history.items() if place > s.executed})

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from impl import crdt_set, raft, redis_lock
+from impl import crdt_set, raft, redis_lock, replica_set, zab
 from pyspec.runtime.core.effects import Command, Receive, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
 from pyspec.runtime.node import Node, Outlets
@@ -67,15 +67,19 @@ class Cluster:
             if number % 20 == 19:
                 self.pass_time(1)
 
-    def held(self) -> int:
-        """How many objects the nodes hold."""
-        seen: set[int] = set()
+    def objects(self) -> list[Any]:
+        """Return the objects that the nodes hold."""
+        seen: dict[int, Any] = {}
         todo: list[Any] = list(self.nodes.values())
         while todo:
-            found = [one for one in gc.get_referents(*todo) if id(one) not in seen and not isinstance(one, SHARED)]
-            seen.update(map(id, found))
-            todo = list({id(one): one for one in found}.values())
-        return len(seen)
+            found = {id(one): one for one in gc.get_referents(*todo) if not isinstance(one, SHARED)}
+            todo = [one for number, one in found.items() if number not in seen]
+            seen |= found
+        return list(seen.values())
+
+    def held(self) -> int:
+        """How many objects the nodes hold."""
+        return len(self.objects())
 
 
 def store(number: int) -> Command:
@@ -108,3 +112,16 @@ def test_memory_use_is_bounded(protocol: Protocol, command: Callable[[int], Comm
         sizes.append(cluster.held())
     assert cluster.answered == cluster.tickets
     assert max(sizes[4:]) <= 1.1 * max(sizes[:4]), sizes
+
+
+@pytest.mark.parametrize("protocol", [raft.PROTOCOL, zab.PROTOCOL, replica_set.PROTOCOL], ids=lambda one: one.name)
+def test_large_overwrites_keep_a_small_multiple_of_the_data(protocol: Protocol) -> None:
+    """The defaults with 100 MB, scaled down a hundred times: the keys, their snapshot, and half as much log."""
+    keys, size = 100, 10_000
+    cluster = Cluster(protocol, {"compact_bytes": 320_000, "small_bytes": 10_000})
+    most = 0
+    for _ in range(12):
+        cluster.run(keys // 2, lambda number: (b"SET", b"key%d" % number, bytes([number]) * size))
+        most = max(most, sum(len(one) for one in cluster.objects() if type(one) is bytes))
+    assert cluster.answered == cluster.tickets
+    assert most / len(NAMES) < 3 * keys * size
