@@ -3,38 +3,30 @@
 import os
 import subprocess
 import sys
-import tarfile
 import threading
 import time
 from collections.abc import Callable, Iterator
-from io import BytesIO
 from pathlib import Path
 
 import pytest
 import redis
 
-from impl.raft.messages import CODEC, Hard
+from impl.raft import machine
+from impl.raft.messages import CODEC, Hard, Members, Snapshot, Start
 from impl.runtime.processes import cluster
 from impl.runtime.storage.store import Write
 from impl.runtime.storage.volumes import Volumes
+from impl.shared.keys import KEYS
+from impl.shared.sessions import Replica
+from pyspec.runtime.storage import backup
 from tests.impl.live import Live, until
-
-FIRST = "419b15f"
-"""The commit that is version 1 of all formats."""
-
-ROOT = Path(__file__).resolve().parents[2]
+from tests.stored import releases
 
 
 @pytest.fixture(scope="module")
 def first(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The source of the first version."""
-    done = subprocess.run(["git", "archive", FIRST, "impl"], cwd=ROOT, capture_output=True, check=False)
-    if done.returncode:
-        pytest.skip(f"the history with {FIRST} is not here: {done.stderr.decode().strip()}")
-    folder = tmp_path_factory.mktemp("first")
-    with tarfile.open(fileobj=BytesIO(done.stdout)) as archive:
-        archive.extractall(folder, filter="data")
-    return folder
+    return releases.checkout(releases.FIRST, tmp_path_factory.mktemp("first"))
 
 
 LOAD_FIRST = """
@@ -216,3 +208,23 @@ def test_locks_are_kept_while_nodes_change_their_version(rolling: Rolling) -> No
             with rolling.client(other) as client:
                 assert client.mget(taken) == [b"owner"] * len(taken)
         assert "peer_refused" not in rolling.log(node)
+
+
+@pytest.mark.slow
+def test_a_node_of_the_first_version_is_not_sent_a_snapshot_with_a_clock_offset(first: Path, tmp_path: Path) -> None:
+    cluster.create(tmp_path, "raft", 3, 0)
+    live = Rolling(tmp_path, first)
+    keys, _ = KEYS.execute(KEYS.empty, ((b"SET", b"key", b"value"), (b"CLOCK", b"700")), 0, None)
+    snapshot = Snapshot(5, 1, 0, Members(live.nodes), machine.dump(Replica(keys)))
+    try:
+        for node in ("n1", "n2"):
+            backup.write(tmp_path / node / "data", CODEC, (Hard(1, None), snapshot, Start(5, 1, 0)))
+            live.start(node)
+        live.launch_first("n3")
+        until(lambda: "Install with data of version 1" in live.log("n1") + live.log("n2"))
+        assert "peer_refused" not in live.log("n3")
+        live.kill("n3")
+        live.start("n3")
+        assert live.patiently("n3", "GET", "key") == b"value"
+    finally:
+        live.stop()

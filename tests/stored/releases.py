@@ -1,0 +1,58 @@
+"""Clusters whose nodes run an earlier release, which is taken from the git history."""
+
+import os
+import subprocess
+import sys
+import tarfile
+from io import BytesIO
+from pathlib import Path
+
+import pytest
+
+from pyspec.runtime.processes import cluster
+from tests.impl.live import Live
+
+FIRST, SECOND = "419b15f", "f3dd30c"
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def checkout(release: str, folder: Path) -> Path:
+    """Unpack a release's source into a folder. Skips the test if the history does not have it."""
+    done = subprocess.run(["git", "archive", release, "impl", "pyspec"], cwd=ROOT, capture_output=True, check=False)
+    if done.returncode:
+        pytest.skip(f"the history with {release} is not here: {done.stderr.decode().strip()}")
+    with tarfile.open(fileobj=BytesIO(done.stdout)) as archive:
+        archive.extractall(folder, filter="data")
+    return folder
+
+
+def run_in(source: Path, *words: str) -> None:
+    """Run Python with a release's source."""
+    subprocess.run([sys.executable, *words], cwd=source, env={**os.environ, "PYTHONPATH": str(source)}, check=True)
+
+
+class Rolling(Live):
+    """A cluster whose nodes run this version or the release in `source`."""
+
+    def __init__(self, folder: Path, source: Path) -> None:
+        super().__init__(folder)
+        self.source = source
+
+    def launch_old(self, node: str) -> None:
+        """Start a node's process in the release."""
+        home = self.folder / node
+        home.mkdir(exist_ok=True)
+        command = [sys.executable, "-m", "impl", "node", node, "--folder", str(self.folder.resolve())]
+        environment = {**os.environ, "PYTHONPATH": str(self.source)}
+        with (home / "log.jsonl").open("ab") as log:
+            process = subprocess.Popen(
+                command, cwd=self.source, env=environment, stdout=log, stderr=log, start_new_session=True
+            )
+        self.children.append(process)
+        (home / "pid").write_text(f"{process.pid}\n", encoding="utf-8")
+
+    def change(self, node: str, old: bool, kill: bool = False) -> None:
+        """Stop or kill a node if it runs, start it in one of the versions, and wait until it answers."""
+        cluster.stop_nodes(self.folder, [node], 0 if kill else 60)
+        (self.launch_old if old else self.launch)(node)
+        assert cluster.wait_answer(self.folder, node, 120), self.log(node)
