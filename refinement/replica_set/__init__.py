@@ -13,6 +13,7 @@ from pyspec.refine.mapping import Step, View
 from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Command, Receive, Request, Send
 from pyspec.runtime.simulator.world import Bounds
+from refinement.replica_set import documents
 from refinement.replica_set.terms import RaftMongo, ReplicaSet, terms
 from refinement.shared.gateway import replies
 from refinement.shared.tentative import TentativeMapping
@@ -93,6 +94,23 @@ class ReplicaSetMapping(TentativeMapping):
         if s.executed > spec.get("Node.commit", me):
             spec.take("advance_commit_point" if s.role == PRIMARY else "learn_commit_point", me, s.executed)
 
+    def check_invariants(self, spec: SpecCursor, step: Step) -> Iterator[str]:
+        """Checks that every vote and position that a node counts was sent in its current term.
+
+        The specification counts messages, and the implementation its own record of them. Without this check a wrong
+        record would show only in the rare run where it tips a majority.
+        """
+        yield from super().check_invariants(spec, step)
+        s = step.after
+        counted: dict[str, Any] = {}
+        if s.role == CANDIDATE:
+            counted = {node: Vote(s.term, False) for node in s.votes}
+        elif s.role == PRIMARY:
+            counted = {node: Pull(s.term, ((s.term, end),)) for node, end in s.positions.items() if end}
+        for node, message in sorted(counted.items()):
+            if not all(map(spec.was_sent, self.says(spec, node, step.node, message))):
+                yield f"{step.node} counts {message} of {node}, which {node} has not sent in term {s.term}"
+
     def direct(self, event: Request) -> tuple[Command, ...]:
         """The commands of a request with a read or write concern."""
         return event.commands[0][2:] if event.commands[0][0] == CONCERN else ()
@@ -108,9 +126,11 @@ class ReplicaSetMapping(TentativeMapping):
             yield f"{step.node} acknowledges entry {asked.after.end} before it is {'durable' if local else 'committed'}"
 
     def workload(self, random: Random) -> Command:
-        """Half of the commands have a concern."""
-        command = (CONCERN, random.choice((LOCAL, MAJORITY)), (random.choice((b"INCR", b"GET")), b"visits"))
-        return command if random.random() < 0.5 else super().workload(random)
+        """Half of the commands have a concern, and half of those are for the document store."""
+        if random.random() < 0.5:
+            return super().workload(random)
+        counting = (random.choice((b"INCR", b"GET")), b"visits")
+        return CONCERN, random.choice((LOCAL, MAJORITY)), random.choice((counting, documents.random_command(random)))
 
     def finished(self, states: dict[str, Any], history: list[Any], seconds: float) -> Iterator[str]:
         """Ignores NOT_PRIMARY answers, with which secondaries may refuse writes that have a concern."""

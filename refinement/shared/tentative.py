@@ -40,10 +40,19 @@ class TentativeMapping(OrderedMapping):
         model = redis_model.model_of(self.keys(replica.value), replica.time)
         return tuple(redis_model.execute(model, command, replica.time) for command in commands)
 
+    def restorable(self, step: Step) -> Iterator[str]:
+        """Checks that a snapshot could restore each new value of the machine, without waiting for one to be taken."""
+        for new, old in ((step.after.written, step.before.written), (step.after.replica, step.before.replica)):
+            if new is None or new is old:
+                continue
+            if self.machine.load(b"".join(self.machine.dump(new.value, False))) != new.value:
+                yield f"a snapshot of {step.node} after {new.applied} entries would not restore its state"
+
     def check_invariants(self, spec: SpecCursor, step: Step) -> Iterator[str]:
         """Checks rollbacks, and that answers match the node's log and are not sent too early."""
         yield from super().check_invariants(spec, step)
         s = step.after
+        yield from self.restorable(step) if step.before else ()
         for kept in filter(None, (s.written, s.shown)) if step.before else ():
             was = step.before.tail.get(kept.applied)
             if was and kept.applied > s.executed and s.tail.get(kept.applied) != was:

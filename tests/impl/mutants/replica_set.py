@@ -17,6 +17,7 @@ MUTANTS = (
         "max(s.positions.values(), default=0)",
     ),
     edited("commits_old_terms", ReplicaSet, "on_pull", "if term == s.term", "if end <= s.end"),
+    edited("keeps_old_positions", ReplicaSet, "step_down", "s.positions = s.pulling", "s.pulling"),
     edited("hasty_position", ReplicaSet, "on_entries", "Pull(s.term, s.oplog)", "Pull(s.term, s.oplog), False"),
     edited("never_rolls_back", ReplicaSet, "on_entries", "self.truncate(turn, shared)", "pass"),
     edited("rolls_back_for_late_batch", ReplicaSet, "on_entries", "min(s.end, m.oplog[-1][1])", "s.end"),
