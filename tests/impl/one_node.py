@@ -71,7 +71,8 @@ class OneNode:
         self.node.boot((), 0, 1)
         while self.status()["leader"] is None:
             self.tick(50)
-        self.tick(50)
+        for _ in range(3):  # the leader first replicates the wall-clock time, at most once a second
+            self.tick(1000)
 
     @property
     def value(self) -> Any:

@@ -464,7 +464,9 @@ def dump(store: Store, same: bool) -> Iterator[bytes]:
 def load(data: bytes) -> Store:
     """The store that `dump` described."""
     collections, sessions, inserted, swept, *indexed = unpack(data)
-    found, indexes, rare = {}, {}, {}
+    found: dict[str, Map[Any, tuple[int, bytes]]] = {}
+    rare: dict[str, Map[Any, None]] = {}
+    indexes = {}
     with deep_stack():
         for name, rows in collections:
             keyed, rare_keys = {}, []

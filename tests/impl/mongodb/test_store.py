@@ -1,11 +1,9 @@
 """Every member gets the same outcome of a write, whatever its release or its stack, and at a bounded cost."""
 
-import io
 import os
 import pickle
 import subprocess
 import sys
-import tarfile
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +15,7 @@ from impl.replica_set.documents import checks, queries, store
 from impl.replica_set.documents.queries import Problem
 from impl.replica_set.documents.store import CHANGE, CHANGE_2, DOCUMENTS, Store
 from tests.impl.mongodb import fuzz
+from tests.stored.releases import SECOND, checkout
 
 
 def run(held: Store, kind: bytes = CHANGE_2, /, **command: Any) -> tuple[Store, dict[str, Any]]:
@@ -91,15 +90,9 @@ pickle.dump(outcomes, sys.stdout.buffer)
 
 
 @pytest.mark.slow
-def test_writes_of_version_1_have_the_outcome_that_they_had_in_f3dd30c(tmp_path: Path, root: Path) -> None:
+def test_writes_of_version_1_have_the_outcome_that_they_had_in_f3dd30c(tmp_path: Path) -> None:
     """That release logged writes without checking them."""
-    archive = subprocess.run(
-        ["git", "archive", "f3dd30c", "impl", "pyspec"], cwd=root, capture_output=True, check=False
-    )
-    if archive.returncode:
-        pytest.skip("the history with f3dd30c is not here")
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(tmp_path, filter="data")
+    checkout(SECOND, tmp_path)
     scripts = [[one for one in fuzz.commands(seed, 120) if next(iter(one)) in store.WRITES] for seed in range(150)]
     scripts = [[one for one in script if queries.survey(one)[0] < 100] for script in scripts]
     logs = [tuple([(CHANGE, bson.encode(command)) for command in script]) for script in scripts]
