@@ -114,7 +114,7 @@ def fork(first: Branch, second: Branch) -> Switch | None:
     """Returns the switch after which the history files of two branches differ; None if they do not, or are missing."""
     for one, other in zip_longest(first.history, second.history) if first.history and second.history else ():
         if one is None or other is None or (one.timeline, one.lsn) != (other.timeline, other.lsn):
-            return min(filter(None, (one, other)), key=lambda switch: switch.lsn)
+            return min((switch for switch in (one, other) if switch is not None), key=lambda switch: switch.lsn)
     return None
 
 

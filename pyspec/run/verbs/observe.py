@@ -156,7 +156,11 @@ def _until_time_is_up(
     from pyspec.observe.progress import OutOfTime, Progress
 
     line = progress_line(quiet=not options.progress)
-    report = line and (lambda done, total: line.show(f"read {size(done)} of {size(total)}"))
+
+    def report(done: int, total: int) -> None:
+        if line:
+            line.show(f"read {size(done)} of {size(total)}")
+
     progress = Progress(report, options.max_seconds)
     try:
         with closing(line) if line else nullcontext():
