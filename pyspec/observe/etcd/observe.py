@@ -1,7 +1,7 @@
-"""Reads the write-ahead logs in etcd's data folders as Raft events.
+"""Reads etcd's data folders. `compare` decides the verdict; `observe` gives the whole logs as Raft events.
 
-The logs have no timestamps and no messages. The events are put into a causally consistent order, which is then
-validated against the specification.
+The logs have no timestamps and no messages, so `observe` puts the events into a causally consistent order. It needs
+the folders of all voters, copied at the same moment.
 """
 
 from __future__ import annotations
@@ -13,10 +13,13 @@ from itertools import pairwise
 from pathlib import Path
 
 from pyspec.observe.etcd.amnesia import amnesia
+from pyspec.observe.etcd.comparing import compare
 from pyspec.observe.etcd.merging import Merging
 from pyspec.observe.etcd.stretches import Stretch, stretches
 from pyspec.observe.etcd.wal import Entry, Log, Snapshot, State, Written, survey
 from pyspec.observe.sources import Event, Observation, Streams, unfit
+
+__all__ = ["SOURCES", "SPEC", "VALUES", "compare", "observe"]
 
 SPEC = "raft"
 SOURCES = "the data folder (--data-dir) of each server"

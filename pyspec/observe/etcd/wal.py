@@ -1,24 +1,23 @@
-"""Parses the write-ahead log of etcd 3: framed protobuf messages (see server/wal and raftpb in etcd)."""
+"""Decodes the records of etcd's write-ahead log (raftpb/raft.proto in etcd's Raft library)."""
 
 from __future__ import annotations
 
 import json
-import struct
+import os
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 import google_crc32c
 
+from pyspec.observe.etcd.protobuf import MALFORMED, Message, fields, message
+from pyspec.observe.etcd.segments import CRC, ENTRY, METADATA, SNAPSHOT, STATE, Segments, damaged, segment_files
+from pyspec.observe.progress import Progress
 from pyspec.observe.sources import unfit
 
-METADATA, ENTRY, STATE, CRC, SNAPSHOT = range(1, 6)
 CONFIG_CHANGE = 1  #: the type of an entry that changes the members
 ADD, REMOVE, LEARNER = 0, 1, 3  #: types of such changes; only the first two change the voters
-
-Message = dict[int, Any]  # numbers and bytes
 
 
 @dataclass(frozen=True)
@@ -71,9 +70,12 @@ class Log:
 
 def wal_folder(path: Path) -> Path:
     """Finds the log, given the data folder, its parent, or the log's own folder."""
+    for folder in (path, path / "member", path / "member" / "wal"):
+        if os.path.isdir(folder) and not os.access(folder, os.R_OK | os.X_OK):
+            raise unfit("cannot read this folder: permission denied", folder, "etcd lets only its own user read it")
     if path.is_dir():
         places = (path, path / "wal", path / "member" / "wal", *sorted(path.glob("*/member/wal")))
-        found = [place for place in places if any(place.glob("*.wal"))]
+        found = [place for place in places if segment_files(place)]
         if len(found) == 1:
             return found[0]
         if found:
@@ -84,7 +86,7 @@ def wal_folder(path: Path) -> Path:
 def survey(path: Path) -> Log:
     """A first pass over a data folder. Raises SpecError."""
     log, changes = Log(path), list[tuple[Entry, Message]]()
-    for kind, made, _ in _messages(path, verify=False):
+    for kind, made, _ in _messages(path):
         if kind == METADATA:
             log.id, log.cluster = made.get(1, 0), made.get(2, 0)
         elif kind == STATE:
@@ -109,7 +111,7 @@ def _voters(log: Log, changes: list[tuple[Entry, Message]]) -> None:
     known, committed, learners = 0, [], set()
     for file in sorted(wal_folder(log.folder).parent.glob("snap/*.snap"))[-1:]:
         about = message(message(message(file.read_bytes())[2])[2])
-        known, log.voters = about[2], {value for number, value in _fields(about[1]) if number == 1}
+        known, log.voters = about[2], {value for number, value in fields(about[1]) if number == 1}
     for entry, made in changes:
         change = message(made.get(4, b""))
         kind, who, context = change.get(2, ADD), change.get(3, 0), change.get(4, b"")
@@ -130,7 +132,7 @@ def _voters(log: Log, changes: list[tuple[Entry, Message]]) -> None:
 
 def written(log: Log) -> Iterator[Written]:
     """Yields the server's records in order. Raises SpecError."""
-    for kind, made, at in _messages(log.folder, verify=True):
+    for kind, made, at in _messages(log.folder):
         if kind == ENTRY:
             yield _entry(made), at
         elif kind == STATE:
@@ -143,77 +145,30 @@ def _entry(made: Message) -> Entry:
     return Entry(made.get(2, 0), made.get(3, 0), zlib.crc32(made.get(4, b"")))
 
 
-def _messages(path: Path, verify: bool) -> Iterator[tuple[int, Message, str]]:
-    files = sorted(wal_folder(path).glob("*.wal"))
-    for file in files:
-        for kind, made, at in _records(file, file == files[-1], verify):
-            yield kind, made, f"{path}, {file.name[:16]} byte {at}"
+def _messages(path: Path) -> Iterator[tuple[int, Message, str]]:
+    for batch in Segments(wal_folder(path), Progress()).batches():
+        for kind, data, at in zip(batch.kinds, batch.data, batch.offsets, strict=False):
+            try:
+                made = decode(kind, data)
+            except MALFORMED:
+                raise damaged(batch.file, at) from None
+            yield kind, made, f"{path}, {batch.file.name[:16]} byte {at}"
 
 
-def _records(file: Path, last: bool, verify: bool) -> Iterator[tuple[int, Message, int]]:
-    """(kind, data, place) of each record. The last file ends in zeros, or in a record that was being written."""
-    data, at, sum_ = file.read_bytes(), 0, 0
-    while at + 8 <= len(data):
-        (head,) = struct.unpack_from("<Q", data, at)
-        if head == 0:
-            return
-        size, padding = head & (1 << 56) - 1, (head >> 56 & 7) if head >> 63 else 0
-        end = at + 8 + size
-        if end + padding > len(data):
-            if last:
-                return
-            raise unfit("the file is truncated within a record", file, "is the copy complete?")
-        try:
-            record = message(data[at + 8 : end])
-            kind, said, content = record.get(1, 0), record.get(2, 0), record.get(3, b"")
-            if not isinstance(kind, int) or not isinstance(said, int) or not isinstance(content, bytes):
-                raise ValueError("a field has an unexpected type")
-            sum_ = said if kind == CRC or not verify else checksum(content, sum_)
-            if sum_ != said:
-                raise ValueError("another checksum")
-            made = message(content)
-            if kind in (ENTRY, STATE) and any(isinstance(value, bytes) != (n == 4) for n, value in made.items()):
-                raise ValueError("a field has an unexpected type")
-        except (IndexError, ValueError, TypeError):
-            if last and not any(data[end + padding : end + padding + 8]):
-                return
-            raise unfit(
-                f"there is no record at byte {at}: the file is damaged, or from another etcd version", file
-            ) from None
-        yield kind, made, at
-        at = end + padding
+def decode(kind: int, data: bytes) -> Message:
+    """Decodes a record and checks that it has the fields of its type, which no checksum covers. Raises MALFORMED."""
+    made = message(data)
+    is_valid = all(isinstance(value, bytes) == (n == (3 if kind == SNAPSHOT else 4)) for n, value in made.items())
+    if kind == ENTRY:
+        is_known = made.get(1, 0) == 0 or (made[1] == CONFIG_CHANGE and 4 in made)
+        is_valid = is_valid and is_known and made[2] > 0 and made[3] > 0
+    elif kind == STATE:
+        is_valid = is_valid and made[1] > 0 and 4 not in made
+    if not is_valid or (kind == CRC and data):
+        raise ValueError("a record does not have the fields of its type")
+    return made
 
 
 def checksum(data: bytes, start: int) -> int:
     """The checksum of all records so far."""
     return int(google_crc32c.extend(start, data))
-
-
-def message(data: bytes) -> Message:
-    """Returns the fields of a protobuf message by number. Of a repeated field it keeps the last value."""
-    return dict(_fields(data))
-
-
-def _fields(data: bytes) -> Iterator[tuple[int, Any]]:
-    at = 0
-    while at < len(data):
-        tag, at = _varint(data, at)
-        if tag & 7 == 0:
-            value, at = _varint(data, at)
-            yield tag >> 3, value
-        elif tag & 7 == 2:
-            size, at = _varint(data, at)
-            if at + size > len(data):
-                raise ValueError("a field is longer than its message")
-            yield tag >> 3, data[at : at + size]
-            at += size
-        else:
-            raise ValueError("a field of a kind that etcd does not use")
-
-
-def _varint(data: bytes, at: int) -> tuple[int, int]:
-    value = shift = 0
-    while data[at] & 128:
-        value |= (data[at] & 127) << shift
-        at, shift = at + 1, shift + 7
-    return value | data[at] << shift, at + 1
