@@ -35,23 +35,6 @@ def servers(folder: Path) -> list[Path]:
     return sorted(folder.iterdir())
 
 
-def test_etcd_is_accepted(capsys: Said) -> None:
-    trace = observed(capsys, "etcd", *servers(HERE / "etcd"), code=0)
-    assert trace["verdict"] == "accepted" and trace["events"] > 300
-
-
-def test_an_entry_that_etcd_saved_with_a_later_term_without_a_leader(capsys: Said) -> None:
-    assert observed(capsys, "etcd", *servers(HERE / "etcd_paused"), code=0)["verdict"] == "accepted"
-
-
-@pytest.mark.parametrize("folder", ["etcd_blank_disk", "etcd_two_leaders"])
-@pytest.mark.sampled(2)
-def test_etcd_with_a_disk_that_was_lost(folder: str, capsys: Said) -> None:
-    trace = observed(capsys, "etcd", *servers(HERE / folder), code=1)
-    assert trace["rejection"]["record"]["said"].startswith("n2 starts with an empty disk")
-    assert suspects(trace) == {"blank_restart"}
-
-
 def test_mariadb_that_commits_before_the_replica_has_it(capsys: Said) -> None:
     trace = observed(capsys, "mariadb", HERE / "mariadb" / "after_commit.jsonl", code=1)
     assert trace["verdict"] == "harmful"

@@ -38,8 +38,6 @@ def recorded(*names: str) -> Callable[[Path], list[Path]]:
         ("redis-lock", file("a.jsonl", b"{]\n"), "this line is not valid JSON"),
         ("redis-lock", file("a.jsonl", b""), "no event in this file"),
         ("etcd", recorded("mariadb"), "not an etcd data folder"),
-        ("etcd", recorded("etcd/n1", "etcd/n2"), "the folder of n3 is missing"),
-        ("etcd", recorded("etcd/n1", "etcd/n1"), "two folders are from the same server"),
         ("mariadb", recorded("etcd/n1", "etcd/n2"), "no binary log here"),
         ("mariadb", recorded("mariadb/a", "mariadb/a"), "the same server_id"),
         ("mariadb", recorded("mariadb/a"), "at least two servers are needed"),

@@ -137,7 +137,7 @@ class Segments:
         if length and not is_unfinished and not (len(record) == size and _has_zero_sector(record, end + 8)):
             raise damaged(file, end)
         # etcd syncs after the entries and state of a batch, so a crash cannot tear a batch that another follows.
-        is_synced = re.search(rb"\2.*\3.*\2", record[1:2] + later, re.DOTALL)
+        is_synced = re.search(rb"\x02.*\x03.*\x02", record[1:2] + later, re.DOTALL)
         place = f"byte {end:,} of {file.name}"
         self.torn, self.hole = ("", place) if is_synced else (place, "")
 
