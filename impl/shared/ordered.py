@@ -27,7 +27,9 @@ from impl.shared.sessions import NONE, Entry, Kind, Replica
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Changed, Effect, Peers, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed
+from pyspec.runtime.core.versions import ANY, DataVersions, stated
 
 TELL_EVERY = 1000
 """The minimum number of milliseconds between two clock or expiry commands that the orderer proposes."""
@@ -107,6 +109,8 @@ class Ordered(Copies, Gateway, Core):
     reads_ordered: ClassVar[bool] = True
     """Whether reads go through the log. If not, the core implements `prove`."""
     orders: ClassVar[Mapping[str, str]] = {"compact": "compact", "retry": "resend", "propose": "write"}
+    replacing: ClassVar[AfterBarrier | None] = None
+    """How a node that has lost its disk is replaced, if the core is known to allow it."""
 
     def order(self, turn: Turn[Any], entry: Entry) -> None:
         """Propose an entry for the total order."""
@@ -135,7 +139,7 @@ class Ordered(Copies, Gateway, Core):
         own_last = sorted(classes, key=lambda one: one.__module__ == type(self).__module__)  # see layout.file_of
         return Protocol(
             name=self.name,
-            codec=Codec(tuple(own_last)),
+            codec=Codec(tuple(own_last), data=self.data_versions()),
             boot=self.boot,
             step=self.step,
             observe=self.observe,
@@ -147,7 +151,24 @@ class Ordered(Copies, Gateway, Core):
             workload=self.machine.workload,
             canonical=untimed,
             admin_commands=tuple(self.orders),
+            replacing=self.replacing,
         )
+
+    def data_versions(self) -> DataVersions:
+        """Return the versions of the commands and snapshots in this protocol's messages and records."""
+
+        def of_entry(entry: Entry | Forward) -> int:
+            return sessions.version_of(self.machine, entry.kind, entry.data)
+
+        def of_part(part: Part) -> int:
+            return ANY if part.offset else stated(part.data)  # without the first part, the others are ignored
+
+        of = {Entry: of_entry, Forward: of_entry, Part: of_part, Request: self.version_of_request}
+        return DataVersions(self.machine.version, of)  # type: ignore[arg-type]  # each takes its key's type
+
+    def version_of_request(self, event: Request) -> int:
+        """Return the data version that a node needs to execute a client's commands."""
+        return self.machine.needed(event.commands)
 
     def boot(self, setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> tuple[Any, tuple[Effect, ...]]:
         """Restore a node from its durable records."""
