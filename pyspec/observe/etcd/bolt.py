@@ -64,10 +64,10 @@ class Bolt:
     def _page(self, number: int) -> bytes:
         offset = number * self._page_size
         page = os.pread(self._file, self._page_size, offset) if offset < self._size else b""
-        found, _, _, more = _HEADER.unpack_from(page.ljust(_HEADER.size, b"\0"))
+        found, _, count, more = _HEADER.unpack_from(page.ljust(_HEADER.size, b"\0"))
         if offset + (1 + more) * self._page_size > self._size:
             raise Damaged(f"page {number} is beyond its end")
-        if found != number:
+        if found != number or not count:  # an empty bucket has no page of its own
             raise Damaged(f"page {number} is invalid")
         self._progress.advance((1 + more) * self._page_size)
         return os.pread(self._file, (1 + more) * self._page_size, offset) if more else page
@@ -88,6 +88,8 @@ class Bolt:
             ]
             keys = [page[start:middle] for start, middle, _ in spans]
             _check_first(keys, first)
+            if [places.stop, *(end for _, _, end in spans)][:-1] != [start for start, _, _ in spans]:
+                raise Damaged("the records of a page do not follow each other")
             if keys:
                 yield keys, [page[middle:end] for _, middle, end in spans]
             return

@@ -78,7 +78,8 @@ def _check_is_alone(folder: Folder) -> None:
 def _unshared(logs: Logs, total: int) -> Iterator[Omission]:
     if logs.tail:
         name = max(logs.folders, key=lambda folder: folder.commit).name
-        yield Omission(logs.tail, f"at the end that only {name} has: the others were behind, or copied earlier")
+        why = "" if logs.forks else ": the others were behind, or copied earlier"
+        yield Omission(logs.tail, f"at the end that only {name} has{why}")
     if logs.alone:
         yield Omission(logs.alone, "that only one log has: the others purged them, or received a snapshot")
     if purged := total - logs.checked - logs.tail - logs.alone:
@@ -94,7 +95,10 @@ def _skipped(folders: Sequence[Folder], databases: Databases) -> Iterator[Omissi
     has_earlier_data = [one for one in folders if is_restored or sum(map(len, one.held)) < one.commit]
     for folder, why in databases.unreadable.items():
         reason = f"the database of {folder.name}, which is damaged or was copied while etcd wrote to it ({why})"
-        yield Omission(None, reason, shared=bool(has_earlier_data))
+        # A database whose log is complete holds nothing that was not compared.
+        is_needed = folder in has_earlier_data
+        advice = "; copy it again, or leave it out to compare the logs alone" if is_needed else ""
+        yield Omission(None, reason + advice, shared=is_needed)
     if absent := [one.name for one in has_earlier_data if one not in (*databases.compared, *databases.unreadable)]:
         origin = "the backup that was restored" if is_restored else "a snapshot"
         reason = f"the data before the log on {', '.join(absent)}, from {origin}, was not compared"

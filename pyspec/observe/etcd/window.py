@@ -67,12 +67,12 @@ class _Replay:
 
     def observation(self, indexes: range) -> Observation | None:
         votes = Counter(folder.votes.get(self.term) for folder in self.voters)
-        candidates = [folder for folder in self.voters if votes[folder.id]]
+        candidates = [folder for folder in (*self.holders, *self.blank) if votes[folder.id]]
         leader = max(candidates, key=lambda folder: votes[folder.id], default=None)
         if leader is None or self.term == 1 or not set(self.blank) <= set(self.voters):
             return None
         electors = [one for one in self.voters if one.votes.get(self.term) == leader.id or one in self.blank]
-        if 2 * len(electors) <= len(self.voters) or leader not in (*self.holders, *self.blank):
+        if 2 * len(electors) <= len(self.voters):
             return None
         events = [*self._election(leader, electors, indexes.start), *self._replication(leader, indexes)]
         events += [self._event(one, "wiped", "starts with an empty disk", at=str(one.path)) for one in self.blank]

@@ -81,8 +81,8 @@ def test_an_unreadable_database_with_data_from_before_the_log_gets_no_verdict(re
     assert found.verdict == "unknown" and "not a bbolt database" in found.omitted[0].reason
 
 
-def test_damage_is_never_an_accusation(tmp_path):
-    folders = [save_database(folder, HISTORY, 4) for folder in saved(tmp_path, *three("a")[:2])]
+def test_damage_is_never_an_accusation(restored):
+    folders = [save_database(folder, HISTORY, 4) for folder in restored]
     file, random, verdicts = folders[0] / "member/snap/db", Random(0), set()
     whole = file.read_bytes()
     for _ in range(400):
@@ -90,4 +90,5 @@ def test_damage_is_never_an_accusation(tmp_path):
         flipped = whole[:at] + bytes([whole[at] ^ 1 << random.randrange(8)]) + whole[at + 1 :]
         file.write_bytes(random.choice([flipped, flipped, flipped, whole[:at], whole[:at].ljust(len(whole), b"\0")]))
         verdicts.add(compared(*folders).verdict)
-    assert verdicts == {"accepted", "unknown"}
+    file.write_bytes(whole[: 3 * PAGE + 10] + bytes([len(HISTORY) - 1]) + whole[3 * PAGE + 11 :])  # the count of keys
+    assert verdicts | {compared(*folders).verdict} == {"accepted", "unknown"}
