@@ -89,7 +89,9 @@ def blank_start(folder: Folder, witness: Folder, index: int, progress: Progress)
 
 def was_forced(folder: Folder, start: int) -> bool:
     """Whether this server was started with `--force-new-cluster` from an index on. Those that joined it were not."""
-    return any(change.index >= start and folder.voters(change.index) == {folder.id} for change in folder.forced)
+    return any(
+        change.index >= start and folder.voters(change.index) == frozenset([folder.id]) for change in folder.forced
+    )
 
 
 def forced_apart(folder: Folder, other: Folder, fork: int) -> int:

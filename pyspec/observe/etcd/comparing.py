@@ -70,7 +70,7 @@ def _check_identities(folders: Sequence[Folder]) -> None:
 
 def _check_is_alone(folder: Folder) -> None:
     voters = folder.voters(folder.commit)
-    if voters != {folder.id}:
+    if voters != frozenset([folder.id]):
         size = f"the cluster has {len(voters)} servers, and " if voters else ""
         raise unfit(f"{size}this is the only folder", folder.path, "name the data folders of two or more members")
 

@@ -14,12 +14,14 @@ from itertools import combinations
 from pathlib import Path
 
 from pyspec.observe.etcd.bolt import Bolt, Damaged
+from pyspec.observe.etcd.causes import entries_at
 from pyspec.observe.etcd.folder import Folder
 from pyspec.observe.etcd.protobuf import MALFORMED, message
-from pyspec.observe.etcd.requests import key_text
+from pyspec.observe.etcd.requests import key_text, request_of
 from pyspec.observe.progress import Progress
 
 KEPT = 1000  #: differences that are described, for each pair of folders
+_SOON = 10_000  # entries; later, the writes since a restore reveal different backups
 _BUFFERED_BYTES = 1 << 18
 _REVISION = 17  # bytes: the main revision, "_" and the position in its transaction; a tombstone adds "t"
 
@@ -43,9 +45,10 @@ class Difference:
     conflicts: int = 0  #: revisions that both have, with different content
     holes: int = 0  #: revisions that one lacks between others
     dropped: int = 0  #: current values that one lacks among its compacted revisions
-    behind: int = 0  #: revisions that one lacks at its end, although it has applied as many entries
+    behind: int = 0  #: revisions that one lacks at its end, although they are overdue
     changes: list[tuple[Change, Folder]] = field(default_factory=list)
-    is_simultaneous: bool = False  #: both have applied the same entries
+    is_simultaneous: bool = False  #: both have applied the same writes
+    is_overdue: bool = False  #: one is more revisions behind than the entries that it has not applied can make
 
     @property
     def first(self) -> int:
@@ -140,7 +143,7 @@ class _Direction:
         one, other = self.one, self.other
         for key, value in ours.items():
             revision, their_value = _number(key), theirs.get(key)
-            if revision > other.revision and not 0 < one.applied <= other.applied:
+            if revision > other.revision and not self.found.is_overdue:
                 return
             may_replace = self._unreplaced and revision <= other.compacted
             if not value or (their_value == value and not may_replace):  # `--bump-revision` writes an empty record
@@ -166,7 +169,8 @@ class _Direction:
         return bool(self._unreplaced)
 
     def finish(self) -> None:
-        if self.one.revision >= self.other.compacted:  # else a revision that it has not seen may replace them
+        # Otherwise a revision that it has yet to apply may replace them.
+        if self.one.revision >= self.other.compacted or self.found.is_overdue:
             self.found.dropped += len(self._unreplaced)
             self.found.changes += [(change, self.one.folder) for change in sorted(self._unreplaced.values())[:KEPT]]
 
@@ -200,7 +204,7 @@ def compare_databases(folders: Sequence[Folder], progress: Progress) -> Database
     while len(readable := [folder for folder in present if folder not in unreadable]) > 1:
         try:
             with ExitStack() as stack:
-                result = _compare([_Database(folder, stack, progress) for folder in readable])
+                result = _compare([_Database(folder, stack, progress) for folder in readable], progress)
             result.unreadable = unreadable
             return result
         except _Unreadable as wrong:
@@ -208,11 +212,11 @@ def compare_databases(folders: Sequence[Folder], progress: Progress) -> Database
     return Databases(unreadable=unreadable)
 
 
-def _compare(databases: Sequence[_Database]) -> Databases:
+def _compare(databases: Sequence[_Database], progress: Progress) -> Databases:
     result, directions = Databases([one.folder for one in databases]), list[_Direction]()
     result.heads = {one.folder: one.head for one in databases}
     for one, other in combinations(databases, 2):
-        found = Difference(is_simultaneous=one.applied == other.applied)
+        found = _compare_ends(one, other, progress)
         directions += [_Direction(one, other, found), _Direction(other, one, found)]
     for records in _in_step(databases):
         seen, shared = set[bytes](), set[bytes]()
@@ -230,6 +234,19 @@ def _compare(databases: Sequence[_Database]) -> Databases:
         if direction.found.changes:
             result.differences[frozenset((direction.one.folder, direction.other.folder))] = direction.found
     return result
+
+
+def _compare_ends(one: _Database, other: _Database, progress: Progress) -> Difference:
+    """An entry makes at most one revision. Soon after a restore, the log also tells which entries make none."""
+    short, long = sorted((one, other), key=lambda database: database.revision)
+    between = range(short.applied + 1, long.applied + 1)
+    writes = len(between)
+    if short.revision < long.revision and long.folder.is_restored and long.applied <= _SOON:
+        writes -= sum(not request_of(message(data)).is_write for _, data in entries_at(long.folder, between, progress))
+    return Difference(
+        is_simultaneous=not writes and short.applied <= long.applied,
+        is_overdue=short.applied > 0 and long.applied > 0 and long.revision - short.revision > writes,
+    )
 
 
 def _in_step(databases: Sequence[_Database]) -> Iterator[dict[_Database, dict[bytes, bytes]]]:

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from tests.observe.etcd.files import PAGE, Log, compared, save_database, saved, three
+from tests.observe.etcd.files import PAGE, Log, compared, proto, put, save_database, saved, three
 
 HISTORY = {2: "a=1", 3: "b=1", 4: "a=2", 5: "c=1", 6: "b", 7: "a=3", 8: "d=1"}
 
@@ -92,3 +92,18 @@ def test_damage_is_never_an_accusation(restored):
         verdicts.add(compared(*folders).verdict)
     file.write_bytes(whole[: 3 * PAGE + 10] + bytes([len(HISTORY) - 1]) + whole[3 * PAGE + 11 :])  # the count of keys
     assert verdicts | {compared(*folders).verdict} == {"accepted", "unknown"}
+
+
+@pytest.mark.parametrize(
+    ("entry", "last", "verdict"),
+    [(proto(_7=proto(_1=8)), 7, "rejected"), (put("d"), 7, "accepted"), (put("d"), 6, "unknown")],
+)
+def test_a_database_that_is_behind_lacks_only_the_writes_that_it_has_not_applied(entry, last, verdict, tmp_path):
+    n1, n2 = saved(tmp_path, *(Log(number).restored().enter(2, 1).entry(entry).commit() for number in (1, 2)))
+    assert compared(save_database(n1, HISTORY, 4), save_database(n2, as_of(last), 3)).verdict == verdict
+
+
+def test_an_older_backup_has_a_key_whose_deletion_was_compacted(restored):
+    folders = save_database(restored[0], as_of(6, 6), 4, 6), save_database(restored[1], as_of(5), 4)
+    (finding,) = compared(*folders).findings
+    assert (finding.verdict, finding.details[-2]) == ("rejected", "  revision 3: put b")
