@@ -47,7 +47,7 @@ class Difference:
     dropped: int = 0  #: current values that one lacks among its compacted revisions
     behind: int = 0  #: revisions that one lacks at its end, although they are overdue
     changes: list[tuple[Change, Folder]] = field(default_factory=list)
-    is_simultaneous: bool = False  #: both have applied the same writes
+    is_untouched: bool = False  #: there was no write since a restore, so none can have disturbed a copy
     is_overdue: bool = False  #: one is more revisions behind than the entries that it has not applied can make
 
     @property
@@ -240,13 +240,13 @@ def _compare_ends(one: _Database, other: _Database, progress: Progress) -> Diffe
     """An entry makes at most one revision. Soon after a restore, the log also tells which entries make none."""
     short, long = sorted((one, other), key=lambda database: database.revision)
     between = range(short.applied + 1, long.applied + 1)
-    writes = len(between)
-    if short.revision < long.revision and long.folder.is_restored and long.applied <= _SOON:
-        writes -= sum(not request_of(message(data)).is_write for _, data in entries_at(long.folder, between, progress))
-    return Difference(
-        is_simultaneous=not writes and short.applied <= long.applied,
-        is_overdue=short.applied > 0 and long.applied > 0 and long.revision - short.revision > writes,
-    )
+    possible, is_untouched, last = len(between), False, max(short.applied, long.applied)
+    if short.revision < long.revision and long.folder.is_restored and last <= _SOON:
+        entries = entries_at(long.folder, range(1, last + 1), progress)
+        others = [index for index, data in entries if not request_of(message(data)).is_write]
+        possible, is_untouched = possible - sum(index in between for index in others), len(others) == last
+    is_overdue = short.applied > 0 and long.applied > 0 and long.revision - short.revision > possible
+    return Difference(is_untouched=is_untouched, is_overdue=is_overdue)
 
 
 def _in_step(databases: Sequence[_Database]) -> Iterator[dict[_Database, dict[bytes, bytes]]]:

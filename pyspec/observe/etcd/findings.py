@@ -226,7 +226,7 @@ class Findings:
 
 def _is_certain(found: Difference, is_restored: bool) -> bool:
     """Pages have no checksums. Damage can alter a record, and a live copy can lack some, but neither swaps several."""
-    lacks_backup = found.dropped or (found.behind and (found.conflicts or found.is_simultaneous))
+    lacks_backup = found.dropped or (found.behind and (found.conflicts or found.is_untouched))
     return found.conflicts > 1 or (is_restored and bool(lacks_backup))
 
 

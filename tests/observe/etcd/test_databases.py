@@ -107,3 +107,8 @@ def test_an_older_backup_has_a_key_whose_deletion_was_compacted(restored):
     folders = save_database(restored[0], as_of(6, 6), 4, 6), save_database(restored[1], as_of(5), 4)
     (finding,) = compared(*folders).findings
     assert (finding.verdict, finding.details[-2]) == ("rejected", "  revision 3: put b")
+
+
+def test_a_live_copy_of_a_restored_cluster_may_lack_its_last_revisions(tmp_path):
+    n1, n2 = saved(tmp_path, *(Log(number).restored().enter(2, 1).write("d") for number in (1, 2)))
+    assert compared(save_database(n1, HISTORY, 4), save_database(n2, as_of(7), 4)).verdict == "unknown"
