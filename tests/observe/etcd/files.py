@@ -51,7 +51,7 @@ class Log:
 
     def record(self, kind: int, data: bytes) -> Log:
         self.crc = google_crc32c.extend(self.crc, data)
-        record = proto(_1=kind, _2=self.crc, **({"_3": data} if data else {}))
+        record = b"\x08%c\x10" % kind + varint(self.crc) + (data and b"\x1a" + varint(len(data)) + data)
         padding = -len(record) % 8
         self.file += struct.pack("<Q", len(record) | (padding and (128 | padding) << 56)) + record + bytes(padding)
         return self
