@@ -1,0 +1,1 @@
+"""MongoDB replica sets: compares the members' oplogs, and reads their logs and rollback files."""
