@@ -30,6 +30,13 @@ with = { source = "source" }
 [event.committed]
 action = "advance_commit_point"
 after = { "self.commit.index" = "index" }
+[event.learned]
+action = "learn_from_sync_source"
+with = { source = "source" }
+after = { "self.commit.index" = "index" }
+[event.heard]
+action = "heartbeat_term"
+with = { other = "source" }
 """
 
 ZAB = """
@@ -103,6 +110,20 @@ def first_rejected(spec: str, mapping: str, run: str) -> str | None:
 )
 def test_replica_set(run: str, rejected: str | None) -> None:
     assert first_rejected("replica_set", REPLICA_SET, run) == rejected
+
+
+@pytest.mark.parametrize(
+    ("stale", "rejected"), [("e inserted; ", "learned"), ("", "learned"), ("e heard source=a; ", None)]
+)
+def test_a_commit_point_is_capped_unless_a_stale_node_can_undo_the_entry(stale: str, rejected: str | None) -> None:
+    """SERVER-39626. d has only a's entry of term 1. e leads term 2 without it, and may write or step down."""
+    run = (
+        "a elected voters=abc; a inserted; d fetched source=a; e heard source=a; e elected voters=bce; "
+        + "a heard source=e; a elected voters=abc; a inserted; "
+        + "b fetched source=a; b fetched source=a; c fetched source=a; c fetched source=a; a committed index=2; "
+        + f"{stale}d learned source=a index=1"
+    )
+    assert first_rejected("replica_set", REPLICA_SET.replace('"c"]', '"c", "d", "e"]'), run) == rejected
 
 
 STARTS = "a leads members=ab epoch=1; b synced; a established; b serves; "
