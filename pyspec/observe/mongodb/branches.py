@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import hashlib
 import uuid
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -144,12 +145,13 @@ class Branches:
 
     def _add_elections(self) -> None:
         """Adds an empty branch at each other change of term: the logs may show that something was committed there."""
-        newest = max((terms[-1].last.term for terms in self._survivors.values() if terms), default=0)
-        if any(optime.term > newest for one in self._members.values() for optime, _ in one.log.commits):
-            return  # the dumps may all be of a branch that lost later
         known = {branch.common for branch in self.found}
+        elections = [election for member in self._members.values() for election in member.log.elections]
         for name, terms in self._survivors.items():
-            for before, after in pairwise(terms):
+            # A dump's last term may have lost to a later one, which then committed the entries that this dump lacks.
+            last = terms[-1].first if terms else Optime(0, 0)
+            is_stale = any(one.term > last.term and one.place.time >= last.seconds for one in elections)
+            for before, after in pairwise(terms[:-1] if is_stale else terms):
                 if before.last not in known and after.is_after_election and self._is_agreed(before.last):
                     known.add(before.last)
                     self.found.append(Branch(before.last, winner=name, rival=after))
@@ -171,7 +173,7 @@ class Branches:
         else:
             self._read_documents(branch)
             return
-        branch.writes, retries = Writes(), self._retries(branch)
+        branch.writes, retries = Writes(), set(map(_retry_id, self._retryable(branch)))
         began = None if branch.rival is None else branch.rival.first.seconds + 1
         for entry in entries:
             branch.terms.add(optime_of(entry).term)
@@ -186,13 +188,13 @@ class Branches:
         if not branch.writes.count + branch.writes.retried and not all(map(_has_entries, branch.files)):
             self._read_documents(branch)
 
-    def _retries(self, branch: Branch) -> set[str | None]:
+    def _retryable(self, branch: Branch) -> Iterator[Document]:
         """The retryable writes soon after the election. A client that retried had no reply from the old primary."""
         if branch.rival is None or branch.common is None:
-            return set()
+            return iter(())
         end = branch.rival.first.seconds + RETRY_SECONDS
         soon = takewhile(lambda entry: optime_of(entry).seconds <= end, self.entries(branch.winner, branch.common.ts))
-        return set(map(_retry_id, soon)) - {None}
+        return filter(_retry_id, soon)
 
     def _read_documents(self, branch: Branch) -> None:
         """A rollback file has the last version of each document that was inserted or updated."""
@@ -201,14 +203,30 @@ class Branches:
         writes = Writes()
         branch.writes = writes if files else None
         seen: set[tuple[str, str]] = set()
+        inserted_again = self._inserted_again(branch) if files else set()
         for file in files:
             namespace = logged.get(file.parent.name) or self._namespace(file.parent.name)
             for document in self._documents(file) if not is_internal(namespace) else ():
                 key = (namespace, shown(document.get("_id"), 1024))
-                if key not in seen:  # several members may have saved it
+                if key in seen:  # several members may have saved it
+                    continue
+                if _fingerprint(namespace, document) in inserted_again:
+                    writes.retried += 1
+                else:
                     writes.add([Write("insert or update", namespace, (document.get("_id"),))])
                 if len(seen) < MANY:
                     seen.add(key)
+
+    def _inserted_again(self, branch: Branch) -> set[bytes]:
+        """The retryable inserts soon after the election by the sessions that the rollbacks affected."""
+        sessions = {session for one in branch.rollbacks.values() for session in one.sessions}
+        return {
+            _fingerprint(str(one.get("ns")), one.get("o"))
+            for entry in (self._retryable(branch) if sessions else ())
+            if _session(entry) in sessions
+            for one in _operations(entry)
+            if one.get("op") == "i"
+        }
 
     def _namespace(self, folder: str) -> str:
         """A rollback folder is named by the collection's UUID, which the oplog has beside the namespace."""
@@ -255,21 +273,32 @@ def _written(file: Path) -> str:
     return file.name.split(".")[1]
 
 
-def _retry_id(entry: Document) -> str | None:
-    """The session and number of a retryable write. A transaction is not retried under its number."""
+def _operations(entry: Document) -> list[Document]:
+    """The operations of a transaction or batch, or else the entry itself."""
     body = entry.get("o")
-    inner = body.get("applyOps") if entry.get("op") == "c" and isinstance(body, dict) else [entry]
-    if "txnNumber" in entry and isinstance(inner, list) and any(isinstance(i, dict) and "stmtId" in i for i in inner):
-        session = entry.get("lsid")
-        return f"{shown(session.get('id'))} {entry['txnNumber']}" if isinstance(session, dict) else None
-    return None
+    inner = body.get("applyOps") if entry.get("op") == "c" and isinstance(body, dict) else None
+    return [one for one in inner if isinstance(one, dict)] if isinstance(inner, list) else [entry]
+
+
+def _session(entry: Document) -> str | None:
+    session = entry.get("lsid")
+    return session["id"].hex() if isinstance(session, dict) and isinstance(session.get("id"), bytes) else None
+
+
+def _retry_id(entry: Document) -> tuple[str, int] | None:
+    """The session and number of a retryable write. A transaction is not retried under its number."""
+    session, number = _session(entry), entry.get("txnNumber")
+    is_retryable = session and isinstance(number, int) and any("stmtId" in one for one in _operations(entry))
+    return (str(session), int(entry["txnNumber"])) if is_retryable else None
+
+
+def _fingerprint(namespace: str, document: object) -> bytes:
+    return hashlib.sha256(ascii((namespace, document)).encode()).digest()
 
 
 def _namespace_in(entry: Document, collection: bytes) -> str | None:
-    body = entry.get("o")
-    inner = body.get("applyOps") if isinstance(body, dict) else None
-    for one in [entry, *(inner if isinstance(inner, list) else ())]:
-        if isinstance(one, dict) and isinstance(one.get("ui"), bytes) and bytes(one["ui"]) == collection:
+    for one in _operations(entry):
+        if isinstance(one.get("ui"), bytes) and bytes(one["ui"]) == collection:
             if one.get("op") != "c":
                 return str(one.get("ns"))
             if isinstance(one.get("o"), dict) and "create" in one["o"]:

@@ -31,7 +31,7 @@ class Evidence:
         assert branch.common is not None
         rival = branch.rival and branch.rival.first
         for name, log in self.logs.items():
-            for optime, place in log.commits:
+            for optime, place in log.commits if branch.shared_term is None or name in branch.holders else ():
                 is_of_branch = optime.term in branch.terms or (rival is not None and optime.term < rival.term)
                 if optime > branch.common and optime.ts > branch.common.ts and is_of_branch:
                     yield f"{name} had the commit point {optime} ({place.at})"

@@ -35,8 +35,9 @@ def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding
     who = ", ".join(sorted(branch.holders))
     if count == 0 and not went_on:
         retried = branch.writes.retried if branch.writes else 0
-        what = f"{counted(retried, 'write')} that the driver retried" if retried else "no-ops or internal entries"
-        return f"{who} {'has to roll' if branch.dumped else 'rolled'} back only {what}{_period(branch)}"
+        what = counted(retried, "write") if retried else "no-ops or internal entries"
+        did = "has to roll back" if branch.dumped else "rolled back"
+        return f"{who} {did} only {what}{_period(branch)}{', which the driver retried' if retried else ''}"
     proofs = [*filter(None, [went_on, evidence.majority(branch)]), *commits]
     causes = list(evidence.causes(branch))
     what = "oplog entries" if not count else counted(count, "write")
@@ -70,7 +71,8 @@ def _extent(branch: Branch) -> tuple[int | None, list[str]]:
         longest = max(summaries, key=lambda one: one.entries or 0)
         namespaces = [name for name in longest.namespaces or () if not is_internal(name)]
         is_internal_only = bool(longest.namespaces) and not namespaces
-        return 0 if is_internal_only else sum(longest.counts.values()), namespaces
+        retried = min(writes.retried if writes else 0, longest.counts.get("insert", 0))
+        return 0 if is_internal_only else sum(longest.counts.values()) - retried, namespaces
     if writes is None or (not writes.count and not branch.has_entries and branch.rollbacks):
         return None, []
     return writes.count, sorted(writes.namespaces)

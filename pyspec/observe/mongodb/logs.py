@@ -66,6 +66,7 @@ class Rollback:
     namespaces: list[str] | None = None
     counts: dict[str, int] = field(default_factory=dict)
     entries: int | None = None
+    sessions: list[str] = field(default_factory=list)  #: their ids in hexadecimal
     files: dict[tuple[str, ...], str] = field(default_factory=dict)  #: namespaces by folder and file name
 
 
@@ -254,6 +255,8 @@ class _Reader:
             rollback.last = _optime(attributes["lastOptimeRolledBack"])
             rollback.namespaces = [str(name) for name in attributes["affectedNamespaces"]]
             rollback.counts = {name: int(count) for name, count in attributes["rollbackCommandCounts"].items()}
+            sessions = re.findall(r"[-0-9a-f]{36}", str(attributes.get("affectedSessions")))
+            rollback.sessions = [session.replace("-", "") for session in sessions]
             rollback.entries = int(attributes["totalEntriesRolledBackIncludingNoops"])
         if not rollback.is_done:
             self.rollback = rollback

@@ -85,6 +85,7 @@ def rollback(second: float, namespaces: Sequence[str], **counts: int) -> str:
     summary = {
         "commonPoint": optime(9, 1),
         "lastOptimeRolledBack": optime(11, 1),
+        "affectedSessions": [{"uuid": {"$uuid": UUID}}],
         "affectedNamespaces": namespaces,
         "rollbackCommandCounts": counts,
         "totalEntriesRolledBackIncludingNoops": 2,

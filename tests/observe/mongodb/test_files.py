@@ -126,6 +126,6 @@ def test_a_damaged_log_is_never_an_accusation(tmp_path):
 
 
 def test_events_of_the_mapping_are_validated(tmp_path):
-    events = [{"node": node, "event": "elected", "term": 1} for node in "ab"] + [{"node": "c", "event": "restarted"}]
+    events = [{"node": "a", "event": "elected", "term": 1}, {"node": "b", "event": "term", "term": 1}]
     (tmp_path / "events.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
-    assert [one.verdict for one in run.observe("mongodb", [tmp_path / "events.jsonl"]).traces] == ["rejected"]
+    assert run.observe("mongodb", [tmp_path / "events.jsonl"]).text.startswith("accepted: all 2 events")

@@ -72,6 +72,16 @@ def test_a_write_that_the_driver_retried_is_no_loss(tmp_path, number, expected):
     assert outcome(*members(tmp_path, [*COMMON, first], [*KEPT, second])) == expected
 
 
+@pytest.mark.parametrize(("again", "verdict"), [({"_id": 1, "n": 1}, "accepted"), ({"_id": 1, "n": 2}, "harmful")])
+def test_a_retried_insert_is_known_by_its_document_if_the_entry_is_gone(tmp_path, again, verdict):
+    session = {"lsid": {"id": Binary(b"\1" * 16, 4)}, "stmtId": 0, "txnNumber": Int64(1)}
+    oplog = [*KEPT, entry(30, 2, "i", "shop.orders", again, **session)]
+    sources = members(tmp_path, oplog, oplog)
+    file = save(sources[0] / "rollback" / UUID / REMOVED, [{"_id": 1, "n": 1}])
+    log(sources[0], line(40, 21609, namespace="shop.orders", file=str(file)), rollback(40, ["shop.orders"], insert=1))
+    assert compared(*sources).verdict == verdict
+
+
 def test_two_primaries_in_one_term_are_rejected(tmp_path):
     other = [elected(15, 2), *inserts((16, 17), 2)]
     assert outcome(*members(tmp_path, COMMON + other, KEPT)) == ("rejected", "diverged")
@@ -122,6 +132,8 @@ def test_two_holders_are_a_majority_of_three_but_not_of_five(tmp_path, hosts, ve
         ([line(12, 6795400, newCommittedOpTime=optime(10, 1)), rollback(40, ["a.b"], drop=1)], ("rejected", "lost")),
         ([checkpoint(12, 10), checkpoint(13, 11)], ("rejected", "lost")),
         ([checkpoint(12, 10)], ("unknown", "lost")),
+        ([line(11, 21450, term=5), checkpoint(12, 10), checkpoint(13, 11)], ("rejected", "lost")),
+        ([line(40, 21450, term=5), checkpoint(42, 10), checkpoint(43, 11)], ("accepted",)),
         ([configured(0, "n1"), line(1, 21450, term=1), line(5, 21450, term=1)], ("unknown", "two_primaries")),
         ([line(40, 21607, commonPoint="new")], ("unknown",)),
     ],
@@ -150,7 +162,13 @@ def test_a_wiped_member_is_named_only_if_it_could_cause_the_loss(tmp_path, wiped
 def test_a_forced_reconfiguration_is_named_and_explained(tmp_path):
     sources = members(tmp_path, COMMON + inserts((10, 25), 1), KEPT)
     log(sources[0], configured(-1, "n1"), line(0, 21450, term=1), checkpoint(12, 10))
-    log(sources[1], configured(-1, "n2"), line(19, 21352), configured(19, "n2", ["n2"], term=-1), line(20, 21450, term=2))
+    log(
+        sources[1],
+        configured(-1, "n2"),
+        line(19, 21352),
+        configured(19, "n2", ["n2"], term=-1),
+        line(20, 21450, term=2),
+    )
     result = run.observe("mongodb", sources)
     assert (result.exit_code, result.suspects) == (1, ("n2",))
     assert result.text.startswith("rejected: n1 and n2 have two histories that both went on")
