@@ -22,6 +22,7 @@ VERDICTS = {
     "mariadb": ["harmful", "accepted"],
     "postgresql": ["harmful", "accepted"],
     "galera": ["rejected", "accepted"],
+    "mongodb": ["harmful", "accepted"],
     "zookeeper": ["accepted"],
 }
 

@@ -169,7 +169,12 @@ def _after_separators(text: str, at: int) -> int:
 
 
 def _typed(value: Document) -> Any:
+    if not next(iter(value), "").startswith("$"):
+        return value
     try:
+        date = value.get("$date")
+        if isinstance(date, str) and date.endswith("Z") and len(value) == 1:  # each entry has one, and bson is slow
+            return datetime.fromisoformat(date[:-1])
         return json_util.object_hook(value, _JSON)
     except _WRONG_VALUE:  # a user's document may have a field such as `$date`
         return value
