@@ -29,7 +29,7 @@ class Evidence:
 
     def _logged_commits(self, branch: Branch) -> Iterator[str]:
         assert branch.common is not None
-        rival = branch.rival and branch.rival.first
+        rival = None if branch.rival is None else branch.rival.first
         for name, log in self.logs.items():
             for optime, place in log.commits if branch.shared_term is None or name in branch.holders else ():
                 is_of_branch = optime.term in branch.terms or (rival is not None and optime.term < rival.term)

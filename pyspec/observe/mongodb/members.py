@@ -49,7 +49,8 @@ def find_members(sources: Sequence[Path]) -> list[Member]:
         files = [(kind, file) for kind, file in _classified(source) if file.resolve() not in seen]
         seen |= {file.resolve() for _, file in files}
         kinds = {(kind, _owner(kind, file)) for kind, file in files if kind not in ("storage", "other log")}
-        is_one = source.is_dir() and len(kinds) == len({kind for kind, _ in kinds})
+        has_one_dump = len(sources) > 1 and sum(kind == "dump" for kind, _ in files) == 1
+        is_one = source.is_dir() and (has_one_dump or len(kinds) == len({kind for kind, _ in kinds}))
         for kind, file in sorted(files):
             _add(members, source if is_one else _owner(kind, file), kind, file)
     for member in members:
@@ -80,7 +81,8 @@ def _add(members: list[Member], path: Path, kind: str, file: Path) -> None:
 def _owner(kind: str, file: Path) -> Path:
     """`n1` for `n1/dump/local/oplog.rs.bson`, `oplog-n1.json` and `logs/n1.log.2.gz`."""
     if kind == "removed":
-        return _essence(file.parent.parent if file.parent.parent.name == "rollback" else file.parent)
+        is_by_collection = "rollback" in file.parent.parent.name
+        return _essence(file.parent.parent if is_by_collection else file.parent)
     return _essence(file.parent if kind == "storage" else file.with_name(re.sub(r"(?<=.)\.log\b.*", "", file.name)))
 
 
@@ -133,9 +135,16 @@ def _kind(file: Path, is_named: bool) -> str | None:
             optime_of(decode(first[0]))
         return "dump" if first is not None or is_expected else None
     except Damaged as damage:
-        if is_expected or (re.search(r"\.bson\b", file.name) and "BSON" in str(damage)):
+        if is_expected or (re.search(r"\.bson\b", file.name) and "BSON" in str(damage)) or _mentions_entries(file):
             raise unfit(f"this is neither an oplog dump nor a JSON log of mongod: {damage}", file, HINT) from None
     return "other log" if _LOG_NAME.fullmatch(file.name) else None
+
+
+def _mentions_entries(file: Path) -> bool:
+    """Whether a file begins like an oplog in another format, such as the shell's."""
+    with file.open("rb") as stored:
+        start = stored.read(4096)
+    return all(re.search(rb"\b%s\"? ?:" % name, start) for name in (b"op", b"ts", b"wall"))
 
 
 def _is_log(file: Path) -> bool:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from pymongo import MongoClient
 from pymongo.errors import PyMongoError
@@ -75,7 +75,7 @@ class Mongod:
         """Writes the oplog in mongodump's format."""
         file.parent.mkdir(parents=True, exist_ok=True)
         with file.open("wb") as out:
-            out.writelines(self.client.local.oplog.rs.find_raw_batches())
+            out.writelines(cast(Iterable[bytes], self.client.local.oplog.rs.find_raw_batches()))
 
     def copy_logs(self, folder: Path) -> None:
         """Copies the logs and the rollback files."""

@@ -95,6 +95,16 @@ def test_other_files_are_refused(tmp_path, content, cause):
         compared(tmp_path / "n1.json")
 
 
+def test_an_unreadable_dump_in_a_folder_is_not_passed_over(tmp_path):
+    save(tmp_path / "n1.bson", KEPT)
+    save(tmp_path / "n2.bson", KEPT)
+    (tmp_path / "status.json").write_text("{ set: 'rs0' }")
+    assert outcome(tmp_path) == ("accepted",)
+    (tmp_path / "n3.txt").write_text("[ { op: 'n', ts: Timestamp({ t: 1, i: 1 }), wall: ISODate('2027-01-15') } ]")
+    with pytest.raises(SpecError, match="not valid JSON"):
+        compared(tmp_path)
+
+
 def test_a_cut_dump_gives_no_verdict(tmp_path):
     (tmp_path / "b.bson").write_bytes(FORMS["bson"](KEPT)[:-9])
     found = compared(save(tmp_path / "a.bson", KEPT), tmp_path / "b.bson")
