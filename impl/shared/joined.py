@@ -6,6 +6,7 @@ laws make reordered and duplicated messages harmless. See Shapiro and others, Co
 """
 
 import hashlib
+import typing
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -17,10 +18,12 @@ from immutables import Map
 
 from impl.shared import gossip
 from impl.shared.gossip import Gossip, Life
+from pyspec.runtime.core import versions
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Result
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.replacing import FromPeers
 from pyspec.runtime.core.turn import Turn, untimed
 
 NONE: Map[Any, Any] = Map()
@@ -40,6 +43,16 @@ class DataType:
     writes: ClassVar[frozenset[bytes]]
     compound: ClassVar[frozenset[bytes]] = frozenset()
     """Commands that do not just act on the key in their first argument. See `parts`."""
+    version: ClassVar[int] = versions.FIRST
+    """The latest version of this type's plain data. See `pyspec.runtime.core.versions`."""
+
+    def data_version(self, data: Any) -> int:
+        """Return the lowest version that reads a key's plain data: a state, a delta or an operation."""
+        return versions.FIRST
+
+    def needed(self, items: Iterable[Item]) -> int:
+        """Return the data version that a node needs to read these keys and their plain data."""
+        return max([self.data_version(data) for _, data in items], default=versions.FIRST)
 
     def join(self, a: Any, b: Any) -> Any:
         """Return the least upper bound of two states."""
@@ -52,6 +65,10 @@ class DataType:
     def merge(self, held: Any, data: Any) -> Any:
         """Join a state with plain data."""
         return self.join(held, self.load(data))
+
+    def differs(self, merged: Any, held: Any) -> bool:
+        """Whether the result of `merge` differs from the state before it, which may be None."""
+        return bool(merged != held)
 
     def dump(self, held: Any) -> Any:
         """Convert a state to plain data. Equal states must give equal data."""
@@ -139,9 +156,11 @@ class Joined(Gossip):
 
     def protocol(self, name: str, more: tuple[type, ...] = ()) -> Protocol:
         """Build the `Protocol` that the hosts run. `more` lists a subclass's own messages."""
+        with_items = [cls for cls in (Change, *more) if "items" in typing.get_type_hints(cls)]
+        of = dict.fromkeys(with_items, lambda message: self.kind.needed(message.items))
         return Protocol(
             name=name,
-            codec=Codec((Life, Change, Digest, *more)),
+            codec=Codec((Life, Change, Digest, *more), data=versions.DataVersions(self.kind.version, of)),
             boot=self.boot,
             step=self.step,
             observe=self.observe,
@@ -153,6 +172,7 @@ class Joined(Gossip):
             workload=self.kind.workload,
             canonical=untimed,
             open=True,
+            replacing=FromPeers(self.seed),
             admin_commands=tuple(self.orders),
         )
 
@@ -171,7 +191,7 @@ class Joined(Gossip):
             shard = s.shards.get(number := s.shard(key), NONE)
             held = shard.get(key)
             known = kind.load(more) if held is None else kind.merge(held, more)
-            if known != held:
+            if kind.differs(known, held):
                 fresh.append((key, more))
                 s.put(number, shard.set(key, known))
         return tuple(fresh)

@@ -18,6 +18,7 @@ from pyspec.runtime.core.effects import (
     Command,
     Effect,
     Event,
+    Failure,
     Receive,
     Request,
     Result,
@@ -27,6 +28,7 @@ from pyspec.runtime.core.effects import (
 )
 from pyspec.runtime.core.journal import Journal
 from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.core.versions import FIRST
 from pyspec.runtime.fronts.front import Connection, Done, Front
 from pyspec.runtime.fronts.greeter import Greeter, service
 from pyspec.runtime.fronts.local import ALONE
@@ -64,6 +66,7 @@ class Host:
     """Runs one node until it is stopped."""
 
     def __init__(self, protocol: Protocol, plan: NodePlan, journal: Journal) -> None:
+        plan.check_exposure()
         self._protocol = protocol
         self._plan = plan
         self._journal = journal
@@ -229,8 +232,12 @@ class Host:
         if self._failure is not None:
             return
         try:
-            self._node.handle(event)
-        except Exception as problem:  # noqa: BLE001  # after any error in the core, the node must stop
+            if not isinstance(event, Request):
+                self._node.handle(event)
+            elif (bug := self._node.receive(event)) is not None:
+                refusal = Failure(f"ERR internal error, and nothing was changed: {type(bug).__name__}: {bug}"[:300])
+                self._answer(event.ticket, (refusal,) * len(event.commands))
+        except Exception as problem:  # noqa: BLE001  # after any other error in the core, the node must stop
             self._fail(problem)
             return
         self._flush()
@@ -288,6 +295,11 @@ class Host:
         if self._pending > MOST_PENDING or self._failure is not None:
             done((BUSY,) * len(commands))
             return
+        # Once it is in the log, a command that a peer cannot execute keeps that peer from taking any later entry.
+        if old := self._wire.too_old_for(Request(0, commands)):
+            refusal = Failure(f"ERR this command needs a later version of pyspec; upgrade {', '.join(old)}")
+            self._loop.call_soon(done, (refusal,) * len(commands))
+            return
         self._pending += len(commands)
         self._asked[reads].append((commands, done, size))
         if not self._pumping:
@@ -335,11 +347,13 @@ class Host:
         self._spawn(self._wire.connect(links))
 
     def status(self) -> dict[str, Any]:
-        """Return the node's status: the protocol's public fields and the active faults."""
+        """Return the node's status: the protocol's public fields, the active faults, its links and its writes."""
         view = self._protocol.observe(self._node.state)
         faults = {"blocked": sorted(self._wire.blocked), "loss": self._wire.loss, "delay": self._wire.delay}
         node = {"node": self._plan.name, "protocol": self._protocol.name, "clients": len(self._front_end.connections)}
-        return node | view | faults
+        links = {"incoming": self._wire.incoming(), "machine_version": max(FIRST, self._wire.data_version())}
+        writes = {"persisted": self._node.persisted, "durable": self._node.durable}
+        return node | view | faults | links | writes
 
     def _fault(self, words: tuple[str, ...]) -> str | None:
         """Run a FAULT command. Return an error text, or None."""
