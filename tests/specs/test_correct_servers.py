@@ -119,9 +119,9 @@ def test_a_commit_point_is_capped_unless_a_stale_node_can_undo_the_entry(stale: 
     """SERVER-39626. d has only a's entry of term 1. e leads term 2 without it, and may write or step down."""
     run = (
         "a elected voters=abc; a inserted; d fetched source=a; e heard source=a; e elected voters=bce; "
-        + "a heard source=e; a elected voters=abc; a inserted; "
-        + "b fetched source=a; b fetched source=a; c fetched source=a; c fetched source=a; a committed index=2; "
-        + f"{stale}d learned source=a index=1"
+        "a heard source=e; a elected voters=abc; a inserted; "
+        "b fetched source=a; b fetched source=a; c fetched source=a; c fetched source=a; a committed index=2; "
+        f"{stale}d learned source=a index=1"
     )
     assert first_rejected("replica_set", REPLICA_SET.replace('"c"]', '"c", "d", "e"]'), run) == rejected
 
