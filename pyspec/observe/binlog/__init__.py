@@ -1,0 +1,6 @@
+"""Reads and compares the binary logs of MySQL and MariaDB, for the systems `mysql`, `mariadb` and `galera`.
+
+Reading: `files` finds the logs, `events`, `gtids` and `rows` decode them, and `log` indexes their transactions.
+Comparing: `pairs` matches two logs, `content` examines transactions with the same GTID, and `causes` those that one
+server lacks. `findings` and `window` describe the result, and `compare` is the entry point.
+"""

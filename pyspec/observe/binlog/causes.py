@@ -1,0 +1,291 @@
+"""Finds out why a server lacks transactions that another has logged, from their order in the two logs.
+
+Transactions before the first common one are older than the other log, and those after the last are lag. That leaves
+those that the other server has passed over, and two logs that continue differently after the last common transaction.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from enum import Enum, auto
+from itertools import chain, islice
+
+from pyspec.observe.binlog.content import Transaction
+from pyspec.observe.binlog.log import Log
+from pyspec.observe.binlog.pairs import LISTED, Pair, Run, Side
+from pyspec.observe.binlog.rows import table_name
+
+SAMPLE = 50  #: transactions that are decoded to see what many do
+#: With this many changes of the writer, servers take writes at the same time. Planned switchovers are rarer.
+_MANY_CHANGES = 6
+_LAG_SECONDS = 60  # between two such servers
+_IN_FLIGHT = 1024  # transactions that parallel workers may commit ahead of an earlier one
+
+
+class Cause(Enum):
+    """Why a server lacks transactions."""
+
+    UNRELATED = auto()  #: the logs have nothing in common
+    OLDER = auto()  #: they are from before its log begins
+    SETUP = auto()  #: a replica wrote them before it began to replicate
+    LATER = auto()  #: it lags, or was copied earlier
+    LOCAL = auto()  #: maintenance statements without GTIDs, or another source of a multi-source replica
+    SKIPPED = auto()  #: it has later ones, as with a replication filter
+    MAINTENANCE = auto()  #: a replica wrote them, but they change no data
+    PERHAPS_ERRANT = auto()
+    PERHAPS_LOST = auto()
+    ERRANT = auto()  #: a replica wrote them
+    REJOINED = auto()  #: an old source wrote them last, and then followed the new source
+    FORKED = auto()  #: it has continued with other transactions
+    FORGOTTEN = auto()  #: it wrote them itself
+
+
+@dataclass(frozen=True)
+class Absence:
+    """Transactions that the server `other` lacks. In a fork, `instead` has those with which that server continued."""
+
+    cause: Cause
+    runs: Sequence[Run]
+    other: Log
+    instead: Sequence[Run] = ()
+
+
+def sample(runs: Sequence[Run]) -> Iterator[Transaction]:
+    """Decodes the first transactions of some runs."""
+    return islice((run.decode(at) for run in runs for at in range(len(run))), SAMPLE)
+
+
+def are_related(one: Log, other: Log) -> bool:
+    """Whether two servers have logged transactions of one series."""
+    return bool({*one.series, *one.listed} & {*other.series, *other.listed})
+
+
+def absences(pair: Pair, logs: Sequence[Log]) -> list[Absence]:
+    """Explains every transaction that only one of two logs has."""
+    if not any(side.shares_purged or side.previous_known() for side in pair.sides):
+        return [Absence(Cause.UNRELATED, [run], side.other) for side in pair.sides for run in side.absent()]
+    views = [_View(side, back, logs) for side, back in (pair.sides, pair.sides[::-1])]
+    found = [absence for view in views for absence in view.explained()]
+    tails = [[one for one in found if one.cause is Cause.LATER and one.other is view.other] for view in views]
+    if all(tails):
+        mine, theirs = (sorted((one.runs[0] for one in tail), key=lambda run: run.place) for tail in tails)
+        # The side that continues the last common writer comes first: it has what a failover loses.
+        last = views[0].side.previous_known() or views[1].side.previous_known()
+        is_swapped = last is not None and theirs[0].origin == last.origin
+        found += views[1].forked(theirs, mine) if is_swapped else views[0].forked(mine, theirs)
+    return found
+
+
+class _View:
+    """The transactions of one log that the other lacks."""
+
+    def __init__(self, side: Side, back: Side, logs: Sequence[Log]) -> None:
+        self.side, self.back, self.logs = side, back, logs
+        self.log, self.other = side.log, side.other
+        first, last = side.next_known(-1), side.previous_known()
+        self.begin = -1 if first is None or side.shares_purged else first.place
+        self.end = -1 if last is None else last.place
+
+    def explained(self) -> Iterator[Absence]:
+        """Yields the cause of each run, without regard to a fork."""
+        errant: set[int] = set()
+        for run in sorted(self.side.absent(), key=lambda one: one.place):
+            older, rest = run.split(self.begin)
+            passed, later = rest.split(self.end)
+            for part, explain in ((older, self._older), (passed, self._passed), (later, self._later)):
+                if not part:
+                    continue
+                cause = explain(part)
+                if cause is Cause.LATER and part.origin in errant:
+                    cause = self._errant(part, part)
+                if cause in (Cause.ERRANT, Cause.PERHAPS_ERRANT, Cause.MAINTENANCE, Cause.LOCAL) and part is not older:
+                    errant.add(part.origin)
+                yield Absence(cause, [part], self.other)
+
+    def _older(self, run: Run) -> Cause:
+        following = self.side.next_known(run.place)
+        if run.origin != self.log.server or following is None or self._third_has(run) or self.other.span(run.series):
+            return Cause.OLDER
+        begins_log = run.place == min(index.places[0] for index in self.log.series.values())
+        if not begins_log:
+            # Between two transactions of the source. A switchover and its reversal look the same, except in MariaDB.
+            may_be_errant = run.series.is_anonymous or (self.log.is_mariadb and self._collides_in(self.log, run))
+            return Cause.PERHAPS_ERRANT if may_be_errant and not _is_maintenance([run]) else Cause.OLDER
+        if self.log.purged or int(self.log.files[0].path.suffix[1:] or 1) > 1:
+            return Cause.OLDER
+        # A dump begins with DDL. If the first statement changes rows, the server already had its data.
+        first = next((one for one in sample([run]) if not one.is_maintenance), None)
+        return Cause.PERHAPS_ERRANT if first is not None and first.changes_rows else Cause.SETUP
+
+    def _passed(self, run: Run) -> Cause:
+        following, previous = self.side.next_known(run.place), self.side.previous_known(run.place)
+        if following is None or self._is_in_flight(run):
+            return Cause.LATER
+        same_domain = self.log.is_mariadb and run.series.domain == following.series.domain
+        collides = same_domain and following.number <= run.last_number
+        if self.log.is_mariadb and not collides and self.side.marks[following.series][following.start] == LISTED:
+            return Cause.OLDER  # a Gtid_list does not say where the other server's history begins
+        if self._is_forgotten(run):
+            return Cause.FORGOTTEN
+        writer = self._server(following.origin)
+        was_passed_on = writer is not None and writer is not self.log and writer.has(run.series, run.number)
+        if following.origin == run.origin or was_passed_on or (same_domain and not collides):
+            return self._skipped(run)
+        if self._is_independent(run):
+            return Cause.LOCAL
+        if self._is_lag_between_writers(run):
+            return Cause.LATER
+        if previous is None or previous.origin != run.origin:
+            return self._errant(run, following)
+        return self._lost([run], [following], Cause.REJOINED)
+
+    def _later(self, run: Run) -> Cause:
+        if self._is_forgotten(run):
+            return Cause.FORGOTTEN
+        # Without log_slave_updates, a later gap in its own numbers shows that the server still followed its source.
+        has_followed = any(part.start > run.number for part in self.log.unlogged.get(run.series.domain, ()))
+        if has_followed and self._collides_in(self.other, run):
+            return Cause.PERHAPS_LOST if self._has_two_writers() else self._errant(run, run)
+        return Cause.LATER
+
+    def _skipped(self, run: Run) -> Cause:
+        if self.other.unlogged:
+            return Cause.LOCAL
+        is_seeded = self.begin > min(index.places[0] for index in self.log.series.values())
+        return Cause.OLDER if is_seeded and run.number < self.other.span(run.series).start else Cause.SKIPPED
+
+    def _errant(self, run: Run, following: Run) -> Cause:
+        if _is_maintenance([run]):
+            return Cause.LOCAL if run.series.is_anonymous else Cause.MAINTENANCE
+        # Writes in a domain of their own may be intended, and so may those of a server whose log we do not have.
+        is_own_domain = not any(
+            series.domain == run.series.domain and series != run.series
+            for series in (*self.other.series, *self.other.listed)
+        )
+        neighbours = [one for one in (following, self.side.previous_known(run.place)) if one and one is not run]
+        if self.log.is_mariadb and is_own_domain and not _share_tables([run], neighbours):
+            return Cause.PERHAPS_ERRANT
+        is_unsure = self._server(run.origin) is None or self._has_two_writers() or self._may_be_unreadable([run])
+        return Cause.PERHAPS_ERRANT if is_unsure else Cause.ERRANT
+
+    def forked(self, mine: Sequence[Run], theirs: Sequence[Run]) -> Iterator[Absence]:
+        """Explains two logs that each have transactions after the last common one."""
+        first, rival = mine[0], theirs[0]
+        if self._is_independent(first) or _View(self.back, self.side, self.logs)._is_independent(rival):
+            return
+        if harmless := [(runs, log) for runs, log in ((mine, self.other), (theirs, self.log)) if _is_maintenance(runs)]:
+            if not first.series.is_anonymous:
+                yield Absence(Cause.MAINTENANCE, *harmless[-1])
+            return
+        if first.origin == rival.origin and first.series != rival.series:
+            return  # parallel workers of different domains
+        writer = self._server(rival.origin)
+        if first.series == rival.series and first.origin == self.other.server:
+            yield Absence(self._lost(mine, theirs, Cause.FORGOTTEN), mine, self.other)
+        elif first.series == rival.series and first.origin == self.log.server:
+            yield Absence(self._lost(mine, theirs, Cause.FORGOTTEN), theirs, self.log)
+        elif first.origin == rival.origin or (writer is not None and writer.has(first.series, first.number)):
+            yield Absence(Cause.SKIPPED, mine, self.other)
+        else:
+            yield Absence(self._lost(mine, theirs, Cause.FORKED), mine, self.other, theirs)
+
+    def _lost(self, runs: Sequence[Run], instead: Sequence[Run], cause: Cause) -> Cause:
+        """Returns the cause of a loss, or a milder one if there is another explanation."""
+        first, rival = runs[0], instead[0]
+        if _is_maintenance(runs):
+            return Cause.LOCAL if first.series.is_anonymous else Cause.MAINTENANCE
+        if self.log.is_mariadb and first.series.domain != rival.series.domain:
+            is_new_writer = rival.number == 1 and _share_tables(runs, instead)
+            if not is_new_writer:
+                return Cause.PERHAPS_LOST
+        elif self.log.is_mariadb and not self._collides_in(self.other, first) and rival.number > first.last_number:
+            return Cause.SKIPPED  # the new writer has counted them, so it has applied or filtered them
+        elif self.log.is_mariadb and rival.last_number < first.number:
+            return Cause.PERHAPS_LOST
+        if first.series.is_anonymous and cause is not Cause.FORGOTTEN and self._may_be_filtered(runs):
+            return Cause.PERHAPS_LOST
+        is_unsure = cause is not Cause.FORGOTTEN and self._has_two_writers()
+        return Cause.PERHAPS_LOST if is_unsure or self._may_be_unreadable([*runs, *instead]) else cause
+
+    # -- evidence
+
+    def _server(self, server: int) -> Log | None:
+        return next((log for log in self.logs if log.server == server), None)
+
+    def _third_has(self, run: Run) -> bool:
+        return any(log.has(run.series, run.number) for log in self.logs if log is not self.log)
+
+    def _is_independent(self, run: Run) -> bool:
+        """Whether it comes from another source of a multi-source replica."""
+        origin = self._server(run.origin)
+        return origin is not None and origin is not self.log and not are_related(origin, self.other)
+
+    def _is_forgotten(self, run: Run) -> bool:
+        """Whether the other server wrote it, and has logged later transactions or a restart since."""
+        if run.origin != self.other.server or self.log.server == self.other.server or self._may_be_unreadable([run]):
+            return False
+        has_later = run.place < self.end and run.number < self.other.span(run.series).stop
+        restart = max((file.time for file in self.other.files if file.is_startup), default=0)
+        return has_later or restart > run.decode().time
+
+    def _is_in_flight(self, run: Run) -> bool:
+        """Whether parallel workers of MySQL may have committed later transactions first."""
+        theirs = self.other.series.get(run.series)
+        if self.log.is_mariadb or theirs is None:
+            return False
+        if run.number > theirs.numbers[-1]:
+            return run.index.is_reordered
+        return theirs.is_reordered and run.number > theirs.numbers[-min(_IN_FLIGHT, len(theirs))]
+
+    @staticmethod
+    def _collides_in(log: Log, run: Run) -> bool:
+        """Whether another MariaDB server has used the same number in the domain, so without having applied it."""
+        rivals = (series for series in log.series if series.domain == run.series.domain and series != run.series)
+        return any(run.number in log.series[series] for series in rivals)
+
+    def _has_two_writers(self) -> bool:
+        """Whether servers have taken writes at the same time before, and have exchanged them."""
+        gaps = min(sum(map(len, log.unlogged.values())) for log in (self.log, self.other))
+        return gaps > 1 or len(self.side.writers) > _MANY_CHANGES or self.side.writers != self.back.writers
+
+    def _is_lag_between_writers(self, run: Run) -> bool:
+        if len(self.side.writers) <= _MANY_CHANGES or self.side.writers == self.back.writers:
+            return False
+        last = self.side.previous_known()
+        is_next = run.number >= self.other.span(run.series).stop > 0
+        return is_next and last is not None and last.decode().time - run.decode().time < _LAG_SECONDS
+
+    def _may_be_filtered(self, runs: Sequence[Run]) -> bool:
+        """Whether the other server never logs the tables that they change. Without GTIDs, a filter leaves no trace."""
+        tables = {name for one in sample(runs) for name in one.shapes}
+        return bool(tables) and tables.isdisjoint(map(table_name, self.other.tables))
+
+    def _may_be_unreadable(self, runs: Sequence[Run]) -> bool:
+        """Whether they may be in a missing part of the other log, or there under a damaged GTID."""
+        if runs[0].series.is_anonymous and (self.other.gaps or self.log.gaps):
+            return True
+        if self.log.has_checksums and self.other.has_checksums:
+            return False
+        digests = {run.index.digests[run.start] for run in runs if run.log is self.log and len(run) == 1}
+        strays = chain.from_iterable(run.index.digests[run.start : run.stop] for run in self.back.absent())
+        return not digests.isdisjoint(strays)
+
+
+def _is_maintenance(runs: Sequence[Run]) -> bool:
+    return sum(map(len, runs)) <= SAMPLE and all(one.is_maintenance for one in sample(runs))
+
+
+def _share_tables(runs: Sequence[Run], others: Sequence[Run]) -> bool:
+    tables = {name for one in sample(runs) for name in one.tables}
+    return any(not tables.isdisjoint(one.tables) for one in sample(others))
+
+
+def merged(found: Sequence[Absence]) -> list[Absence]:
+    """Joins the runs that have one cause, log and origin."""
+    groups: dict[object, tuple[Absence, list[Run]]] = {}
+    for one in found:
+        first = one.runs[0]
+        key = one.cause, first.log, one.other, first.origin, bool(one.instead)
+        groups.setdefault(key, (one, []))[1].extend(one.runs)
+    return [replace(one, runs=runs) for one, runs in groups.values()]

@@ -1,0 +1,221 @@
+"""Compares the binary logs of all servers, two at a time, and counts what was checked."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import combinations
+from pathlib import Path
+
+from pyspec.observe.binlog import causes, files, findings, pairs
+from pyspec.observe.binlog.causes import Absence, Cause
+from pyspec.observe.binlog.content import Difference
+from pyspec.observe.binlog.findings import counted
+from pyspec.observe.binlog.log import Log, read_log
+from pyspec.observe.binlog.pairs import LISTED, LOGGED, UNLOGGED, Pair, Run, Side
+from pyspec.observe.binlog.purged import purged_findings
+from pyspec.observe.binlog.window import window
+from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
+from pyspec.observe.progress import Progress
+from pyspec.observe.sources import Observation, server_names, unfit
+
+#: Why a transaction that one log has is not checked. With several servers, a later reason replaces an earlier one.
+_REASONS = {
+    Cause.UNRELATED: "that only {} has, in a log that does not overlap with another",
+    Cause.OLDER: "that only {} has, from before the other logs begin",
+    Cause.SETUP: "that {} wrote before it began to replicate, as when a dump is loaded",
+    Cause.LOCAL: "of {} that the others need not log",
+    Cause.LATER: "at the end of the log of {}: the others lag, or were copied earlier",
+}
+#: The state of each transaction is a byte: one for each of the reasons, and then these.
+_BY_GTID, _CHECKED, _COUNTED_ELSEWHERE = range(len(_REASONS), len(_REASONS) + 3)
+
+
+def compare_logs(sources: Sequence[Path], progress: Progress) -> Comparison:
+    """Compares the binary logs in the servers' folders. Raises SpecError."""
+    logs, omitted = _read(sources, progress)
+    matched = [pairs.match(one, other, progress) for one, other in combinations(logs, 2)]
+    absent = [absence for pair in matched for absence in causes.merged(causes.absences(pair, logs))]
+    # Of several reports about the same transactions, the one from the log of their writer is kept.
+    absent.sort(key=lambda absence: absence.runs[0].origin != absence.runs[0].log.server)
+    reported = [(finding, one) for one in absent if (finding := findings.of_absence(one, logs))]
+    found = [finding for finding, _ in reported]
+    found += [finding for pair in matched for finding in _differences(pair, logs)]
+    found += [finding for pair in matched for side in pair.sides for finding in purged_findings(side, logs)]
+    found += [findings.of_repeats(log) for log in logs if log.repeated]
+    found = _distinct([*found, *_isolated(logs, matched)])
+    counts = {log: _states(log, logs, matched, absent) for log in logs}
+    for log, count in counts.items():
+        omitted += [Omission(count[at], why.format(log.name)) for at, why in enumerate(_REASONS.values()) if count[at]]
+    total = sum(counts.values(), Counter[int]())
+    checked = total[_BY_GTID] + total[_CHECKED]
+    return Comparison(
+        unit="transactions",
+        checked=checked,
+        total=checked + sum(part.count or 0 for part in omitted),
+        servers=[log.name for log in logs],
+        omitted=omitted,
+        findings=found,
+        notes=[*_depth(matched, total[_BY_GTID]), *map(_state, logs), *_notes(logs, matched, absent)],
+        window=partial(_window, matched, found[:1], reported),
+    )
+
+
+def observe_logs(sources: Sequence[Path]) -> Observation:
+    """Returns the events around the first finding, or the last common transactions. Raises SpecError."""
+    comparison = compare_logs(sources, Progress())
+    seen = comparison.window() if comparison.window else None
+    if seen is None:
+        why = comparison.findings[0].summary if comparison.findings else "the servers have no transaction in common"
+        raise unfit(f"these logs give no trace: {why}", sources[0], "pyspec.run.observe compares them directly")
+    return Observation(seen.traces, comparison.servers, comparison.notes)
+
+
+def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Log], list[Omission]]:
+    if len(sources) < 2:
+        raise unfit("at least two servers are needed", sources[0], "give the folder with the binary logs of each")
+    names, found = server_names(sources), [files.binary_logs(source) for source in sources]
+    kinds = ["MariaDB" in logs[-1].version for logs, _ in found]
+    if len(set(kinds)) > 1:
+        raise unfit("the GTIDs of MariaDB and MySQL cannot be compared", sources[kinds.index(not kinds[0])])
+    progress.expect(sum(file.size for logs, _ in found for file in logs))
+    logs = [read_log(name, paths, progress) for name, (paths, _) in zip(names, found)]
+    omitted = [
+        Omission(None, f"the older logs of {name} that are called {base}.*")
+        for name, (_, bases) in zip(names, found)
+        for base in bases
+    ]
+    reset = [log for log in logs if log.before_reset]
+    for log in reset:
+        why = f"that {log.name} has from before a RESET MASTER on its source"
+        omitted.append(Omission(log.before_reset, why, shared=len(reset) > 1))
+    return logs, omitted
+
+
+def _differences(pair: Pair, logs: Sequence[Log]) -> Iterator[Finding]:
+    one, other = (side.log for side in pair.sides)
+    for (kind, series), (mine, theirs) in pair.differing.items():
+        if kind in (Difference.NONE, Difference.FORMAT):
+            continue
+        runs = findings.runs_of(one, series, mine), findings.runs_of(other, series, theirs)
+        may_be_damaged = len(mine) == 1 and not (one.has_checksums and other.has_checksums) and _is_slight(*runs)
+        # MariaDB's GTIDs are not unique: all clusters and all resets begin with the same ones.
+        has_nothing_equal = len(mine) == sum(side.marks[series].count(LOGGED) for side in pair.sides[:1])
+        is_reset = runs[0][0].number == 1 or any(log.before_reset for log in logs)
+        is_unclear = may_be_damaged or (one.is_mariadb and has_nothing_equal and is_reset)
+        yield findings.of_difference(
+            Difference.UNCLEAR if is_unclear and kind is not Difference.PARTIAL else kind, *runs
+        )
+
+
+def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
+    """Whether a few wrong bytes could be all of a difference: the time or the content agrees."""
+    one, other = mine[0].decode(), theirs[0].decode()
+    return one.time == other.time or (one.first == other.first and one.sums == other.sums)
+
+
+def _isolated(logs: Sequence[Log], matched: Sequence[Pair]) -> Iterator[Finding]:
+    """Reports each server that has changed rows, but has nothing in common with another."""
+    related = {side.log for pair in matched if any(map(_overlaps, pair.sides)) for side in pair.sides}
+    for log in logs:
+        runs = [Run(log, series, 0, len(index)) for series, index in log.series.items()]
+        if log not in related and any(one.changes_rows for one in causes.sample(runs)) and related:
+            summary = f"{log.name} has no transaction in common with the other servers: {findings.described(runs)}"
+            why = "its log was purged or reset, or it has no log_slave_updates, or it belongs to another cluster"
+            yield Finding("unknown", "unrelated", summary, [why], facts={"on": log.name})
+
+
+def _overlaps(side: Side) -> bool:
+    return side.shares_purged or side.previous_known() is not None
+
+
+def _distinct(found: Sequence[Finding]) -> list[Finding]:
+    """Keeps the worst finding about the same transactions, and adds the other servers that lack them."""
+    kept: dict[object, Finding] = {}
+    for finding in sorted(found, key=lambda one: -VERDICTS.index(one.verdict)):
+        facts = finding.facts
+        first = kept.setdefault(tuple(facts.get("gtids", ())) or finding.summary, finding)
+        also = f"{facts.get('not_on')} lacks them too"
+        if "not_on" in facts and facts["not_on"] != first.facts.get("not_on") and also not in first.details:
+            kept[tuple(facts["gtids"])] = Finding(**{**vars(first), "details": [*first.details, also]})
+    return list(kept.values())
+
+
+def _states(log: Log, logs: Sequence[Log], matched: Sequence[Pair], absent: Sequence[Absence]) -> Counter[int]:
+    """Counts the transactions of a log in each state. One that several logs have counts for the first of them."""
+    # A state is one bit, so that the states against several servers can be joined as big integers.
+    bits = {series: bytearray(len(index)) for series, index in log.series.items()}
+    for absence in absent:
+        state = list(_REASONS).index(absence.cause) if absence.cause in _REASONS else _CHECKED
+        with_state = bytes(byte | 1 << state for byte in range(256))
+        for run in (run for run in (*absence.runs, *absence.instead) if run.log is log):
+            bits[run.series][run.start : run.stop] = bits[run.series][run.start : run.stop].translate(with_state)
+    counts: Counter[int] = Counter()
+    for series, own in bits.items():
+        joined = int.from_bytes(own)
+        for side in (side for pair in matched for side in pair.sides if side.log is log):
+            both = _COUNTED_ELSEWHERE if logs.index(side.other) < logs.index(log) else _CHECKED
+            states = {UNLOGGED: list(_REASONS).index(Cause.LOCAL), LISTED: _BY_GTID, LOGGED: both}
+            table = bytes(1 << states[mark] if mark in states else 0 for mark in range(256))
+            joined |= int.from_bytes(side.marks[series].translate(table))
+        for byte, number in Counter(joined.to_bytes(len(own))).items():
+            counts[byte.bit_length() - 1] += number
+    return counts
+
+
+def _depth(matched: Sequence[Pair], by_gtid: int) -> Iterator[str]:
+    if by_gtid:
+        yield f"{by_gtid:,} of them only by GTID: one server has their content, the others have purged it"
+    for pair in matched:
+        if number := sum(len(mine) for (kind, _), (mine, _) in pair.differing.items() if kind is Difference.FORMAT):
+            a, b = (side.log.name for side in pair.sides)
+            yield f"{number:,} of them not row by row: {a} and {b} log them in different formats"
+
+
+def _state(log: Log) -> str:
+    """Describes a server: its version, the size of its log, and its last GTIDs."""
+    version = f"{'MariaDB' if log.is_mariadb else 'MySQL'} {log.files[-1].version.partition('-')[0]}"
+    text = f"{log.name} (server_id {log.server}, {version}): {counted(sum(map(len, log.series.values())))}"
+    if not log.series:
+        return text + ("" if log.listed else "; a replica logs what it applies only with log_slave_updates")
+    series = max(log.series, key=lambda one: log.series[one].places[-1])
+    if series.is_anonymous:
+        return f"{text} without GTIDs, identified as server_id@original commit timestamp"
+    return f"{text}, up to {series.name(log.series[series].numbers[-1])}"
+
+
+def _notes(logs: Sequence[Log], matched: Sequence[Pair], absent: Sequence[Absence]) -> Iterator[str]:
+    for log in logs:
+        yield from (f"{file.path} ends within a transaction, which is left out" for file in log.torn)
+        yield from (f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps)
+    for one, other in combinations(logs, 2):
+        if one.server == other.server:
+            yield f"{one.name} and {other.name} have the same server_id: they may be copies of one server"
+    forked = {run.log for absence in absent if absence.instead for run in (*absence.runs, *absence.instead)}
+    for absence in absent:
+        run, other = absence.runs[0], absence.other
+        if absence.cause is Cause.LATER and run.origin == run.log.server != other.server and run.log not in forked:
+            last = _side(matched, absence).previous_known(run.place)
+            if last is not None and last.origin == other.server:
+                yield (
+                    f"{run.log.name} has written after the last transaction of {other.name}: that is a switchover, or "
+                    f"errant if {other.name} is still the source ({findings.described(absence.runs)})"
+                )
+
+
+def _side(matched: Sequence[Pair], absence: Absence) -> Side:
+    sides = (side for pair in matched for side in pair.sides)
+    return next(side for side in sides if side.log is absence.runs[0].log and side.other is absence.other)
+
+
+def _window(
+    matched: Sequence[Pair], first: Sequence[Finding], reported: Sequence[tuple[Finding, Absence]]
+) -> Observation | None:
+    if not first or first[0].verdict == "unknown":
+        return next(filter(None, (window(side, None) for pair in matched for side in pair.sides)), None)
+    for finding, absence in reported:
+        is_modelled = absence.cause in (Cause.ERRANT, Cause.REJOINED, Cause.FORKED) and finding.kind != "diverged"
+        if finding.summary == first[0].summary and is_modelled:
+            return window(_side(matched, absence), absence)
+    return None

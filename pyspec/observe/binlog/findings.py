@@ -1,0 +1,188 @@
+"""Describes lost, errant and diverging transactions by GTID, time, table and statement."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+from pyspec.observe.binlog.causes import SAMPLE, Absence, Cause, sample
+from pyspec.observe.binlog.content import Difference, Transaction, row_texts
+from pyspec.observe.binlog.gtids import Series
+from pyspec.observe.binlog.log import Log
+from pyspec.observe.binlog.pairs import Run
+from pyspec.observe.comparison import Finding
+from pyspec.observe.sources import utc
+
+_SHOWN = 4  # transactions, or ranges of GTIDs, in the text
+_LISTED = 1000  # ranges of GTIDs in the JSON
+_WIDTH = 120
+_SECRET = re.compile(r"\b(IDENTIFIED|PASSWORD)\b.*", re.IGNORECASE | re.DOTALL)
+_FILTER = "a replication filter would explain this, and so would skipping them, or a restored backup"
+
+
+def counted(number: int, adjective: str = "") -> str:
+    """`1 transaction`, `1,200 errant transactions`."""
+    return " ".join(filter(None, (f"{number:,}", adjective, "transaction" if number == 1 else "transactions")))
+
+
+def runs_of(log: Log, series: Series, indexes: Iterable[int]) -> list[Run]:
+    """Groups increasing indexes into runs."""
+    bounds: list[list[int]] = []
+    for at in indexes:
+        if bounds and bounds[-1][1] == at:
+            bounds[-1][1] += 1
+        else:
+            bounds.append([at, at + 1])
+    return [Run(log, series, start, stop) for start, stop in bounds]
+
+
+def _ranges(runs: Sequence[Run]) -> Iterator[str]:
+    for run in runs:
+        numbers, first = run.index.numbers, run.number
+        for at in range(run.start, run.stop):
+            if at + 1 == run.stop or not (run.series.is_anonymous or numbers[at + 1] == numbers[at] + 1):
+                yield run.series.name(first, numbers[at])
+                first = numbers[min(at + 1, run.stop - 1)]
+
+
+def _size(runs: Sequence[Run]) -> int:
+    return sum(map(len, runs))
+
+
+def _tables(runs: Sequence[Run]) -> list[str]:
+    return list(dict.fromkeys(name for one in sample(runs) for name in one.tables))
+
+
+def _some(texts: Iterable[str]) -> str:
+    first = list(islice(texts, _SHOWN + 1))
+    return ", ".join(first[:_SHOWN] + ["..."] * (len(first) > _SHOWN))
+
+
+def described(runs: Sequence[Run]) -> str:
+    """`0-1-8 to 0-1-9, at 2026-03-01 05:11:47 UTC, in app.t`."""
+    first, last = (utc(int(one.time)) for one in (runs[0].decode(), runs[-1].decode(-1)))
+    until = last.removeprefix(first[:11])
+    parts = [] if runs[0].series.is_anonymous else [_some(_ranges(runs))]
+    parts.append(f"at {first}" if first == last else f"from {first.removesuffix(' UTC')} to {until}")
+    if tables := _tables(runs):
+        parts.append(f"in {_some(tables)}" + f" (the first {SAMPLE})" * (_size(runs) > SAMPLE))
+    return ", ".join(parts)
+
+
+def _short(text: str) -> str:
+    text = " ".join(_SECRET.sub(r"\1 ...", text).split())
+    return text if len(text) <= _WIDTH else f"{text[: _WIDTH - 3]}..."
+
+
+def _line(label: str, one: Transaction) -> str:
+    return f"{label}: {_short(one.first) or 'an empty transaction'}  ({one.at})"
+
+
+def _lines(runs: Sequence[Run], most: int = _SHOWN) -> list[str]:
+    first = islice(((run, at) for run in runs for at in range(len(run))), most)
+    return [_line(run.series.name(run.index.numbers[run.start + at]), run.decode(at)) for run, at in first]
+
+
+def _facts(runs: Sequence[Run], **more: Any) -> dict[str, Any]:
+    gtids = list(islice(_ranges(runs), _LISTED))
+    times = {"first_time": runs[0].decode().time, "last_time": runs[-1].decode(-1).time}
+    return {"count": _size(runs), "gtids": gtids, "tables": _tables(runs), **times, "on": runs[0].log.name, **more}
+
+
+def of_absence(absence: Absence, logs: Sequence[Log]) -> Finding | None:
+    """Returns the finding for transactions that a server lacks, or None if their cause is normal."""
+    cause, runs = absence.cause, absence.runs
+    if cause in (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL):
+        return None
+    if absence.instead:
+        return _fork(absence)
+    holder, other, size = runs[0].log.name, absence.other.name, _size(runs)
+    writers = (log.name for log in (runs[0].log, *logs) if log.server == runs[0].origin)
+    writer = next(writers, f"server_id {runs[0].origin}")
+    what, lines, facts = described(runs), _lines(runs), _facts(runs, not_on=other)
+    if cause is Cause.ERRANT:
+        summary = f"{writer} has {counted(size, 'errant')}, written on it as a replica, that {other} lacks: {what}"
+        return Finding("harmful", "errant", summary, lines, [writer], facts=facts)
+    if cause is Cause.REJOINED:
+        summary = f"{other} lacks the last {counted(size)} of the old source {writer}: {what}"
+        lines.append(f"{holder} has followed the new source since, and keeps them as errant transactions")
+        return Finding("harmful", "lost", summary, lines, [holder], ["keeps_errant_transactions"], facts)
+    if cause is Cause.FORGOTTEN:
+        summary = f"{other} has lost {counted(size)} of its own that {holder} has: {what}"
+        lines.append(f"{other} has crashed with sync_binlog other than 1, or was restored from a backup")
+        return Finding("harmful", "lost", summary, lines, [other], ["binlog_not_synced"], facts)
+    why = {
+        Cause.SKIPPED: f"{other} has later transactions: {_FILTER}",
+        Cause.MAINTENANCE: f"{writer} wrote them; they change no data, but replicas will ask for them after a failover",
+        Cause.PERHAPS_ERRANT: f"{writer} wrote them: they are errant, unless it was meant to take writes at that time",
+        Cause.PERHAPS_LOST: "they are lost, unless both servers take writes and lag, or a filter drops them",
+    }
+    lines += [why[cause], *_gaps(absence.other)]
+    return Finding("unknown", "missing", f"{other} lacks {counted(size)} that {holder} has: {what}", lines, facts=facts)
+
+
+def _gaps(log: Log) -> list[str]:
+    return [f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps[:1]]
+
+
+def _fork(absence: Absence) -> Finding:
+    runs, instead = absence.runs, absence.instead
+    holder, other = runs[0].log.name, absence.other.name
+    lacks = f"{other} lacks {counted(_size(runs))} that {holder} has: {described(runs)}"
+    lines = [*_lines(runs), f"{other} has continued with {counted(_size(instead))} that {holder} lacks: "]
+    lines[-1] += described(instead)
+    lines += _lines(instead, 2)
+    facts = _facts(runs, not_on=other, instead=_facts(instead))
+    if absence.cause is not Cause.FORKED:
+        lines += ["the logs have diverged, unless both servers take writes and lag, or a filter drops these"]
+        return Finding("unknown", "missing", lacks, [*lines, *_gaps(absence.other)], facts=facts)
+    if runs[-1].decode(-1).time > instead[0].decode().time:
+        lines.append("both have taken writes at the same time: a split brain, or writes on a replica that lags")
+        return Finding("harmful", "diverged", lacks, lines, facts=facts)
+    lines.append(f"the former are lost if this was a failover; if not, the latter are errant transactions on {other}")
+    return Finding("harmful", "lost", lacks, lines, facts=facts)
+
+
+def of_difference(kind: Difference, mine: Sequence[Run], theirs: Sequence[Run]) -> Finding:
+    """Returns the finding for transactions that two logs have under the same GTIDs, with different content."""
+    one, other = mine[0].decode(), theirs[0].decode()
+    if kind is Difference.PARTIAL and (one.is_empty or len(one.tables) < len(other.tables)):
+        mine, theirs, one, other = theirs, mine, other, one
+    a, b, size = one.log.name, other.log.name, _size(mine)
+    gtid, facts = mine[0].series.name(mine[0].number), _facts(mine, differs_on=b)
+    lines = [_line(f"{gtid} on {trx.log.name}, {utc(trx.time)}", trx) for trx in (one, other)]
+    if kind is Difference.PARTIAL:
+        summary = f"{b} has logged {counted(size)} without some or all of the changes that {a} has: {described(mine)}"
+        return Finding("unknown", "missing", summary, [*lines, _FILTER], facts=facts)
+    if kind is Difference.DRIFT:
+        summary = f"{a} and {b} have different rows in {counted(size)} that both applied: {described(mine)}"
+        lines = [*_different_rows(one, other), "the data had diverged before, as after a write with sql_log_bin=0"]
+        return Finding("harmful", "diverged", summary, lines, facts=facts)
+    summary = f"{a} and {b} have {counted(size, 'different')} under the same GTIDs: {described(mine)}"
+    if kind is Difference.UNCLEAR:
+        why = "the files do not rule out damage, unrelated servers with one server_id, or another logging format"
+        return Finding("unknown", "diverged", summary, [*lines, why], facts=facts)
+    lines.append("their source has lost the end of its log, or was reset or restored, and has used the GTIDs again")
+    suspects = [run.log.name for run in (mine[0], theirs[0]) if run.origin == run.log.server]
+    return Finding(
+        "rejected", "diverged", summary, lines, suspects if len(suspects) == 1 else (), ["binlog_not_synced"], facts
+    )
+
+
+def _different_rows(one: Transaction, other: Transaction) -> Iterator[str]:
+    texts = [Counter(islice(row_texts(trx), 10_000)) for trx in (one, other)]
+    for trx, own in ((one, texts[0] - texts[1]), (other, texts[1] - texts[0])):
+        yield f"on {trx.log.name}: {_short(next(iter(own), trx.first))}  ({trx.at})"
+
+
+def of_repeats(log: Log) -> Finding:
+    """Returns the finding for transactions that a log has twice."""
+    gtids = [series.name(number) for series, number in log.repeated[:_LISTED]]
+    summary = f"{log.name} has logged {counted(len(log.repeated))} twice: {_some(gtids)}"
+    why = "it has applied them twice, unless it was restored from a backup in between"
+    return Finding(
+        "unknown", "repeated", summary, [why], facts={"count": len(log.repeated), "gtids": gtids, "on": log.name}
+    )

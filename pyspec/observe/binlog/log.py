@@ -1,0 +1,285 @@
+"""Reads a server's binary logs once, into an index of 24 bytes for each transaction."""
+
+from __future__ import annotations
+
+import zlib
+from array import array
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import islice, pairwise
+from operator import lt
+
+from pyspec.observe.binlog import events, files, gtids
+from pyspec.observe.binlog.events import AFTER_TABLE_ID, COMPRESSED, GTIDS, QUERY, ROWS, TABLE_MAP, File
+from pyspec.observe.binlog.gtids import Series
+from pyspec.observe.progress import Progress
+from pyspec.observe.sources import unfit
+
+OFFSET_BITS = 40
+_BLOCK = 1 << 20
+#: Events that show that the last transaction of a file is complete.
+_ENDS = frozenset({events.XID, events.XA_PREPARE, events.PAYLOAD, events.INCIDENT, events.CHECKPOINT})
+_CLOSES = frozenset({events.ROTATE, events.STOP})
+_STANDALONE = 0x1
+
+
+@dataclass
+class Index:
+    """The transactions of one series, by number. A place is the index of a file and an offset, so it gives the order."""
+
+    numbers: array[int] = field(default_factory=lambda: array("q"))
+    places: array[int] = field(default_factory=lambda: array("q"))
+    origins: array[int] = field(default_factory=lambda: array("I"))
+    digests: array[int] = field(default_factory=lambda: array("I"))
+    is_reordered: bool = False  #: the log does not have them in the order of their numbers
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    def __contains__(self, number: int) -> bool:
+        at = bisect_left(self.numbers, number)
+        return at < len(self) and self.numbers[at] == number
+
+    def keep(self, indexes: Sequence[int]) -> None:
+        """Keeps only these transactions, in this order."""
+        for column in (self.numbers, self.places, self.origins, self.digests):
+            column[:] = array(column.typecode, map(column.__getitem__, indexes))
+
+
+@dataclass(eq=False)
+class Log:
+    """What a server's binary logs say about its transactions."""
+
+    name: str
+    files: Sequence[File]
+    series: dict[Series, Index] = field(default_factory=dict)
+    #: Transactions from before the first file.
+    purged: dict[Series, list[range]] = field(default_factory=lambda: defaultdict(list))
+    #: Transactions that any file lists as earlier ones: the purged ones, and those of missing files.
+    listed: dict[Series, list[range]] = field(default_factory=lambda: defaultdict(list))
+    #: For each domain, the numbers that a MariaDB server without log_slave_updates skips between its own.
+    unlogged: dict[int | None, list[range]] = field(default_factory=lambda: defaultdict(list))
+    repeated: list[tuple[Series, int]] = field(default_factory=list)  #: transactions that it has twice
+    tables: set[bytes] = field(default_factory=set)  #: as in table maps
+    before_reset: int = 0  #: transactions left out because their numbers were used again after a RESET MASTER
+    torn: list[File] = field(default_factory=list)  #: files that end within a transaction
+    gaps: list[File] = field(default_factory=list)  #: files before which a part of the log is missing
+
+    @property
+    def server(self) -> int:
+        """The server_id. Older files may have another, if they were copied with the data."""
+        return self.files[-1].server
+
+    @property
+    def is_mariadb(self) -> bool:
+        """Whether MariaDB wrote it."""
+        return "MariaDB" in self.files[-1].version
+
+    @property
+    def has_checksums(self) -> bool:
+        """Whether damage would have been noticed in every file."""
+        return all(file.has_checksums for file in self.files)
+
+    def has(self, series: Series, number: int) -> bool:
+        """Whether the server has logged a transaction, in these files or in earlier ones."""
+        return number in self.series.get(series, ()) or any(number in part for part in self.listed.get(series, ()))
+
+    def span(self, series: Series) -> range:
+        """The numbers from the lowest to the highest that the server has logged in a series."""
+        ends = [number for part in self.listed.get(series, ()) for number in (part[0], part[-1])]
+        if series in self.series:
+            ends += (self.series[series].numbers[0], self.series[series].numbers[-1])
+        return range(min(ends), max(ends) + 1) if ends else range(0)
+
+    def locate(self, place: int) -> tuple[File, int]:
+        """The file and the offset of a place."""
+        return self.files[place >> OFFSET_BITS], place % (1 << OFFSET_BITS)
+
+
+def read_log(name: str, found: Sequence[File], progress: Progress) -> Log:
+    """Indexes a server's files. Raises SpecError."""
+    log, is_closed = Log(name, found), True
+    for number, file in enumerate(found):
+        follows = not number or int(file.path.suffix[1:]) == int(found[number - 1].path.suffix[1:]) + 1
+        if not follows or not (is_closed or file.is_startup):
+            log.gaps.append(file)
+        is_closed = _scan(log, number, progress)
+    if log.is_mariadb:
+        _drop_before_reset(log)
+    for series, index in log.series.items():
+        _sort(log, series, index)
+    if log.is_mariadb and all(series.server == log.server for series in (*log.series, *log.listed)):
+        _find_unlogged(log)
+    return log
+
+
+def _scan(log: Log, file_number: int, progress: Progress) -> bool:
+    """Adds a file's transactions to the log. Returns whether the server has closed the file."""
+    file, base, crc32 = log.files[file_number], file_number << OFFSET_BITS, zlib.crc32
+    index, first, event = None, b"", b""
+    digest = kind = offset = reported = 0
+    try:
+        for offset, kind, event in events.read(file, file.start, _BLOCK):
+            if kind in GTIDS:
+                if index is not None:
+                    index.digests.append(digest)
+                series, number, origin = gtids.identify(first := event)
+                if number <= 0:
+                    raise _unidentified(file, offset, series)
+                if (index := log.series.get(series)) is None:
+                    index = log.series[series] = Index()
+                index.numbers.append(number)
+                index.places.append(base + offset)
+                index.origins.append(origin)
+                digest = 0
+                if offset - reported > _BLOCK:
+                    progress.advance(offset - reported)
+                    reported = offset
+            elif index is None:
+                _before_transactions(log, file_number, event)
+            elif kind in ROWS:
+                digest = crc32(event[AFTER_TABLE_ID:], digest + kind)
+            elif kind != events.XID:
+                digest = _digest(log, file, event, digest)
+        if index is not None:
+            index.digests.append(digest)
+            if kind not in _ENDS and kind not in _CLOSES and not _is_complete(log, index.places[-1]):
+                log.torn.append(file)
+                _drop_last(log, gtids.identify(first)[0])
+    except events.MALFORMED:
+        raise events.damaged(file.path, offset, f"an event of type {kind} cannot be decoded") from None
+    progress.advance(file.size - reported)
+    return kind in _CLOSES
+
+
+def _digest(log: Log, file: File, event: bytes, digest: int) -> int:
+    """Adds to a checksum those parts of an event that a replica logs as its source does."""
+    kind = event[4]
+    if kind == TABLE_MAP:
+        names = event[AFTER_TABLE_ID : events.table_name_end(event)]
+        log.tables.add(names)
+        return zlib.crc32(names, digest)
+    if kind in (QUERY, events.LOAD_QUERY):
+        start = events.statement_start(event)
+        if event[start : start + 7] in (b"BEGIN", b"COMMIT"):
+            return digest
+        return zlib.crc32(event[start - 1 - event[27] :], digest)
+    if kind in ROWS:
+        return zlib.crc32(event[AFTER_TABLE_ID:], digest + kind)
+    if kind in COMPRESSED:
+        for inner in events.expanded(event, file.path):
+            if inner[4] in COMPRESSED:
+                raise ValueError("compressed twice")
+            digest = _digest(log, file, inner, digest)
+    return zlib.crc32(event[events.HEADER.size :], digest) if kind in events.VALUES else digest
+
+
+def _before_transactions(log: Log, file_number: int, event: bytes) -> None:
+    path = log.files[file_number].path
+    if event[4] == events.START_ENCRYPTION:
+        raise files.encrypted(path)
+    if event[4] in (QUERY, TABLE_MAP):
+        raise unfit("this binary log has transactions without GTID events", path, "MySQL 8.0 and MariaDB 10 write them")
+    if event[4] not in (events.GTID_LIST, events.PREVIOUS_GTIDS):
+        return
+    for series, numbers in gtids.earlier(event):
+        if series.domain is not None and series in log.series:
+            numbers = range(log.series[series].numbers[-1] + 1, numbers.stop)
+        if numbers and numbers not in log.listed[series][-1:]:
+            log.listed[series].append(numbers)
+            if not log.series:
+                log.purged[series].append(numbers)
+
+
+def _unidentified(file: File, offset: int, series: Series) -> Exception:
+    if not series.is_anonymous:
+        return events.damaged(file.path, offset, "the GTID has no valid number")
+    message = f"the transaction at byte {offset} has neither a GTID nor an original commit timestamp"
+    return unfit(message, file.path, "it needs gtid_mode=ON, or MySQL 8.0 or later on the source")
+
+
+def transaction_events(log: Log, place: int) -> Iterator[bytes]:
+    """Reads the events of one transaction again, decompressed."""
+    file, start = log.locate(place)
+    for offset, kind, event in events.read(file, start, 1 << 12):
+        if kind in GTIDS and offset > start:
+            return
+        yield from events.expanded(event, file.path) if kind in COMPRESSED else (event,)
+
+
+def _is_complete(log: Log, place: int) -> bool:
+    """Whether a transaction has its COMMIT, or is a single statement that needs none."""
+    is_open = False
+    for event in transaction_events(log, place):
+        if event[4] == events.MARIADB_GTID:
+            is_open = not event[31] & _STANDALONE
+        elif event[4] in _ENDS:
+            return True
+        elif event[4] == QUERY:
+            text = event[events.statement_start(event) :]
+            is_open = is_open or text == b"BEGIN" or text.startswith(b"XA START") or text.endswith(b"START TRANSACTION")
+            if not is_open or text in (b"COMMIT", b"ROLLBACK"):
+                return True
+    return False
+
+
+def _drop_last(log: Log, series: Series) -> None:
+    index = log.series[series]
+    for column in (index.numbers, index.places, index.origins, index.digests):
+        column.pop()
+    if not index:
+        del log.series[series]
+
+
+def _drop_before_reset(log: Log) -> None:
+    """A replica's log starts a series again at 1 after a RESET MASTER on its source. Only the new numbers count."""
+    restarts = [
+        index.places[at]
+        for series, index in log.series.items()
+        for at in _positions(index.numbers, 1)
+        if at or series in log.purged
+    ]
+    if not restarts:
+        return
+    log.purged.clear()
+    log.listed.clear()
+    for series, index in list(log.series.items()):
+        old = bisect_left(index.places, max(restarts))
+        log.before_reset += old
+        index.keep(range(old, len(index)))
+        if not index:
+            del log.series[series]
+
+
+def _positions(numbers: Iterable[int], wanted: int) -> Iterator[int]:
+    return (at for at, number in enumerate(numbers) if number == wanted)
+
+
+def _sort(log: Log, series: Series, index: Index) -> None:
+    """Sorts a series by number, and keeps one of a transaction that is logged twice."""
+    if all(map(lt, index.numbers, islice(index.numbers, 1, None))):
+        return
+    index.is_reordered = True
+    kept: list[int] = []
+    seen: set[int] = set()
+    for at in sorted(range(len(index)), key=index.numbers.__getitem__):
+        if not kept or index.numbers[kept[-1]] != index.numbers[at]:
+            seen.clear()
+        if index.digests[at] in seen:
+            log.repeated.append((series, index.numbers[at]))
+        else:
+            seen.add(index.digests[at])
+            kept.append(at)
+    index.keep(kept)
+
+
+def _find_unlogged(log: Log) -> None:
+    """MariaDB numbers a write after the highest number that the server has applied in the domain, logged or not."""
+    for series, index in log.series.items():
+        before = max((part[-1] for part in log.purged.get(series, ())), default=0)
+        skipped = [range(before + 1, index.numbers[0])]
+        skipped += [range(one + 1, other) for one, other in pairwise(index.numbers) if other > one + 1]
+        if any(skipped):
+            log.unlogged[series.domain] = [part for part in skipped if part]

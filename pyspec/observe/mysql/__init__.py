@@ -1,0 +1,1 @@
+"""MySQL: a source and its replicas, from their binary logs."""

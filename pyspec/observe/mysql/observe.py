@@ -1,0 +1,7 @@
+"""Compares the binary logs of MySQL servers. Recordings of SQL clients are events, as for MariaDB."""
+
+from __future__ import annotations
+
+from pyspec.observe.mariadb.observe import PROMISES, SOURCES, SPEC, compare, observe
+
+__all__ = ["PROMISES", "SOURCES", "SPEC", "compare", "observe"]
