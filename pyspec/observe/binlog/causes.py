@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
-from itertools import chain, islice
+from itertools import islice
 
-from pyspec.observe.binlog.content import Transaction
+from pyspec.observe.binlog.content import Difference, Transaction
 from pyspec.observe.binlog.log import Log
-from pyspec.observe.binlog.pairs import LISTED, Pair, Run, Side
+from pyspec.observe.binlog.pairs import LISTED, LOGGED, Pair, Run, Side
 from pyspec.observe.binlog.rows import table_name
 
 SAMPLE = 50  #: transactions that are decoded to see what many do
@@ -51,9 +51,9 @@ class Absence:
     instead: Sequence[Run] = ()
 
 
-def sample(runs: Sequence[Run]) -> Iterator[Transaction]:
+def sample(runs: Sequence[Run], most: int = SAMPLE) -> Iterator[Transaction]:
     """Decodes the first transactions of some runs."""
-    return islice((run.decode(at) for run in runs for at in range(len(run))), SAMPLE)
+    return islice((run.decode(at) for run in runs for at in range(len(run))), most)
 
 
 def are_related(one: Log, other: Log) -> bool:
@@ -65,14 +65,14 @@ def absences(pair: Pair, logs: Sequence[Log]) -> list[Absence]:
     """Explains every transaction that only one of two logs has."""
     if not any(side.shares_purged or side.previous_known() for side in pair.sides):
         return [Absence(Cause.UNRELATED, [run], side.other) for side in pair.sides for run in side.absent()]
-    views = [_View(side, back, logs) for side, back in (pair.sides, pair.sides[::-1])]
+    views = [_View(pair, side, logs) for side in pair.sides]
     found = [absence for view in views for absence in view.explained()]
     tails = [[one for one in found if one.cause is Cause.LATER and one.other is view.other] for view in views]
     if all(tails):
         mine, theirs = (sorted((one.runs[0] for one in tail), key=lambda run: run.place) for tail in tails)
         # The side that continues the last common writer comes first: it has what a failover loses.
         last = views[0].side.previous_known() or views[1].side.previous_known()
-        is_swapped = last is not None and theirs[0].origin == last.origin
+        is_swapped = theirs[0].origin == last.origin if last else bool(views[1].other.span(theirs[0].series))
         found += views[1].forked(theirs, mine) if is_swapped else views[0].forked(mine, theirs)
     return found
 
@@ -80,8 +80,9 @@ def absences(pair: Pair, logs: Sequence[Log]) -> list[Absence]:
 class _View:
     """The transactions of one log that the other lacks."""
 
-    def __init__(self, side: Side, back: Side, logs: Sequence[Log]) -> None:
-        self.side, self.back, self.logs = side, back, logs
+    def __init__(self, pair: Pair, side: Side, logs: Sequence[Log]) -> None:
+        self.pair, self.side, self.logs = pair, side, logs
+        self.back = next(one for one in pair.sides if one is not side)
         self.log, self.other = side.log, side.other
         first, last = side.next_known(-1), side.previous_known()
         self.begin = -1 if first is None or side.shares_purged else first.place
@@ -89,19 +90,18 @@ class _View:
 
     def explained(self) -> Iterator[Absence]:
         """Yields the cause of each run, without regard to a fork."""
-        errant: set[int] = set()
+        errant: dict[int, Cause] = {}
         for run in sorted(self.side.absent(), key=lambda one: one.place):
             older, rest = run.split(self.begin)
             passed, later = rest.split(self.end)
-            for part, explain in ((older, self._older), (passed, self._passed), (later, self._later)):
-                if not part:
-                    continue
-                cause = explain(part)
-                if cause is Cause.LATER and part.origin in errant:
-                    cause = self._errant(part, part)
-                if cause in (Cause.ERRANT, Cause.PERHAPS_ERRANT, Cause.MAINTENANCE, Cause.LOCAL) and part is not older:
-                    errant.add(part.origin)
-                yield Absence(cause, [part], self.other)
+            if older:
+                yield Absence(self._older(older), [older], self.other)
+            if passed:
+                yield Absence(cause := self._passed(passed), [passed], self.other)
+                if cause in (Cause.ERRANT, Cause.PERHAPS_ERRANT):
+                    errant[passed.origin] = cause
+            if later:  # of a replica that has taken writes before, these are no sign of a switchover
+                yield Absence(errant.get(later.origin) or self._later(later), [later], self.other)
 
     def _older(self, run: Run) -> Cause:
         following = self.side.next_known(run.place)
@@ -120,7 +120,7 @@ class _View:
 
     def _passed(self, run: Run) -> Cause:
         following, previous = self.side.next_known(run.place), self.side.previous_known(run.place)
-        if following is None or self._is_in_flight(run):
+        if following is None or self._is_in_flight(run, following):
             return Cause.LATER
         same_domain = self.log.is_mariadb and run.series.domain == following.series.domain
         collides = same_domain and following.number <= run.last_number
@@ -130,10 +130,10 @@ class _View:
             return Cause.FORGOTTEN
         writer = self._server(following.origin)
         was_passed_on = writer is not None and writer is not self.log and writer.has(run.series, run.number)
-        if following.origin == run.origin or was_passed_on or (same_domain and not collides):
-            return self._skipped(run)
         if self._is_independent(run):
             return Cause.LOCAL
+        if following.origin == run.origin or was_passed_on or (same_domain and not collides):
+            return self._skipped(run)
         if self._is_lag_between_writers(run):
             return Cause.LATER
         if previous is None or previous.origin != run.origin:
@@ -164,7 +164,8 @@ class _View:
             for series in (*self.other.series, *self.other.listed)
         )
         neighbours = [one for one in (following, self.side.previous_known(run.place)) if one and one is not run]
-        if self.log.is_mariadb and is_own_domain and not _share_tables([run], neighbours):
+        may_be_intended = self.other.span(run.series) or not _share_tables([run], neighbours)
+        if self.log.is_mariadb and is_own_domain and may_be_intended:
             return Cause.PERHAPS_ERRANT
         is_unsure = self._server(run.origin) is None or self._has_two_writers() or self._may_be_unreadable([run])
         return Cause.PERHAPS_ERRANT if is_unsure else Cause.ERRANT
@@ -172,7 +173,7 @@ class _View:
     def forked(self, mine: Sequence[Run], theirs: Sequence[Run]) -> Iterator[Absence]:
         """Explains two logs that each have transactions after the last common one."""
         first, rival = mine[0], theirs[0]
-        if self._is_independent(first) or _View(self.back, self.side, self.logs)._is_independent(rival):
+        if self._is_independent(first) or _View(self.pair, self.back, self.logs)._is_independent(rival):
             return
         if harmless := [(runs, log) for runs, log in ((mine, self.other), (theirs, self.log)) if _is_maintenance(runs)]:
             if not first.series.is_anonymous:
@@ -229,10 +230,13 @@ class _View:
         restart = max((file.time for file in self.other.files if file.is_startup), default=0)
         return has_later or restart > run.decode().time
 
-    def _is_in_flight(self, run: Run) -> bool:
-        """Whether parallel workers of MySQL may have committed later transactions first."""
+    def _is_in_flight(self, run: Run, following: Run) -> bool:
+        """Whether parallel workers may have committed later transactions first. MariaDB keeps the order in a domain."""
         theirs = self.other.series.get(run.series)
-        if self.log.is_mariadb or theirs is None:
+        if self.log.is_mariadb:
+            is_parallel = following.origin == run.origin and following.series.domain != run.series.domain
+            return is_parallel and run.number >= self.other.span(run.series).stop > 0
+        if theirs is None:
             return False
         if run.number > theirs.numbers[-1]:
             return run.index.is_reordered
@@ -267,9 +271,14 @@ class _View:
             return True
         if self.log.has_checksums and self.other.has_checksums:
             return False
+        if not all(kind in (Difference.NONE, Difference.FORMAT) for kind, _ in self.pair.differing):
+            return True
         digests = {run.index.digests[run.start] for run in runs if run.log is self.log and len(run) == 1}
-        strays = chain.from_iterable(run.index.digests[run.start : run.stop] for run in self.back.absent())
-        return not digests.isdisjoint(strays)
+        return any(
+            mark != LOGGED and digest in digests
+            for series, marks in self.back.marks.items()
+            for mark, digest in zip(marks, self.other.series[series].digests)
+        )
 
 
 def _is_maintenance(runs: Sequence[Run]) -> bool:

@@ -15,6 +15,7 @@ from pyspec.observe.binlog.findings import counted
 from pyspec.observe.binlog.log import Log, read_log
 from pyspec.observe.binlog.pairs import LISTED, LOGGED, UNLOGGED, Pair, Run, Side
 from pyspec.observe.binlog.purged import purged_findings
+from pyspec.observe.binlog.resets import drop_reloaded
 from pyspec.observe.binlog.window import window
 from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
 from pyspec.observe.progress import Progress
@@ -30,6 +31,7 @@ _REASONS = {
 }
 #: The state of each transaction is a byte: one for each of the reasons, and then these.
 _BY_GTID, _CHECKED, _COUNTED_ELSEWHERE = range(len(_REASONS), len(_REASONS) + 3)
+_FIRST = 3  # unrelated logs may begin with a few equal transactions, such as CREATE DATABASE
 
 
 def compare_logs(sources: Sequence[Path], progress: Progress) -> Comparison:
@@ -86,6 +88,9 @@ def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Log], list[
         for name, (_, bases) in zip(names, found)
         for base in bases
     ]
+    for log in logs:
+        if dropped := drop_reloaded(log, logs):
+            omitted.append(Omission(dropped, _REASONS[Cause.SETUP].format(log.name)))
     reset = [log for log in logs if log.before_reset]
     for log in reset:
         why = f"that {log.name} has from before a RESET MASTER on its source"
@@ -99,14 +104,16 @@ def _differences(pair: Pair, logs: Sequence[Log]) -> Iterator[Finding]:
         if kind in (Difference.NONE, Difference.FORMAT):
             continue
         runs = findings.runs_of(one, series, mine), findings.runs_of(other, series, theirs)
-        may_be_damaged = len(mine) == 1 and not (one.has_checksums and other.has_checksums) and _is_slight(*runs)
-        # MariaDB's GTIDs are not unique: all clusters and all resets begin with the same ones.
-        has_nothing_equal = len(mine) == sum(side.marks[series].count(LOGGED) for side in pair.sides[:1])
-        is_reset = runs[0][0].number == 1 or any(log.before_reset for log in logs)
-        is_unclear = may_be_damaged or (one.is_mariadb and has_nothing_equal and is_reset)
-        yield findings.of_difference(
-            Difference.UNCLEAR if is_unclear and kind is not Difference.PARTIAL else kind, *runs
-        )
+        # MariaDB's GTIDs are not unique: every cluster, and every RESET MASTER, begins with the same ones.
+        is_reset = runs[0][0].number <= _FIRST or any(log.before_reset for log in logs)
+        doubt = ""
+        if one.is_mariadb and is_reset and len(mine) + _FIRST > pair.sides[0].marks[series].count(LOGGED):
+            doubt = "they differ from the start: the logs may be of two clusters, or from before and after a reset"
+        elif kind is Difference.UNCLEAR:
+            doubt = "they are logged in different formats, so they may still make the same changes"
+        elif len(mine) == 1 and not (one.has_checksums and other.has_checksums) and _is_slight(*runs):
+            doubt = "the data has diverged, unless a file is damaged: with binlog_checksum=NONE that looks the same"
+        yield findings.of_difference(kind, *runs, doubt)
 
 
 def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
@@ -116,14 +123,17 @@ def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
 
 
 def _isolated(logs: Sequence[Log], matched: Sequence[Pair]) -> Iterator[Finding]:
-    """Reports each server that has changed rows, but has nothing in common with another."""
+    """Reports servers that have nothing in common with the others, except those that have changed no rows."""
     related = {side.log for pair in matched if any(map(_overlaps, pair.sides)) for side in pair.sides}
+    why = ["a replica needs log_slave_updates; or its log was purged or reset, or it belongs to another cluster"]
+    if not related:
+        yield Finding("unknown", "unrelated", "the binary logs have no transaction in common", why)
+        return
     for log in logs:
         runs = [Run(log, series, 0, len(index)) for series, index in log.series.items()]
-        if log not in related and any(one.changes_rows for one in causes.sample(runs)) and related:
+        if log not in related and any(one.changes_rows for one in causes.sample(runs)):
             summary = f"{log.name} has no transaction in common with the other servers: {findings.described(runs)}"
-            why = "its log was purged or reset, or it has no log_slave_updates, or it belongs to another cluster"
-            yield Finding("unknown", "unrelated", summary, [why], facts={"on": log.name})
+            yield Finding("unknown", "unrelated", summary, why, facts={"on": log.name})
 
 
 def _overlaps(side: Side) -> bool:

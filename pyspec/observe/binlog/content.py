@@ -46,6 +46,7 @@ class Transaction:
 
     log: Log
     place: int
+    origin: int = 0
     time: float = 0
     has_exact_time: bool = False  #: the time is the original commit timestamp, which identifies it
     first: str = ""  #: its first statement or row, for people
@@ -105,7 +106,7 @@ def _with_tables(log: Log, place: int) -> Iterator[tuple[bytes, rows.Table | Non
 def _add(found: Transaction, event: bytes, table: rows.Table | None) -> None:
     kind = event[4]
     if kind in events.GTIDS:
-        exact = gtids.commit_timestamp(event)
+        exact, found.origin = gtids.commit_timestamp(event), gtids.identify(event)[2]
         found.time, found.has_exact_time = exact / 1e6 or events.HEADER.unpack_from(event)[0], bool(exact)
     elif kind in (events.QUERY, events.LOAD_QUERY):
         _add_statement(found, event)
@@ -184,4 +185,13 @@ def difference(one: Transaction, other: Transaction) -> Difference:
         return Difference.REUSED if is_unrelated and abs(one.time - other.time) > 1 else Difference.UNCLEAR
     is_same_format = bool(one.dml) == bool(other.dml)
     has_fewer = len(one.tables) != len(other.tables) or one.dml.total() != other.dml.total()
-    return Difference.PARTIAL if is_same_format and has_fewer else Difference.FORMAT
+    if is_same_format and has_fewer:
+        return Difference.PARTIAL
+    # Only the second is left to identify it, and a source that restarts within that second may use its GTID again.
+    is_after_crash = _follows_crash(one) or _follows_crash(other)
+    return Difference.UNCLEAR if is_after_crash and not (texts and texts == other_texts) else Difference.FORMAT
+
+
+def _follows_crash(trx: Transaction) -> bool:
+    file = trx.log.locate(trx.place)[0]
+    return trx.origin == trx.log.server and trx.time == file.time and file in trx.log.crashes

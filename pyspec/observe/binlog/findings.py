@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
-from pyspec.observe.binlog.causes import SAMPLE, Absence, Cause, sample
+from pyspec.observe.binlog.causes import Absence, Cause, sample
 from pyspec.observe.binlog.content import Difference, Transaction, row_texts
 from pyspec.observe.binlog.gtids import Series
 from pyspec.observe.binlog.log import Log
@@ -18,6 +18,7 @@ from pyspec.observe.sources import utc
 
 _SHOWN = 4  # transactions, or ranges of GTIDs, in the text
 _LISTED = 1000  # ranges of GTIDs in the JSON
+_SEARCHED = 1000  # transactions whose tables are named
 _WIDTH = 120
 _SECRET = re.compile(r"\b(IDENTIFIED|PASSWORD)\b.*", re.IGNORECASE | re.DOTALL)
 _FILTER = "a replication filter would explain this, and so would skipping them, or a restored backup"
@@ -53,7 +54,7 @@ def _size(runs: Sequence[Run]) -> int:
 
 
 def _tables(runs: Sequence[Run]) -> list[str]:
-    return list(dict.fromkeys(name for one in sample(runs) for name in one.tables))
+    return list(dict.fromkeys(name for one in sample(runs, _SEARCHED) for name in one.tables))
 
 
 def _some(texts: Iterable[str]) -> str:
@@ -68,7 +69,7 @@ def described(runs: Sequence[Run]) -> str:
     parts = [] if runs[0].series.is_anonymous else [_some(_ranges(runs))]
     parts.append(f"at {first}" if first == last else f"from {first.removesuffix(' UTC')} to {until}")
     if tables := _tables(runs):
-        parts.append(f"in {_some(tables)}" + f" (the first {SAMPLE})" * (_size(runs) > SAMPLE))
+        parts.append(f"in {_some(tables)}" + " and perhaps other tables" * (_size(runs) > _SEARCHED))
     return ", ".join(parts)
 
 
@@ -142,34 +143,38 @@ def _fork(absence: Absence) -> Finding:
     if runs[-1].decode(-1).time > instead[0].decode().time:
         lines.append("both have taken writes at the same time: a split brain, or writes on a replica that lags")
         return Finding("harmful", "diverged", lacks, lines, facts=facts)
-    lines.append(f"the former are lost if this was a failover; if not, the latter are errant transactions on {other}")
+    lines.append(f"a failover has lost the former; if there was none, the latter are errant transactions on {other}")
+    lines.append("clients may have seen the former commit, unless replication was semi-synchronous with AFTER_SYNC")
     return Finding("harmful", "lost", lacks, lines, facts=facts)
 
 
-def of_difference(kind: Difference, mine: Sequence[Run], theirs: Sequence[Run]) -> Finding:
-    """Returns the finding for transactions that two logs have under the same GTIDs, with different content."""
+def of_difference(kind: Difference, mine: Sequence[Run], theirs: Sequence[Run], doubt: str) -> Finding:
+    """Returns the finding for transactions that two logs have under the same GTIDs, with different content.
+
+    A `doubt` is an explanation that the files do not rule out.
+    """
     one, other = mine[0].decode(), theirs[0].decode()
     if kind is Difference.PARTIAL and (one.is_empty or len(one.tables) < len(other.tables)):
         mine, theirs, one, other = theirs, mine, other, one
     a, b, size = one.log.name, other.log.name, _size(mine)
     gtid, facts = mine[0].series.name(mine[0].number), _facts(mine, differs_on=b)
     lines = [_line(f"{gtid} on {trx.log.name}, {utc(trx.time)}", trx) for trx in (one, other)]
+    summary = f"{a} and {b} have {counted(size, 'different')} under the same GTIDs: {described(mine)}"
     if kind is Difference.PARTIAL:
         summary = f"{b} has logged {counted(size)} without some or all of the changes that {a} has: {described(mine)}"
         return Finding("unknown", "missing", summary, [*lines, _FILTER], facts=facts)
     if kind is Difference.DRIFT:
         summary = f"{a} and {b} have different rows in {counted(size)} that both applied: {described(mine)}"
-        lines = [*_different_rows(one, other), "the data had diverged before, as after a write with sql_log_bin=0"]
+        lines = list(_different_rows(one, other))
+    if doubt:
+        return Finding("unknown", "diverged", summary, [*lines, doubt], facts=facts)
+    if kind is Difference.DRIFT:
+        lines.append("the data had diverged before, as after a write with sql_log_bin=0")
         return Finding("harmful", "diverged", summary, lines, facts=facts)
-    summary = f"{a} and {b} have {counted(size, 'different')} under the same GTIDs: {described(mine)}"
-    if kind is Difference.UNCLEAR:
-        why = "the files do not rule out damage, unrelated servers with one server_id, or another logging format"
-        return Finding("unknown", "diverged", summary, [*lines, why], facts=facts)
     lines.append("their source has lost the end of its log, or was reset or restored, and has used the GTIDs again")
-    suspects = [run.log.name for run in (mine[0], theirs[0]) if run.origin == run.log.server]
-    return Finding(
-        "rejected", "diverged", summary, lines, suspects if len(suspects) == 1 else (), ["binlog_not_synced"], facts
-    )
+    writers = [run.log.name for run in (mine[0], theirs[0]) if run.origin == run.log.server]
+    suspects = writers if len(writers) == 1 and one.origin == other.origin else []
+    return Finding("rejected", "diverged", summary, lines, suspects, ["binlog_not_synced"], facts)
 
 
 def _different_rows(one: Transaction, other: Transaction) -> Iterator[str]:

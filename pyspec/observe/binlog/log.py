@@ -8,6 +8,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from itertools import islice, pairwise
 from operator import lt
 
@@ -23,6 +24,12 @@ _BLOCK = 1 << 20
 _ENDS = frozenset({events.XID, events.XA_PREPARE, events.PAYLOAD, events.INCIDENT, events.CHECKPOINT})
 _CLOSES = frozenset({events.ROTATE, events.STOP})
 _STANDALONE = 0x1
+
+
+class _Ending(Enum):
+    CLOSED = auto()
+    OPEN = auto()
+    TORN = auto()
 
 
 @dataclass
@@ -65,6 +72,7 @@ class Log:
     tables: set[bytes] = field(default_factory=set)  #: as in table maps
     before_reset: int = 0  #: transactions left out because their numbers were used again after a RESET MASTER
     torn: list[File] = field(default_factory=list)  #: files that end within a transaction
+    crashes: list[File] = field(default_factory=list)  #: the files that it has opened after a crash
     gaps: list[File] = field(default_factory=list)  #: files before which a part of the log is missing
 
     @property
@@ -93,6 +101,17 @@ class Log:
             ends += (self.series[series].numbers[0], self.series[series].numbers[-1])
         return range(min(ends), max(ends) + 1) if ends else range(0)
 
+    def drop_before(self, place: int) -> int:
+        """Forgets the transactions before a place. Returns their number."""
+        dropped = 0
+        for series, index in list(self.series.items()):
+            kept = array("q", (at for at, one in enumerate(index.places) if one >= place))
+            dropped += len(index) - len(kept)
+            index.keep(kept)
+            if not index:
+                del self.series[series]
+        return dropped
+
     def locate(self, place: int) -> tuple[File, int]:
         """The file and the offset of a place."""
         return self.files[place >> OFFSET_BITS], place % (1 << OFFSET_BITS)
@@ -100,12 +119,16 @@ class Log:
 
 def read_log(name: str, found: Sequence[File], progress: Progress) -> Log:
     """Indexes a server's files. Raises SpecError."""
-    log, is_closed = Log(name, found), True
+    log, ending = Log(name, found), _Ending.CLOSED
     for number, file in enumerate(found):
         follows = not number or int(file.path.suffix[1:]) == int(found[number - 1].path.suffix[1:]) + 1
-        if not follows or not (is_closed or file.is_startup):
+        # After a crash, MySQL cuts off a torn tail, and MariaDB leaves it.
+        has_crashed = file.is_startup and (ending is _Ending.OPEN or (ending is _Ending.TORN and log.is_mariadb))
+        if has_crashed:
+            log.crashes.append(file)
+        if not follows or not (ending is _Ending.CLOSED or has_crashed):
             log.gaps.append(file)
-        is_closed = _scan(log, number, progress)
+        ending = _scan(log, number, progress)
     if log.is_mariadb:
         _drop_before_reset(log)
     for series, index in log.series.items():
@@ -115,8 +138,8 @@ def read_log(name: str, found: Sequence[File], progress: Progress) -> Log:
     return log
 
 
-def _scan(log: Log, file_number: int, progress: Progress) -> bool:
-    """Adds a file's transactions to the log. Returns whether the server has closed the file."""
+def _scan(log: Log, file_number: int, progress: Progress) -> _Ending:
+    """Adds a file's transactions to the log."""
     file, base, crc32 = log.files[file_number], file_number << OFFSET_BITS, zlib.crc32
     index, first, event = None, b"", b""
     digest = kind = offset = reported = 0
@@ -151,7 +174,9 @@ def _scan(log: Log, file_number: int, progress: Progress) -> bool:
     except events.MALFORMED:
         raise events.damaged(file.path, offset, f"an event of type {kind} cannot be decoded") from None
     progress.advance(file.size - reported)
-    return kind in _CLOSES
+    if file in log.torn or offset + len(event) + 4 * file.has_checksums != file.size:
+        return _Ending.TORN
+    return _Ending.CLOSED if kind in _CLOSES else _Ending.OPEN
 
 
 def _digest(log: Log, file: File, event: bytes, digest: int) -> int:
@@ -245,12 +270,7 @@ def _drop_before_reset(log: Log) -> None:
         return
     log.purged.clear()
     log.listed.clear()
-    for series, index in list(log.series.items()):
-        old = bisect_left(index.places, max(restarts))
-        log.before_reset += old
-        index.keep(range(old, len(index)))
-        if not index:
-            del log.series[series]
+    log.before_reset = log.drop_before(max(restarts))
 
 
 def _positions(numbers: Iterable[int], wanted: int) -> Iterator[int]:

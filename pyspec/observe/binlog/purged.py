@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from pyspec.observe.binlog.causes import are_related
+from pyspec.observe.binlog.content import decode
 from pyspec.observe.binlog.gtids import Series
 from pyspec.observe.binlog.log import Log
 from pyspec.observe.binlog.pairs import Side
@@ -29,7 +30,8 @@ def purged_findings(side: Side, logs: Sequence[Log]) -> Iterator[Finding]:
             yield _finding(side, series, known.stop, last, "lost" if is_certain else "")
         elif _has_whole_history(side, series, last, logs):
             # MariaDB also keeps the GTID of a dump that was loaded on a replica, and there it does no harm.
-            is_certain = has_moved_on and not log.is_mariadb
+            is_alone = not any(third.span(series) for third in logs if third is not log)
+            is_certain = has_moved_on and is_alone and not log.is_mariadb
             yield _finding(side, series, last if log.is_mariadb else parts[0][0], last, "errant" if is_certain else "")
 
 
@@ -41,7 +43,9 @@ def _has_whole_history(side: Side, series: Series, last: int, logs: Sequence[Log
     """Whether the other server would list the transactions if it had them. One seeded from a backup does not."""
     log, other = side.log, side.other
     if not log.is_mariadb:
-        return all(other.span(one).start == 1 for one in (*other.series, *other.listed))
+        first = min((index.places[0] for index in other.series.values()), default=None)
+        had_data = not other.purged and first is not None and decode(other, first).changes_rows
+        return not had_data and all(other.span(one).start == 1 for one in (*other.series, *other.listed))
     if _collides(other, series, last):
         return True
     is_writer = any(one.server == other.server for one in (*other.series, *other.listed))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 import threading
 import time
 from collections.abc import Iterator
@@ -55,6 +56,7 @@ def scenario(random: Random, faulty: bool, installation: Path, cluster: Cluster)
         history.begin()
         steps = [history.special, history.special, history.rotate, history.purge, history.switch_over]
         steps += [history.other_stream, history.restart, history.reset_replica, history.chain, history.seed]
+        steps += [history.reset_source, history.load_dump]
         for step in random.choices(steps, k=random.randint(2, 7)):
             step()
             history.write(random.randint(1, 6))
@@ -73,6 +75,7 @@ class History:
         self.is_mariadb = program.name == "mariadbd"
         self.has_gtids = self.is_mariadb or random.random() < 0.6
         self.past = [] if self.has_gtids else ["gtid_mode=OFF"]
+        has_own_domains = self.is_mariadb and random.random() < 0.15
         self.nodes: list[Node] = []
         self.leaf: Node | None = None  #: a replica whose log is incomplete, so that no server follows it
         for number in range(1, random.choice((2, 2, 3)) + 1):
@@ -81,6 +84,7 @@ class History:
             special = random.choice(("--log-slave-updates=OFF", "--replicate-wild-ignore-table=scratch.%"))
             is_leaf = number == 3 and not faulty and random.random() < 0.25
             options += [special] if is_leaf else []
+            options += [f"--gtid-domain-id={10 + number}"] if has_own_domains else []
             self.past += [f"db{number} {option}" for option in options]
             self.nodes.append(Node(cluster, program, number, self.has_gtids, ["--log-slave-updates", *options]))
             self.leaf = self.nodes[-1] if is_leaf else None
@@ -134,7 +138,7 @@ class History:
     def other_stream(self) -> None:
         """Writes in another replication domain, or with a GTID tag."""
         if self.is_mariadb:
-            change, back = f"SET gtid_domain_id={self.random.randint(1, 2)}", "SET gtid_domain_id=0"
+            change, back = f"SET gtid_domain_id={self.random.randint(1, 2)}", "SET gtid_domain_id=DEFAULT"
         elif self.has_gtids and self.source.is_new_mysql:
             change, back = "SET gtid_next='AUTOMATIC:batch'", "SET gtid_next='AUTOMATIC'"
         else:
@@ -194,6 +198,31 @@ class History:
             node.ask(f"SET GLOBAL gtid_purged='{executed}'")
         self.rewire()
 
+    def reset_source(self) -> None:
+        """Resets the source's log. MySQL's replicas would skip GTIDs that they have, so they are reset too."""
+        self.past.append("reset source")
+        for node in self.replicas():
+            node.detach()
+        for node in self.nodes if self.has_gtids and not self.is_mariadb else [self.source]:
+            node.reset_log()
+        self.rewire()
+        self.insert(self.source, 1)
+
+    def load_dump(self) -> None:
+        """Rebuilds a MariaDB replica from a dump, which it logs as its own transactions."""
+        if not self.is_mariadb:
+            return
+        node = self.random.choice(self.replicas())
+        self.past.append(f"dump to {node.name}")
+        for replica in self.replicas():
+            replica.detach()
+        node.reset_log()
+        login = ["--no-defaults", "--user=root"]
+        command = ["mariadb-dump", *login, f"--socket={self.source.socket}", "--databases", "app"]
+        dump = subprocess.run(command, check=True, capture_output=True).stdout
+        subprocess.run(["mariadb", *login, f"--socket={node.socket}"], input=dump, check=True)
+        self.rewire()
+
     def seed(self) -> None:
         """Rebuilds a replica from a cold backup of the source, without its binary logs."""
         node = self.random.choice(self.replicas())
@@ -211,15 +240,24 @@ class History:
     def end(self) -> Iterator[Case]:
         """Copies the logs at rest, then while a client writes and perhaps a replica lags."""
         yield from self.cases("rest")
-        if self.random.random() < 0.4:
+        writers, ending = [self.source], self.random.random()
+        if ending < 0.1:
+            self.past.append("old source retired")
+            self.source = self.candidate()
+            self.source.detach()
+            writers = [self.source]
+        elif ending < 0.2:
+            writers.append(self.ring())
+        elif ending < 0.5:
             self.past.append("lag")
             self.random.choice(self.replicas()).ask("STOP REPLICA" + self.random.choice(("", " SQL_THREAD")))
         self.past.append("live copy")
-        done, client = threading.Event(), Client(self.source.socket)
+        done, clients = threading.Event(), [Client(node.socket) for node in writers]
 
         def work() -> None:
             while not done.wait(0.002):
-                client.ask(f"INSERT INTO app.t VALUES ({next(self.numbers)}, 0, 'live')")
+                for client in clients:
+                    client.ask(f"INSERT INTO app.t VALUES ({next(self.numbers)}, 0, 'live')")
 
         writer = threading.Thread(target=work)
         writer.start()
@@ -228,7 +266,19 @@ class History:
         finally:
             done.set()
             writer.join()
-            client.close()
+            for client in clients:
+                client.close()
+
+    def ring(self) -> Node:
+        """The source and a replica follow each other, and both take writes. Returns the replica."""
+        self.past.append("two writers")
+        other = self.candidate()
+        self.rewire()
+        self.source.follow(other)
+        self.source.parent = None
+        for node in (self.source, other) * 20:
+            self.insert(node, 1)
+        return other
 
     def cases(self, name: str, pause: float = 0, pair: tuple[Node, ...] = (), **truth: object) -> list[Case]:
         """All servers in a random order, and two of three."""
@@ -242,7 +292,6 @@ class History:
     # -- faults
 
     def fail(self) -> list[Case]:
-        self.rewire()
         self.insert(self.source, 2)
         self.sync()
         faults = [self.errant, self.errant, self.fail_over, self.fail_over, self.unsynced, self.drift]

@@ -1,0 +1,41 @@
+"""Recognises a former MariaDB source that was rebuilt from a dump.
+
+After RESET MASTER a server numbers its writes from 1 again, so it logs the dump under GTIDs that others still have.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from pyspec.observe.binlog.content import decode
+from pyspec.observe.binlog.gtids import Series
+from pyspec.observe.binlog.log import Log
+
+_DUMP = re.compile(r"DROP TABLE IF EXISTS|/\*!\d{5}")
+_SKEW = 60  # seconds between the clocks of two servers
+
+
+def drop_reloaded(log: Log, logs: Sequence[Log]) -> int:
+    """Takes such a dump out of a log. Returns the number of its transactions."""
+    foreign = [(index.places[0], index.numbers[0]) for one, index in log.series.items() if one.server != log.server]
+    if not log.is_mariadb or log.purged or not foreign:
+        return 0
+    place, number = min(foreign)
+    for series, index in log.series.items():
+        others = [other for other in logs if other is not log and other.span(series)]
+        if index.numbers[0] != 1 or index.places[0] >= place or not others:
+            continue
+        is_dump = any(_DUMP.search(decode(log, one).first) for one in index.places[:5] if one < place)
+        # If it was the source all along, the next source has continued from one of these.
+        is_continued = any(other.has(series, number - 1) for other in others)
+        if (is_dump and not is_continued) or any(_is_older(other, series, log) for other in others):
+            return log.drop_before(place)
+    return 0
+
+
+def _is_older(other: Log, series: Series, log: Log) -> bool:
+    """Whether another server had a transaction of the series before its writer's log was created."""
+    if series in other.series and decode(other, other.series[series].places[0]).time < log.files[0].time:
+        return True
+    return series in other.purged and other.files[0].time < log.files[0].time - _SKEW
