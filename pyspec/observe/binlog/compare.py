@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import combinations
 from pathlib import Path
@@ -31,10 +32,12 @@ _REASONS = {
 }
 #: The state of each transaction is a byte: one for each of the reasons, and then these.
 _BY_GTID, _CHECKED, _COUNTED_ELSEWHERE = range(len(_REASONS), len(_REASONS) + 3)
+_GALERA = "Galera nodes without wsrep_gtid_mode number transactions on their own, so their GTIDs need not agree"
+_MAX_SHIFT = 100_000
 _FIRST = 3  # unrelated logs may begin with a few equal transactions, such as CREATE DATABASE
 
 
-def compare_logs(sources: Sequence[Path], progress: Progress) -> Comparison:
+def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = False) -> Comparison:
     """Compares the binary logs in the servers' folders. Raises SpecError."""
     logs, omitted = _read(sources, progress)
     matched = [pairs.match(one, other, progress) for one, other in combinations(logs, 2)]
@@ -47,6 +50,8 @@ def compare_logs(sources: Sequence[Path], progress: Progress) -> Comparison:
     found += [finding for pair in matched for side in pair.sides for finding in purged_findings(side, logs)]
     found += [findings.of_repeats(log) for log in logs if log.repeated]
     found = _distinct([*found, *_isolated(logs, matched)])
+    if is_galera or any((log.files[0].path.parent / "grastate.dat").exists() for log in logs):
+        found = [replace(one, verdict="unknown", details=[*one.details, _GALERA], flaws=()) for one in found]
     counts = {log: _states(log, logs, matched, absent) for log in logs}
     for log, count in counts.items():
         omitted += [Omission(count[at], why.format(log.name)) for at, why in enumerate(_REASONS.values()) if count[at]]
@@ -109,11 +114,20 @@ def _differences(pair: Pair, logs: Sequence[Log]) -> Iterator[Finding]:
         doubt = ""
         if one.is_mariadb and is_reset and len(mine) + _FIRST > pair.sides[0].marks[series].count(LOGGED):
             doubt = "they differ from the start: the logs may be of two clusters, or from before and after a reset"
+        elif one.is_mariadb and (_is_shifted(*runs) or _is_shifted(runs[1], runs[0])):
+            doubt = f"they have the same changes under other GTIDs: {_GALERA}"
         elif kind is Difference.UNCLEAR:
             doubt = "they are logged in different formats, so they may still make the same changes"
         elif len(mine) == 1 and not (one.has_checksums and other.has_checksums) and _is_slight(*runs):
             doubt = "the data has diverged, unless a file is damaged: with binlog_checksum=NONE that looks the same"
         yield findings.of_difference(kind, *runs, doubt)
+
+
+def _is_shifted(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
+    """Whether the other log has most of the first transactions too, but later."""
+    first = mine[0].index.digests[mine[0].start : mine[0].stop][: causes.SAMPLE]
+    later = set(theirs[0].index.digests[theirs[0].start :][:_MAX_SHIFT])
+    return 2 * sum(digest in later for digest in first) > len(first)
 
 
 def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
@@ -148,7 +162,7 @@ def _distinct(found: Sequence[Finding]) -> list[Finding]:
         first = kept.setdefault(tuple(facts.get("gtids", ())) or finding.summary, finding)
         also = f"{facts.get('not_on')} lacks them too"
         if "not_on" in facts and facts["not_on"] != first.facts.get("not_on") and also not in first.details:
-            kept[tuple(facts["gtids"])] = Finding(**{**vars(first), "details": [*first.details, also]})
+            kept[tuple(facts["gtids"])] = replace(first, details=[*first.details, also])
     return list(kept.values())
 
 
@@ -199,9 +213,8 @@ def _notes(logs: Sequence[Log], matched: Sequence[Pair], absent: Sequence[Absenc
     for log in logs:
         yield from (f"{file.path} ends within a transaction, which is left out" for file in log.torn)
         yield from (f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps)
-    for one, other in combinations(logs, 2):
-        if one.server == other.server:
-            yield f"{one.name} and {other.name} have the same server_id: they may be copies of one server"
+    if twins := [log.name for log in logs if sum(other.server == log.server for other in logs) > 1]:
+        yield f"{', '.join(twins)} have the same server_id: they are Galera nodes, or copies of one server"
     forked = {run.log for absence in absent if absence.instead for run in (*absence.runs, *absence.instead)}
     for absence in absent:
         run, other = absence.runs[0], absence.other

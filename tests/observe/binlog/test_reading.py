@@ -144,6 +144,24 @@ def test_passwords_are_not_printed(tmp_path: Path) -> None:
     assert "CREATE USER ann IDENTIFIED ..." in text and "sesame" not in text
 
 
+def test_galera_nodes_may_number_differently(tmp_path: Path) -> None:
+    sources = cluster(tmp_path, "mariadb", "1:1-6", "1:1-4 1:5-6+1@30", "1:1-6")
+    assert run.observe("galera", sources[::2]).exit_code == 0
+    assert (run.observe("mariadb", sources).exit_code, run.observe("galera", sources).exit_code) == (1, 3)
+    (sources[1] / "grastate.dat").touch()
+    assert run.observe("mariadb", sources).exit_code == 3
+
+
+def test_the_same_changes_under_other_gtids_are_no_accusation(tmp_path: Path) -> None:
+    """One node has numbered a local statement."""
+    writer = Writer(tmp_path / "shifted", "mariadb", 1)
+    writer.write("1:1-5 1:6?")
+    for number in range(7, 11):
+        writer.event(162, struct.pack("<QIB6x", number, 0, 1))
+        writer.query(f"INSERT INTO t VALUES {(999 + number, 0)}", 1)
+    assert verdict([*cluster(tmp_path, "mariadb", "1:1-5 1:6-9~"), writer.write("")]) == "unknown"
+
+
 def test_the_time_limit_stops_reading(tmp_path: Path) -> None:
     with pytest.raises(OutOfTime):
         compare_logs(cluster(tmp_path, "mysql", "1:1-5", "1:1-5"), Progress(max_seconds=0))
