@@ -41,7 +41,7 @@ def recorded(*names: str) -> Callable[[Path], list[Path]]:
         ("etcd", recorded("etcd/n1", "etcd/n2"), "the folder of n3 is missing"),
         ("etcd", recorded("etcd/n1", "etcd/n1"), "two folders are from the same server"),
         ("mariadb", recorded("etcd/n1", "etcd/n2"), "no binary log here"),
-        ("mariadb", recorded("mariadb/a", "mariadb/a"), "the same server_id"),
+        ("mariadb", recorded("mariadb/a", "mariadb/a"), "named twice"),
         ("mariadb", recorded("mariadb/a"), "at least two servers are needed"),
         ("galera", file("a.jsonl", b'{"trx": 1}\n'), "lacks node, reads, writes, gtid"),
         ("zookeeper", file("a", b"Hello\n"), "not the log of a ZooKeeper server"),

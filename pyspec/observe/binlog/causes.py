@@ -200,7 +200,7 @@ class _View:
             is_new_writer = rival.number == 1 and _share_tables(runs, instead)
             if not is_new_writer:
                 return Cause.PERHAPS_LOST
-        elif self.log.is_mariadb and not self._collides_in(self.other, first) and rival.number > first.last_number:
+        elif self.log.is_mariadb and rival.number > first.last_number and not self._counts_ahead(first):
             return Cause.SKIPPED  # the new writer has counted them, so it has applied or filtered them
         elif self.log.is_mariadb and rival.last_number < first.number:
             return Cause.PERHAPS_LOST
@@ -247,6 +247,10 @@ class _View:
         """Whether another MariaDB server has used the same number in the domain, so without having applied it."""
         rivals = (series for series in log.series if series.domain == run.series.domain and series != run.series)
         return any(run.number in log.series[series] for series in rivals)
+
+    def _counts_ahead(self, run: Run) -> bool:
+        """Whether the other server has numbers this high for another reason than having seen these transactions."""
+        return bool(self.other.before_reset) or self._collides_in(self.other, run)
 
     def _has_two_writers(self) -> bool:
         """Whether servers have taken writes at the same time before, and have exchanged them."""

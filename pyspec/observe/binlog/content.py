@@ -188,7 +188,7 @@ def difference(one: Transaction, other: Transaction) -> Difference:
     if is_same_format and has_fewer:
         return Difference.PARTIAL
     # Only the second is left to identify it, and a source that restarts within that second may use its GTID again.
-    is_after_crash = _follows_crash(one) or _follows_crash(other)
+    is_after_crash = not is_same_format and (_follows_crash(one) or _follows_crash(other))
     return Difference.UNCLEAR if is_after_crash and not (texts and texts == other_texts) else Difference.FORMAT
 
 

@@ -143,8 +143,8 @@ def _fork(absence: Absence) -> Finding:
     if runs[-1].decode(-1).time > instead[0].decode().time:
         lines.append("both have taken writes at the same time: a split brain, or writes on a replica that lags")
         return Finding("harmful", "diverged", lacks, lines, facts=facts)
-    lines.append(f"a failover has lost the former; if there was none, the latter are errant transactions on {other}")
-    lines.append("clients may have seen the former commit, unless replication was semi-synchronous with AFTER_SYNC")
+    lacks += f"; a failover has lost {'it' if _size(runs) == 1 else 'them'}, or else {other} has errant transactions"
+    lines.append("clients may have seen the lost ones commit, unless replication was semi-synchronous with AFTER_SYNC")
     return Finding("harmful", "lost", lacks, lines, facts=facts)
 
 

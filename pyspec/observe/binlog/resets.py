@@ -18,17 +18,23 @@ _SKEW = 60  # seconds between the clocks of two servers
 
 def drop_reloaded(log: Log, logs: Sequence[Log]) -> int:
     """Takes such a dump out of a log. Returns the number of its transactions."""
-    foreign = [(index.places[0], index.numbers[0]) for one, index in log.series.items() if one.server != log.server]
+    foreign = [series for series in log.series if series.server != log.server]
     if not log.is_mariadb or log.purged or not foreign:
         return 0
-    place, number = min(foreign)
+    first = min(foreign, key=lambda series: log.series[series].places[0])
+    place, number = log.series[first].places[0], log.series[first].numbers[0]
     for series, index in log.series.items():
         others = [other for other in logs if other is not log and other.span(series)]
         if index.numbers[0] != 1 or index.places[0] >= place or not others:
             continue
         is_dump = any(_DUMP.search(decode(log, one).first) for one in index.places[:5] if one < place)
         # If it was the source all along, the next source has continued from one of these.
-        is_continued = any(other.has(series, number - 1) for other in others)
+        if series.domain == first.domain:
+            is_continued = any(other.has(series, number - 1) for other in others)
+        else:
+            is_continued = any(
+                series not in one.series or one.series[series].digests[-1] in index.digests for one in others
+            )
         if (is_dump and not is_continued) or any(_is_older(other, series, log) for other in others):
             return log.drop_before(place)
     return 0

@@ -218,8 +218,8 @@ class History:
             replica.detach()
         node.reset_log()
         login = ["--no-defaults", "--user=root"]
-        command = ["mariadb-dump", *login, f"--socket={self.source.socket}", "--databases", "app"]
-        dump = subprocess.run(command, check=True, capture_output=True).stdout
+        command = ["mariadb-dump", *login, f"--socket={self.source.socket}", "--force", "--databases", "app"]
+        dump = subprocess.run(command, check=False, capture_output=True).stdout  # a MyISAM table may have crashed
         subprocess.run(["mariadb", *login, f"--socket={node.socket}"], input=dump, check=True)
         self.rewire()
 

@@ -57,6 +57,7 @@ FINDINGS = {
     "errant, replica purged": (MYSQL_GTIDS, ["1:1# 1:2-6", "1:1# 2:1 1:2 $ 1:3-6"], "harmful", "errant", ["db2"], None),
     "failover": (ALL, ["1:1-8", "1:1-5 2:6-7@20"], "harmful", "lost", [], 3),
     "failover, seen from a replica": (ALL, ["3:1-8", "3:1-5 4:6-7@20"], "harmful", "lost", [], 3),
+    "failover after a reset of the source": (MARIADB, ["1:1-8+1", "1:1-20 1:1-5+1 2:21"], "harmful", "lost", [], 3),
     "failover after a purge": (GTIDS, ["1:1-5 $ 1:6-8", "1:1-5 $ 2:6@20"], "harmful", "lost", [], 3),
     "failover without log_slave_updates": (MARIADB, ["1:1-8", "2:6-7@20"], "harmful", "lost", [], 3),
     "failover to another domain": (MARIADB, ["1:1-8", "1:1-5 2/2:1@20"], "harmful", "lost", [], 3),
