@@ -34,7 +34,7 @@ class _Ending(Enum):
 
 @dataclass
 class Index:
-    """The transactions of one series, by number. A place is the index of a file and an offset, so it gives the order."""
+    """The transactions of one series, by number. A place is a file's index and an offset, so it gives the order."""
 
     numbers: array[int] = field(default_factory=lambda: array("q"))
     places: array[int] = field(default_factory=lambda: array("q"))

@@ -27,7 +27,10 @@ WRITES = (
     "INSERT INTO app.log (at, v, d, j) VALUES (NOW(3), UUID(), RAND() * 1000, '{{\"a\": {n}}}')",
     "UPDATE app.log SET j = JSON_SET(j, '$.a', {n}) ORDER BY id DESC LIMIT 2",
     "BEGIN; INSERT INTO app.t VALUES ({n}, 1, NULL); SAVEPOINT s; DELETE FROM app.log; ROLLBACK TO s; COMMIT",
-    "INSERT INTO app.bag VALUES ({n}, 'a'), (1, 'b'), (1, 'b'); UPDATE app.bag SET n = n + 1; DELETE FROM app.bag LIMIT 2",
+    (
+        "INSERT INTO app.bag VALUES ({n}, 'a'), (1, 'b'), (1, 'b'); "
+        "UPDATE app.bag SET n = n + 1; DELETE FROM app.bag LIMIT 2"
+    ),
     "REPLACE INTO app.t VALUES (-1, {n}, 'r')",
     "INSERT INTO app.plain VALUES ({n})",
     "BEGIN; INSERT INTO scratch.t VALUES ({n}); INSERT INTO app.t VALUES ({n}, 2, 'both'); COMMIT",
@@ -36,10 +39,14 @@ WRITES = (
 SPECIAL = {
     "ddl": "CREATE TABLE app.d{n} (a INT); ALTER TABLE app.d{n} ADD b INT; TRUNCATE app.d{n}; DROP TABLE app.d{n}",
     "create_select": "CREATE TABLE app.c{n} SELECT id, UUID() u FROM app.t; RENAME TABLE app.c{n} TO app.e{n}",
-    "accounts": "CREATE USER u{n}@localhost IDENTIFIED BY 'Pw{n}'; GRANT SELECT ON app.* TO u{n}@localhost; FLUSH PRIVILEGES",
-    "objects": "CREATE VIEW app.v{n} AS SELECT 1; CREATE PROCEDURE app.p{n}() SELECT 1; DROP VIEW app.v{n}; ANALYZE TABLE app.t",
-    "xa": "XA START 'x{n}'; INSERT INTO app.t VALUES ({n}, 3, 'xa'); XA END 'x{n}'; XA PREPARE 'x{n}'; XA COMMIT 'x{n}'",
-    "xa_one_phase": "XA START 'x{n}'; INSERT INTO app.t VALUES ({n}, 3, 'xa'); XA END 'x{n}'; XA COMMIT 'x{n}' ONE PHASE",
+    "accounts": "CREATE USER u{n}@localhost IDENTIFIED BY 'Pw{n}'; "
+    "GRANT SELECT ON app.* TO u{n}@localhost; FLUSH PRIVILEGES",
+    "objects": "CREATE VIEW app.v{n} AS SELECT 1; CREATE PROCEDURE app.p{n}() SELECT 1; "
+    "DROP VIEW app.v{n}; ANALYZE TABLE app.t",
+    "xa": "XA START 'x{n}'; INSERT INTO app.t VALUES ({n}, 3, 'xa'); XA END 'x{n}'; "
+    "XA PREPARE 'x{n}'; XA COMMIT 'x{n}'",
+    "xa_one_phase": "XA START 'x{n}'; INSERT INTO app.t VALUES ({n}, 3, 'xa'); XA END 'x{n}'; "
+    "XA COMMIT 'x{n}' ONE PHASE",
     "big": "INSERT INTO app.t VALUES ({n}, 4, REPEAT(HEX(RANDOM_BYTES(8)), 20000)); DELETE FROM app.t WHERE id = {n}",
     "load_data": "LOAD DATA LOCAL INFILE '{file}' INTO TABLE app.bag; DELETE FROM app.bag WHERE c = 'load'",
     "temporary": "CREATE TEMPORARY TABLE app.m (a INT); INSERT INTO app.m VALUES (1); DROP TEMPORARY TABLE app.m",

@@ -120,7 +120,8 @@ class Node:
             state = parent.ask(f"SELECT BINLOG_GTID_POS('{file}', {offset})")[0][0]
             self.ask(f"SET GLOBAL gtid_slave_pos='{state}'")
             where = "MASTER_USE_GTID=slave_pos"
-        command = f"CHANGE MASTER TO MASTER_HOST='{HOST}', MASTER_PORT={parent.port}, MASTER_USER='root', MASTER_SSL=0, {where}"
+        command = f"CHANGE MASTER TO MASTER_HOST='{HOST}', MASTER_PORT={parent.port}, "
+        command += f"MASTER_USER='root', MASTER_SSL=0, {where}"
         if not self.is_mariadb:
             command = command.replace("MASTER TO", "REPLICATION SOURCE TO").replace("MASTER_", "SOURCE_")
         self.ask(f"{command}; START REPLICA")
