@@ -18,7 +18,7 @@ from unittest import mock
 from pyspec.runtime.processes import cluster
 from tests.impl.live import Live, running
 
-os.environ.setdefault("ZOOKEEPER_VERSION", "3.8.0")
+os.environ.setdefault("ZOOKEEPER_VERSION", "3.9.4")
 for name in ("OpenSSL", "jks"):  # with which kazoo makes certificates for the Java servers
     sys.modules.setdefault(name, mock.MagicMock())
 
@@ -28,6 +28,11 @@ harness = importlib.import_module("kazoo.testing.harness")
 def pytest_configure(config) -> None:
     """Kazoo's tests expect warnings to be warnings, not errors as ours do."""
     config.addinivalue_line("filterwarnings", "default")
+
+
+def pytest_collection_modifyitems(items) -> None:
+    """Leave out the tests that listen on all addresses or look up a host name: these runs stay on loopback."""
+    items[:] = [item for item in items if "TestReconfig" not in item.nodeid and "invalid_hostname" not in item.name]
 
 
 class Server:
