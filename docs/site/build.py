@@ -34,8 +34,8 @@ DRAWING = ("base", "lang", "model", "check", "native", "draw", "run")
 NAVIGATION = {
     "Learn": ["tutorial", "library", "editors"],
     "How to": [
-        "finding-a-bug", "exploring", "checking-in-ci", "testing", "your-code", "simulator", "other-languages",
-        "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
+        "finding-a-bug", "exploring", "comparing", "checking-in-ci", "testing", "your-code", "simulator",
+        "other-languages", "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
         "refinement", "clusters", "databases", "large-models", "diagrams",
     ],
     "Reference": ["glossary", "language", "cli", "python", "errors", "formats", "performance", "api"],

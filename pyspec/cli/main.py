@@ -25,6 +25,7 @@ from pyspec.run.reports import exits
 COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "check": ("check", "Model-check: explore every reachable state and check the properties."),
     "flaws": ("flaws", "Enable each declared flaw and check that the properties catch it."),
+    "diff": ("diff", "Show how the behaviour of a specification changed."),
     "merge": ("merge", "Merge the reports of a command that ran in shards."),
     "prove": ("prove", "Prove invariants for any number of nodes."),
     "simulate": ("simulate", "Check the properties along random walks."),

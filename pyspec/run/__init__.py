@@ -1,5 +1,5 @@
-"""The commands of pyspec as functions: `check`, `flaws`, `prove`, `mutate`, `simulate`, `validate`, `observe`
-and `refine`.
+"""The commands of pyspec as functions: `check`, `flaws`, `diff`, `prove`, `mutate`, `simulate`, `validate`,
+`observe` and `refine`.
 
 Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
 its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
@@ -16,6 +16,9 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.arguments import UsageError as UsageError
     from pyspec.run.verbs.check import CheckRun as CheckRun
     from pyspec.run.verbs.check import check as check
+    from pyspec.run.verbs.diff import DiffRun as DiffRun
+    from pyspec.run.verbs.diff import VerdictChange as VerdictChange
+    from pyspec.run.verbs.diff import diff as diff
     from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
     from pyspec.run.verbs.flaws import flaws as flaws
     from pyspec.run.verbs.mutate import MutateRun as MutateRun
@@ -41,6 +44,7 @@ if TYPE_CHECKING:
 _EXPORTS = {
     "verbs.check": ("check", "CheckRun"),
     "verbs.flaws": ("flaws", "FlawsRun"),
+    "verbs.diff": ("diff", "DiffRun", "VerdictChange"),
     "verbs.prove": ("prove", "ProveRun", "Proof"),
     "verbs.mutate": ("mutate", "MutateRun"),
     "verbs.simulate": ("simulate", "SimulateRun"),

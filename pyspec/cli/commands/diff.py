@@ -1,0 +1,64 @@
+"""`pyspec diff`: compares two versions of a specification."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from pyspec import run
+from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, _fenced, _inline
+from pyspec.cli.running import options
+from pyspec.cli.running.calling import call
+from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.report import Report
+from pyspec.run.verbs.diff_report import CONCLUSIONS, introduction, sections
+
+
+@click.command("diff")
+@click.argument("spec", metavar="OLD")
+@click.argument("new", metavar="[NEW]", required=False)
+@click.option("--base", metavar="REV", help="Compare one specification with its version in this git revision.")
+@click.option("-m", "--model", metavar="MODEL", help="The model block to use (default: `ci`, else the first).")
+@options.const_option()
+@options.search_options()
+@click.option("--markdown", "as_markdown", is_flag=True, help="Print Markdown with charts, for a job summary.")
+@options.output_options()
+def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
+    """Show how the behaviour of a specification changed: `diff OLD NEW`, or `diff SPEC --base REV`.
+
+    It prints the shortest run that is newly possible, the shortest that is no longer possible, and the properties and
+    flaws whose verdict changed. Runs are compared over the variables that both versions share.
+
+    The exit code is 0 for the same behaviour, 1 for a difference, and 3 if the comparison did not finish.
+    """
+    if not as_markdown:
+        return call(run.diff, spec, new, **given).exit_code
+    if given["as_json"]:
+        raise click.UsageError("--markdown and --json exclude each other")
+    result = call(_silent_diff, spec, new, **given)
+    print(markdown(result.to_json()))
+    return result.exit_code
+
+
+def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
+    return run.diff(*arguments, **given | {"on_line": None})
+
+
+def markdown(report: Report) -> str:
+    """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
+    heading = f"## {_inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
+    text = "\n".join([heading, "", *(f"- {_inline(line)}" for line in introduction(report))]) + "\n"
+    charts = 0
+    for line, trace in sections(report):
+        part = f"\n**{_inline(line)}**\n"
+        if trace and trace["length"] > 0 and charts < MOST_CHARTS and len(trace["mermaid"]) <= CHART_LIMIT:
+            part += f"\n{_fenced('mermaid', trace['mermaid'].rstrip())}\n"
+            charts += 1
+        if trace:
+            steps = _fenced("text", Outcome("", "", "", story=trace["text"]).excerpt)
+            part += f"\n<details><summary>step by step</summary>\n\n{steps}\n\n</details>\n"
+        if len((text + part).encode()) > SUMMARY_LIMIT:
+            return text + "\n... and more: run `pyspec diff` without `--markdown`.\n"
+        text += part
+    return text

@@ -1,0 +1,209 @@
+"""`pyspec.run.diff`: compare the behaviour and the verdicts of two versions of a specification."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.report import Report, of_trace
+from pyspec.run.reports.text import OnLine, Transcript, plural
+from pyspec.run.search import runner, sources
+from pyspec.run.search.discovery import locate
+from pyspec.run.search.flaws import Campaign
+from pyspec.run.search.request import Request
+from pyspec.run.verbs import diff_report
+from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_constants, known_engine, positive
+from pyspec.run.verbs.results import Result, failing_as
+from pyspec.run.verbs.revision import at_revision
+
+if TYPE_CHECKING:
+    from pyspec.check.behaviour import ExtraRun
+    from pyspec.lang.core import Spec
+    from pyspec.model.instances.instance import Instance
+
+_UNDECIDED = ("incomplete", "unknown")
+_VERDICTS = {exits.OK: "same", exits.FAILED: "different", exits.BUDGET: "unknown"}
+
+
+@dataclass(frozen=True)
+class VerdictChange:
+    """A property or flaw whose verdict changed. The verdict is None in a version that does not have it."""
+
+    kind: str
+    name: str
+    old: str | None
+    new: str | None
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class DiffRun(Result):
+    """The result of `diff`."""
+
+    verdict: str = "error"  # else "same", "different" or "unknown"
+    shared: tuple[str, ...] = ()  # the variables that were compared
+    left_out: tuple[str, ...] = ()
+    newly_possible: str | None = None  # the shortest such run as text, if one was found
+    no_longer_possible: str | None = None
+    changed: tuple[VerdictChange, ...] = ()
+
+
+@failing_as(DiffRun)
+def diff(
+    spec: PathLike,
+    new: PathLike | None = None,
+    *,
+    base: str | None = None,
+    model: str | None = None,
+    consts: Constants = (),
+    engine: str = "auto",
+    threads: int | None = None,
+    symmetry: bool = True,
+    cache: bool = True,
+    max_seconds: float | None = None,
+    max_states: int | None = None,
+    memory: int | None = None,
+    on_line: OnLine | None = None,
+) -> DiffRun:
+    """Compares `spec` with a `new` version, or the git revision `base` of `spec` with `spec`, as `pyspec diff` does."""
+    known_engine(engine)
+    positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
+    if (new is None) == (base is None):
+        raise UsageError("give either two specifications, or one and --base REV")
+    request = Request("", model, as_constants(consts), engine=engine, use_cache=cache, symmetry=symmetry)
+    request = replace(request, threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
+    path = locate(spec if new is None else new, folders=False)
+    after = _Version(path, runner.load(path), replace(request, path=path))
+    if base is None:
+        old = locate(spec, folders=False)
+        report = _compare(_Version(old, runner.load(old), replace(request, path=old)), after, unchanged=False)
+    else:
+        with at_revision(path, base) as (name, copy, loaded):
+            # A cached report would name the temporary files.
+            before = _Version(name, loaded, replace(request, path=copy, use_cache=False))
+            unchanged = sources.resolve(copy).fingerprint == sources.resolve(path).fingerprint
+            report = _compare(before, after, unchanged=unchanged)
+    return _result(report, Transcript(on_line))
+
+
+@dataclass(frozen=True)
+class _Version:
+    name: str
+    spec: Spec
+    request: Request
+
+    def beside(self, other: _Version) -> _Version:
+        """This version without the `-c` settings for names that only the other version declares."""
+        foreign = _settable(other.spec) - _settable(self.spec)
+        consts = tuple(pair for pair in self.request.consts if pair[0] not in foreign)
+        return replace(self, request=replace(self.request, consts=consts))
+
+
+def _settable(spec: Spec) -> set[str]:
+    consts = {const.name for const in spec.consts}
+    return {*spec.sorts, *consts, *(name.removeprefix("budget.") for name in consts)}
+
+
+def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
+    """The report without its verdict. Versions with `unchanged` sources are not searched."""
+    from pyspec.check.behaviour import Behaviour, ExtraRun, compare
+    from pyspec.check.projection import Projection
+    from pyspec.model.instances.instance import instantiate
+
+    old, new = old.beside(new), new.beside(old)
+    before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
+    projection, notes = Projection(before, after), list(_changed_sorts(before, after))
+    if unchanged:
+        behaviour, verdicts = Behaviour(ExtraRun("none"), ExtraRun("none")), _changes({}, {})
+        notes.append("the specification and its imports are unchanged, so nothing was searched")
+    else:
+        verdicts = _changes(_verdicts(old), _verdicts(new))
+        behaviour = compare(before, after, projection, new.request.max_states, new.request.max_seconds)
+    if behaviour.limited:
+        notes.append("runs were compared up to the `limit` of the model")
+    return {
+        "old": _of_version(old, before),
+        "new": _of_version(new, after),
+        "shared": list(projection.shared),
+        "left_out": [{"name": name, "reason": reason} for name, reason in projection.left_out.items()],
+        "notes": notes,
+        "newly_possible": _of_run(behaviour.added),
+        "no_longer_possible": _of_run(behaviour.removed),
+        **verdicts,
+    }
+
+
+def _changed_sorts(old: Instance, new: Instance) -> Iterator[str]:
+    for name in (name for name in new.spec.sorts if name in old.spec.sorts):
+        before, after = (one.sort(name).elements or () for one in (old, new))
+        if set(before) != set(after):
+            change = f"had {plural(len(before), 'element')} and has {len(after)}"
+            change = change if len(before) != len(after) else "has other elements"
+            yield f"the sort {name} {change}; -c {name}={len(after)} gives both versions the same"
+
+
+def _of_version(version: _Version, instance: Instance) -> Report:
+    from pyspec.model.instances.instance import describe_constants
+
+    constants = describe_constants(instance)
+    return {"file": version.name, "protocol": version.spec.name, "model": instance.model.name, "constants": constants}
+
+
+def _of_run(found: ExtraRun) -> Report:
+    return {"verdict": found.verdict, "reason": found.reason or None, "trace": of_trace(found.trace)}
+
+
+#: The kind, verdict and trace of everything that has a verdict, by its group and its name.
+_Verdicts = dict[tuple[str, str], Report]
+
+
+def _verdicts(version: _Version) -> _Verdicts:
+    """Decides every property and flaw of a version, and whether its evaluation fails."""
+    search = runner.found(replace(version.request, keep_going=True, unpinned=True), None, version.spec)
+    flaws = []
+    if version.spec.flaws and search["stopped_by"] != "interrupt":
+        flaws = Campaign(version.spec, version.request, quiet=True).run(version.spec.flaws)
+    if any(one["stopped_by"] == "interrupt" for one in (search, *flaws)):
+        raise KeyboardInterrupt
+    errors = "found" if search["errors"] else "incomplete" if search["stopped_by"] else "none"
+    return {
+        ("evaluation", "errors"): {"kind": "evaluation", "verdict": errors, "trace": search["error_trace"]},
+        **{("property", one["name"]): one for one in search["properties"]},
+        **{("flaw", one["name"]): {**one, "kind": "flaw", "trace": None} for one in flaws},
+    }
+
+
+def _changes(old: _Verdicts, new: _Verdicts) -> Report:
+    """The verdicts that changed, and those that cannot be compared because a search did not finish."""
+    changed, undecided = [], []
+    for key, entry in (old | new).items():
+        before, after = (side[key]["verdict"] if key in side else None for side in (old, new))
+        change = {"kind": entry["kind"], "name": key[1], "old": before, "new": after, "trace": None}
+        if before and after and (before in _UNDECIDED or after in _UNDECIDED):
+            undecided.append(change)
+        elif before != after:
+            changed.append({**change, "trace": entry["trace"] if after in ("violated", "found") else None})
+    return {"changed": changed, "undecided": undecided}
+
+
+def _result(report: Report, out: Transcript) -> DiffRun:
+    result = RunResult(tuple(diff_report.outcomes_of(report)))
+    report = {"verdict": _VERDICTS[result.exit_code], **report, **result.to_json()}
+    diff_report.write(out, report)
+    runs = {
+        name: report[name]["trace"]["text"] for name in diff_report.DIRECTIONS if report[name]["verdict"] == "found"
+    }
+    return DiffRun(
+        exit_code=result.exit_code,
+        text=out.text,
+        outcomes=result.outcomes,
+        _json=report,
+        verdict=report["verdict"],
+        shared=tuple(report["shared"]),
+        left_out=tuple(one["name"] for one in report["left_out"]),
+        newly_possible=runs.get("newly_possible"),
+        no_longer_possible=runs.get("no_longer_possible"),
+        changed=tuple(VerdictChange(one["kind"], one["name"], one["old"], one["new"]) for one in report["changed"]),
+    )

@@ -1,0 +1,86 @@
+"""The text and the outcomes of `pyspec.run.diff`, made from its report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import Line, Printer, plain, plural
+
+DIRECTIONS = {"newly_possible": "Newly possible", "no_longer_possible": "No longer possible"}
+CONCLUSIONS = {
+    "same": "The behaviour is the same.",
+    "different": "The versions differ.",
+    "unknown": "The comparison did not finish.",
+}
+
+
+def introduction(report: Report) -> Iterator[str]:
+    """The lines that say what was compared."""
+    for side in ("old", "new"):
+        version = report[side]
+        constants = f" ({version['constants']})" if version["constants"] else ""
+        yield f"{side.capitalize()}: {version['file']}, model {version['model']}{constants}"
+    yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
+    for one in report["left_out"]:
+        yield f"Left out: {one['name']} ({one['reason']})"
+    for note in report["notes"]:
+        yield f"Note: {note}"
+
+
+def run_line(direction: str, found: Report) -> str:
+    """The result of the search in one direction."""
+    if found["verdict"] == "found":
+        steps = found["trace"]["length"]
+        answer = f"a run of {plural(steps, 'step')}" if steps else "an initial state"
+    else:
+        answer = "nothing" if found["verdict"] == "none" else f"unknown ({found['reason']})"
+    return f"{DIRECTIONS[direction]}: {answer}"
+
+
+def verdict_line(change: Report) -> str:
+    """A property or flaw with its verdicts in both versions."""
+    old, new = change["old"], change["new"]
+    what = f"added ({new})" if old is None else f"removed (was {old})" if new is None else f"{old} -> {new}"
+    return f"{change['kind']} {change['name']}: {what}"
+
+
+def sections(report: Report) -> Iterator[tuple[str, Report | None]]:
+    """Each finding as one line, with its trace if it has one."""
+    for direction in DIRECTIONS:
+        yield run_line(direction, report[direction]), report[direction]["trace"]
+    for change in report["changed"]:
+        yield f"Changed: {verdict_line(change)}", change["trace"]
+    for change in report["undecided"]:
+        yield f"Undecided: {verdict_line(change)}", None
+
+
+def write(out: Printer, report: Report) -> None:
+    """Writes the report as text."""
+    for line in introduction(report):
+        out.print(plain(line))
+    out.print()
+    for line, trace in sections(report):
+        out.print(Line(plain(line), "bold"))
+        if trace:
+            out.print(trace["text"] + "\n")
+    out.print(Line(CONCLUSIONS[report["verdict"]], "green" if report["verdict"] == "same" else "bold"))
+
+
+def outcomes_of(report: Report) -> Iterator[Outcome]:
+    """One outcome for each direction, and one for each verdict that changed or is undecided."""
+
+    def outcome(name: str, problem: str, trace: Report | None, severity: int) -> Outcome:
+        story, chart = (trace["text"], trace["mermaid"]) if trace else ("", "")
+        file, suite = report["new"]["file"], f"{report['new']['protocol']}.diff"
+        return Outcome(file, suite, name, problem, story, "diff", chart=chart, severity=severity, spec=file)
+
+    for direction in DIRECTIONS:
+        found = report[direction]
+        problem = "" if found["verdict"] == "none" else run_line(direction, found)
+        yield outcome(direction, problem, found["trace"], exits.FAILED if found["verdict"] == "found" else exits.BUDGET)
+    for group, severity in (("changed", exits.FAILED), ("undecided", exits.BUDGET)):
+        for change in report[group]:
+            yield outcome(change["name"], verdict_line(change), change["trace"], severity)

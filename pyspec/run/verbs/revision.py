@@ -1,0 +1,101 @@
+"""Reads a specification, with what it imports and refines, from a git revision."""
+
+from __future__ import annotations
+
+import io
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.run.search.runner import load
+from pyspec.run.verbs.arguments import UsageError
+
+if TYPE_CHECKING:
+    from pyspec.lang.core import Spec
+
+_LINK = b"120000"  # git's file mode of a symbolic link
+#: Git sets these for its hooks. They would override the repository that the specification is in.
+_LOCATIONS = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE")
+
+
+@contextmanager
+def at_revision(path: str, revision: str) -> Iterator[tuple[str, str, Spec]]:
+    """Yields the name `REVISION:PATH`, the path of a temporary copy, and the specification as that revision has it.
+
+    Diagnostics that are raised in the block name the revision instead of the copy.
+    """
+    folder = Path(path).parent.resolve()
+    top = Path(os.fsdecode(_git(folder, "rev-parse", "--show-toplevel").rstrip(b"\r\n"))).resolve()
+    inside = folder.relative_to(top) / Path(path).name
+    commit = _commit(top, revision)
+    with tempfile.TemporaryDirectory(prefix="pyspec-diff-") as temporary:
+        root = Path(temporary).resolve()
+        _extract(top, commit, inside, root)
+        if not (root / inside).is_file():
+            raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
+        try:
+            spec = load(str(root / inside))
+            for file in spec.files:  # the linker also looks in the folders above the copy
+                if not Path(file).resolve().is_relative_to(root):
+                    raise error("E0004", f"there is no module {Path(file).stem} in the revision {revision}")
+            yield f"{revision}:{inside.as_posix()}", str(root / inside), spec
+        except SpecError as wrong:
+            raise SpecError([_renamed(one, f"{root}{os.sep}", f"{revision}:") for one in wrong.diagnostics]) from None
+
+
+def _renamed(found: Diagnostic, old: str, new: str) -> Diagnostic:
+    span = replace(found.span, file=found.span.file.replace(old, new))
+    return replace(found, message=found.message.replace(old, new), span=span)
+
+
+def _commit(top: Path, revision: str) -> str:
+    unknown = UsageError(f"--base: the repository {top} has no revision {revision[:80]!r}")
+    if revision.startswith("-") or not revision.isprintable():
+        raise unknown
+    try:
+        return _git(top, "rev-parse", "--verify", f"{revision}^{{commit}}").decode().strip()
+    except UsageError:
+        raise unknown from None
+
+
+def _extract(top: Path, commit: str, main: Path, root: Path) -> None:
+    """Writes `main`, every .pspec file and every symbolic link of a commit below `root`."""
+    entries = []
+    for line in filter(None, _git(top, "ls-tree", "-r", "-z", commit).split(b"\0")):
+        about, _, name = line.partition(b"\t")
+        mode, kind, blob = about.split()
+        path = Path(os.fsdecode(name))
+        wanted = kind == b"blob" and (mode == _LINK or path.suffix == ".pspec" or path == main)
+        if wanted and not path.is_absolute() and ".." not in path.parts:
+            entries.append((mode == _LINK, root / path, blob))
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+    entries.sort()  # links come last, so that nothing is written through one
+    contents = io.BytesIO(_git(top, "cat-file", "--batch", given=b"".join(blob + b"\n" for _, _, blob in entries)))
+    for is_link, path, _ in entries:
+        size = contents.readline().split()[-1]
+        if not size.isdigit():
+            raise UsageError(f"--base: the repository lacks the content of {path.relative_to(root)}")
+        data = contents.read(int(size) + 1)[:-1]
+        if is_link:
+            path.symlink_to(os.fsdecode(data))
+        else:
+            path.write_bytes(data)
+
+
+def _git(folder: Path, *arguments: str, given: bytes = b"") -> bytes:
+    environment = {name: value for name, value in os.environ.items() if name not in _LOCATIONS}
+    command = ["git", "-C", str(folder), *arguments]
+    try:
+        done = subprocess.run(command, input=given, capture_output=True, env=environment, check=False)
+    except FileNotFoundError:
+        raise UsageError("--base needs git, which is not installed") from None
+    if done.returncode:
+        said = done.stderr.decode(errors="replace").strip().partition("\n")[0]
+        raise UsageError(f"--base: git failed in {folder}: {said}")
+    return done.stdout
