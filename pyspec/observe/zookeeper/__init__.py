@@ -1,1 +1,1 @@
-"""ZooKeeper, observed through the Zab packets in its servers' logs."""
+"""ZooKeeper, observed through the data folders and text logs of its servers."""

@@ -33,7 +33,8 @@ log4j.logger.org.apache.zookeeper.server.quorum.CommitProcessor=INFO
 
 def version() -> str:
     """`ZooKeeper 3.8.0`."""
-    found = re.search(r"(\d+\.\d+\.\d+)", JAR.resolve().name)
+    names = [jar.name for jar in JAR.parent.glob("zookeeper-*.jar") if jar.resolve() == JAR.resolve()]
+    found = re.search(r"(\d+\.\d+\.\d+)", " ".join(names))
     return f"ZooKeeper {found[1]}" if found else "ZooKeeper"
 
 

@@ -1,0 +1,190 @@
+"""Indexes the data folders, and finds in them where epochs began and what was committed.
+
+A server's log need not be one history. When the leader sends it a snapshot (SNAP), the log keeps proposals that were
+dropped, and continues after a gap. Such a server writes a snapshot at once, and that tells the two cases apart.
+"""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Literal, NamedTuple
+
+from pyspec.observe.comparison import Finding, Omission
+from pyspec.observe.progress import Progress
+from pyspec.observe.zookeeper import txnlog
+from pyspec.observe.zookeeper.evidence import Commit, Contents, Evidence, Start, servers
+from pyspec.observe.zookeeper.layout import Folder
+from pyspec.observe.zookeeper.txnlog import Block, Transaction
+from pyspec.observe.zookeeper.zxids import counter_of, epoch_of, merged, show, size_within
+
+#: Milliseconds. A leader without a quorum gives up after syncLimit ticks, which are 10 seconds by default.
+LONGEST_WITHOUT_QUORUM = 300_000
+
+
+class Disk:
+    """The index of one server's data."""
+
+    def __init__(self, name: str, folder: Folder, progress: Progress) -> None:
+        self.name, self.folder = name, folder
+        self.blocks: list[Block] = []
+        self.damage: list[Omission] = []
+        for _, path in sorted(folder.logs.items()):
+            blocks, damage = txnlog.index(path, progress)
+            self.blocks += blocks
+            if damage is not None:
+                self.damage.append(Omission(None, f"{path} is damaged at byte {damage:,}, and was read up to there", True))
+        self.spans = merged((block.first, block.last) for block in self.blocks)
+        self.last = max([0, *folder.snapshots, *(last for _, last in self.spans)])
+        self.config = b""  # /zookeeper/config in its newest snapshot
+
+    def has(self, zxid: int) -> bool:
+        """Whether the log has a transaction."""
+        return size_within(self.spans, zxid, zxid) > 0
+
+    def transaction(self, zxid: int) -> Transaction | None:
+        """A transaction of the log."""
+        return next(txnlog.transactions(self.blocks, zxid, zxid), None)
+
+
+class _Claim(NamedTuple):
+    """The last zxid that a server had before the first transaction of an epoch."""
+
+    disk: Disk
+    base: int
+    source: Literal["proof", "log", "snapshot"]  #: "log" if a file between two others may be missing
+
+
+def gather(disks: Sequence[Disk], evidence: Evidence, progress: Progress) -> None:
+    """Adds what the folders show."""
+    claims: dict[int, list[_Claim]] = defaultdict(list)
+    for disk in disks:
+        evidence.hold(disk.name, [*disk.folder.snapshots, *(last for _, last in disk.spans)])
+        for zxid, path in disk.folder.snapshots.items():
+            # A server that is elected also writes a snapshot, with proposals. It is then at the end of an epoch.
+            if counter_of(zxid) and disk.has(zxid + 1):
+                evidence.commits.append(Commit(zxid, f"server {disk.name} had applied it ({path})"))
+        for before, block in itertools.pairwise([None, *disk.blocks]):
+            if block and counter_of(block.first) == 1 and (claim := _claim(disk, before, block)):
+                claims[epoch_of(block.first)].append(claim)
+    for epoch, made in claims.items():
+        _add_starts(epoch, made, evidence)
+    voters, observers = _members(disks)
+    evidence.starts += _empty_epochs(disks, voters)
+    evidence.commits += _commits_by_members(disks, voters, observers)
+    evidence.readers.append(partial(_contents, disks, progress))
+
+
+def _claim(disk: Disk, before: Block | None, block: Block) -> _Claim | None:
+    snapshots = [zxid for zxid in disk.folder.snapshots if zxid < block.first]
+    # Without an older snapshot, that of a SNAP may be purged. With an older epoch, it was written after the copy.
+    if not snapshots or (disk.folder.current_epoch or 0) < epoch_of(block.first) or disk.damage:
+        return None
+    if before is None or max(snapshots) > before.last:
+        base = max(snapshots)
+        return _Claim(disk, base, "snapshot") if counter_of(base) or not base else None
+    if before.last >= block.first:
+        return None
+    last, first = disk.transaction(before.last), disk.transaction(block.first)
+    # A new session leaves the tree as it is, so its digest tells whether anything came between.
+    if last and first and first.operation == "createSession" and last.tree_digest and first.tree_digest:
+        return _Claim(disk, before.last, "proof") if last.tree_digest == first.tree_digest else None
+    return _Claim(disk, before.last, "proof" if before.path == block.path else "log")
+
+
+def _add_starts(epoch: int, claims: list[_Claim], evidence: Evidence) -> None:
+    highest = max(claim.base for claim in claims)
+    for base in sorted({claim.base for claim in claims}):
+        sources = [claim.source for claim in claims if claim.base == base]
+        is_certain = "proof" in sources or sources.count("log") > 1 or (base == highest and len(sources) > 1)
+        where = f"the data of {servers(claim.disk.name for claim in claims if claim.base == base)}"
+        if is_certain or base == highest:
+            evidence.starts.append(Start(epoch, base, where, is_certain))
+        if is_certain or "log" in sources:
+            evidence.commits.append(Commit(base, f"epoch {epoch} continues from it in {where}"))
+
+
+def _members(disks: Sequence[Disk]) -> tuple[set[int], set[int]]:
+    """The voters and the observers. None are known if the snapshots disagree, or if votes have weights."""
+    configs = {frozenset(re.findall(rb"server\.(\d+)=.*:(participant|observer)", disk.config)) for disk in disks}
+    configs -= {frozenset()}
+    if len(configs) != 1 or any(b"group." in disk.config for disk in disks):
+        return set(), set()
+    (members,) = configs
+    voters = {int(number) for number, role in members if role == b"participant"}
+    return voters, {int(number) for number, _ in members} - voters
+
+
+def _empty_epochs(disks: Sequence[Disk], voters: set[int]) -> Iterator[Start]:
+    """The epochs that a quorum has begun, and that have no transaction yet."""
+    for epoch in {disk.folder.current_epoch or 0 for disk in disks}:
+        joined = [disk for disk in disks if disk.folder.current_epoch == epoch]
+        bases = [disk.last for disk in joined if disk.last != epoch << 32]
+        ids = {disk.folder.myid for disk in joined}
+        is_quorum = len(ids & voters) * 2 > len(voters) if voters and None not in ids else len(joined) * 2 > len(disks)
+        if bases and epoch_of(max(bases)) < epoch and is_quorum and not any(disk.damage for disk in joined):
+            where = f"currentEpoch and the last zxid of {servers(disk.name for disk in joined)}"
+            yield Start(epoch, max(bases), where, bases.count(max(bases)) > 1)
+
+
+def _commits_by_members(disks: Sequence[Disk], voters: set[int], observers: set[int]) -> Iterator[Commit]:
+    """What a quorum has logged, and what an observer has, which receives only commits."""
+    for zxid in sorted({last for disk in disks for _, last in disk.spans}):
+        holders = {disk.folder.myid: disk.name for disk in disks if disk.has(zxid)}
+        if len(holders.keys() & voters) * 2 > len(voters):
+            yield Commit(zxid, f"{servers(holders.values())} logged it, a quorum of the {len(voters)} voters")
+        for number in holders.keys() & observers:
+            yield Commit(zxid, f"the observer {holders[number]} has it")
+
+
+def _contents(disks: Sequence[Disk], progress: Progress, first: int, last: int, start: Start) -> Contents:
+    """Reads dropped transactions, and looks for signs that their clients had answers."""
+    holder = max(disks, key=lambda disk: size_within(disk.spans, first, last))
+    found, opened, asking = Contents(), {}, set()
+    oldest: Transaction | None = None
+    for one in txnlog.transactions(holder.blocks, first, last):
+        progress.advance(0)
+        oldest, found.is_read = oldest or one, True
+        if one.changes():
+            found.add(one)
+        if one.operation == "createSession":
+            opened[one.session] = one.zxid
+        # A local session becomes global with its first ephemeral znode, and does not wait for that.
+        elif one.cxid and one.session in opened and not one.may_create_ephemeral():
+            zxid = opened.pop(one.session)
+            if found.commit is None or found.commit.zxid < zxid:
+                found.commit = Commit(zxid, f"it opens session {one.session:#x}, which its client then used")
+        if one.cxid and one.session in asking and not found.doubts:
+            found.doubts.append(f"session {one.session:#x} sent several of them, as a client does that has answers")
+        if one.cxid:
+            asking.add(one.session)
+        if one.milliseconds - oldest.milliseconds > LONGEST_WITHOUT_QUORUM and found.commit is None:
+            found.commit = Commit(oldest.zxid, "its leader still had a quorum five minutes later")
+    for disk in disks:
+        began_empty = sorted(disk.folder.snapshots)[:2] == [0, start.base] and not size_within(disk.spans, 0, start.base)
+        if began_empty and disk.folder.current_epoch:
+            found.doubts.append(f"server {disk.name} had an empty folder until epoch {start.epoch} began")
+    return found
+
+
+def gaps(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
+    """Finds transactions that a server needs after its newest snapshot, and that its log lacks."""
+    for disk in disks:
+        if not disk.folder.snapshots or disk.damage:
+            continue
+        have = max(disk.folder.snapshots)
+        for first, last in (span for span in disk.spans if span[1] > max(disk.folder.snapshots)):
+            bases = [one.base for one in evidence.starts if one.epoch == epoch_of(first) and counter_of(one.base)]
+            needed = first - 1 if counter_of(first) > 1 else min(bases, default=0)
+            if needed > have:
+                summary = f"the log of server {disk.name} goes from {show(have)} to {show(first)}, without {show(needed)}"
+                details = [
+                    "no snapshot covers the gap: if the server starts from this folder, it lacks those transactions",
+                    "a file that was left out of the copy would also explain it",
+                ]
+                yield Finding("unknown", "gap", summary, details, facts={"after": show(have), "before": show(first)})
+                break
+            have = last

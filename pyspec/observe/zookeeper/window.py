@@ -1,0 +1,2 @@
+def around(*a):
+    return None
