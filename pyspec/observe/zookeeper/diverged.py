@@ -80,7 +80,9 @@ def _differ(versions: list[Transaction]) -> bool:
 def _finding(one: _Divergence) -> Finding:
     shown = {names: (one.writes[names] or [first])[0] for names, first in one.sides.items()}
     sides = ", but ".join(f"{transaction} on {servers(names)}" for names, transaction in shown.items())
-    summary = f"the logs have different transactions at {counted(one.count, 'zxid')} ({show(one.first, one.last)}): {sides}"
+    summary = (
+        f"the logs have different transactions at {counted(one.count, 'zxid')} ({show(one.first, one.last)}): {sides}"
+    )
     details = [f"{servers(names)}: {write}" for names, writes in one.writes.items() for write in writes]
     if counter_of(one.first) > 1:
         details.append("a server that is started standalone continues the ensemble's zxids in this way")

@@ -62,7 +62,7 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
     is_lost = start.is_certain and bool(commit or forgetful)
     details = [*_listed(contents), f"epoch {start.epoch} began after {show(start.base)}: {start.where}"]
     details += [f"committed at least up to {show(commit.zxid)}: {commit.why}"] if commit else doubts
-    details += [one.why for one in forgetful]
+    details += {one.server: one.why for one in reversed(forgetful)}.values()
     if not start.is_certain:
         details.append("a file that is missing from the sources would also explain it")
     elif not is_lost:
@@ -72,8 +72,10 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
     facts = {"first": show(first), "last": show(last), "count": last - first + 1, "writes": contents.writes}
     facts |= {"epoch": start.epoch, "committed": commit and show(commit.zxid)}
     suspects = sorted({one.server for one in forgetful})
-    finding = Finding("rejected" if is_lost else "unknown", "lost" if is_lost else "dropped", summary, details, suspects, facts=facts)
-    return Tail(first, last, start, finding)
+    if not is_lost:
+        return Tail(first, last, start, Finding("unknown", "dropped", summary, details, facts=facts))
+    flaws = ["blank_restart"] * bool(suspects)
+    return Tail(first, last, start, Finding("rejected", "lost", summary, details, suspects, flaws, facts))
 
 
 def _listed(contents: Contents) -> list[str]:

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Literal
 
 from pyspec.observe.comparison import Finding
 from pyspec.observe.progress import Progress
 from pyspec.observe.zookeeper.evidence import Commit, Contents, Evidence, Forgetful, Start, servers
+from pyspec.observe.zookeeper.folders import Disk
 from pyspec.observe.zookeeper.journal import Journal, Leadership, Restart, X
 from pyspec.observe.zookeeper.textlog import KEY
-from pyspec.observe.zookeeper.txnlog import WITHOUT_PATH, show_path
+from pyspec.observe.zookeeper.txnlog import WITHOUT_PATH, show_path, transactions
 from pyspec.observe.zookeeper.zxids import epoch_of, show, size_within
 
 PROPOSAL = re.compile(rf"Proposing:: sessionid:\S+ type:(\S+) cxid:\S+ zxid:0x{X} txntype:(\S+) reqpath:(.*)")
@@ -60,7 +61,9 @@ class Elections:
             for restart in reversed(self.journals[myid].restarts):
                 is_earlier = epoch_of(max(restart.stored, restart.committed)) < one.epoch
                 # Only a leader that has lost its own data goes back in epochs. Then clocks have to tell the order.
-                is_with_leader = one.restart and one.restart.has < one.restart.stored and restart.line.time <= one.line.time
+                is_with_leader = (
+                    one.restart and one.restart.has < one.restart.stored and restart.line.time <= one.line.time
+                )
                 if restart.has == one.peers[myid] and (is_earlier or is_with_leader):
                     yield myid, restart
                     break
@@ -105,7 +108,9 @@ class Elections:
         for one in self.established:
             followers = {self.name(myid) for myid in self._holders(first) & one.voters - {one.leader}}
             if one.epoch == epoch_of(first) and len(one.supporters) == 2 and followers:
-                found.doubts.append(f"the follower {min(followers)} had stored some, and with its leader that is a quorum")
+                found.doubts.append(
+                    f"the follower {min(followers)} had stored some, and with its leader that is a quorum"
+                )
         return found
 
     def _holders(self, first: int) -> set[int]:
@@ -124,7 +129,7 @@ class Elections:
         for one, journal in itertools.product(self.established, self.journals.values()):
             zxid, line = journal.packets.live.get(one.epoch, (0, one.line))
             is_only_leader = sum(other.epoch == one.epoch for other in self.established) == 1
-            if one.acknowledged and zxid > one.acknowledged and is_only_leader:
+            if one.needs_two and one.acknowledged and zxid > one.acknowledged and is_only_leader:
                 summary = f"server {journal.name} receives COMMIT {show(zxid)} at {line.time}, which had no quorum"
                 details = [line.at, f"the last acknowledged zxid in its leader's log is {show(one.acknowledged)}"]
                 yield Finding("rejected", "no_quorum", summary, details, flaws=["minority_commits"])
@@ -135,10 +140,13 @@ class Elections:
             went_back = [one.restart for one in same if one.restart and epoch_of(one.restart.stored) >= epoch]
             if len(same) > 1 or went_back:
                 forgetful = self._forgetful(same[-1])
-                summary = f"epoch {epoch} was established again at {same[-1].line.time}, so its zxids name two histories"
+                summary = (
+                    f"epoch {epoch} was established again at {same[-1].line.time}, so its zxids name two histories"
+                )
                 details = [f"{self._elected(one)} ({one.line.at})" for one in same] + [one.why for one in forgetful]
                 suspects = [one.server for one in forgetful]
-                yield Finding("rejected", "epoch_reused", summary, details, suspects, facts={"epoch": epoch})
+                flaws = ["blank_restart"] * bool(suspects)
+                yield Finding("rejected", "epoch_reused", summary, details, sorted(suspects), flaws, {"epoch": epoch})
 
     def _standalone(self, journal: Journal) -> Iterator[Finding]:
         others = [other.log.end for other in self.journals.values() if other is not journal and other.log.end]
@@ -156,33 +164,63 @@ class Elections:
             verdict: Literal["harmful", "unknown"] = "harmful" if is_split else "unknown"
             yield Finding(verdict, "standalone", summary, details, [journal.name], facts={"first": show(zxid)})
 
-    def suspicions(self, with_folders: Collection[str]) -> Iterator[Finding]:
-        """Yields the signs of a loss that the logs cannot confirm."""
+    def suspicions(self, disks: Sequence[Disk]) -> Iterator[Finding]:
+        """Yields the signs of a loss whose zxids the logs do not show."""
         for before, one in itertools.pairwise(self.established):
             about = f"epoch {one.epoch} may have lost the end of epoch {before.epoch}"
             where = f"{self._elected(one)} ({one.line.at})"
-            advice = "the data folders would tell"
-            returned = {myid for later in self.established if later.epoch >= one.epoch for myid in (later.leader, *later.peers)}
-            absent = {self.name(myid) for myid in {before.leader, *before.voters} - returned} - set(with_folders)
+            returned = {
+                myid for later in self.established if later.epoch >= one.epoch for myid in (later.leader, *later.peers)
+            }
+            absent = {self.name(myid) for myid in {before.leader, *before.voters} - returned} - {
+                disk.name for disk in disks
+            }
             if absent and (forgetful := self._forgetful(one)):
-                details = [where, *(lost.why for lost in forgetful), f"no log shows the last zxid of {servers(absent)}: {advice}"]
-                yield Finding("unknown", "forgetful_vote", f"{about}: its quorum counted a server that had lost data", details)
+                details = [
+                    where,
+                    *(lost.why for lost in forgetful),
+                    f"no log shows the last zxid of {servers(absent)}: the data would tell",
+                ]
+                yield Finding(
+                    "unknown", "forgetful_vote", f"{about}: its quorum counted a server that had lost data", details
+                )
             elif one.has_fixed_members and one.supporters == {one.leader} and len(before.supporters) > 1:
                 details = [where, "a deliberate change to a single server would also explain it"]
-                yield Finding("unknown", "alone", f"server {self.name(one.leader)} established epoch {one.epoch} alone", details)
-            elif (session := self._missed_session(before, one)) and self.name(one.leader) not in with_folders:
-                details = [where, session, f"it may have stored the session before it stopped: {advice}"]
-                yield Finding("unknown", "missed_commit", f"{about}: it began with the history of a server that missed a commit", details)
+                yield Finding(
+                    "unknown", "alone", f"server {self.name(one.leader)} established epoch {one.epoch} alone", details
+                )
+            else:
+                yield from self._missed_session(before, one, disks)
         for journal in self.journals.values():
             if line := journal.mismatch:
                 summary = f"server {journal.name} reports at {line.time} that its tree differs from its leader's"
                 yield Finding("unknown", "digest_mismatch", summary, [line.at])
 
-    def _missed_session(self, before: Leadership, one: Leadership) -> str | None:
-        """Describes the last session of an epoch, if the next began with the log of a server that was down by then."""
-        session = self.journals[before.leader].sessions.get(before.epoch)
-        for myid, restart in self._restarts(one):
-            if session and restart.news and restart.has == one.base and not self.journals[myid].packets.spans:
-                if restart.news.message != session.message and restart.news.time < session.time < restart.line.time:
-                    return f"server {self.name(myid)} did not commit session {session.message.split()[-1]} ({session.at})"
-        return None
+    def _missed_session(self, before: Leadership, one: Leadership, disks: Sequence[Disk]) -> Iterator[Finding]:
+        """Checks the last session of an epoch, if the next began with the log of a server that was down by then."""
+        line = self.journals[before.leader].sessions.get(before.epoch)
+        if line is None or one.base is None or self.journals[before.leader].packets.spans:
+            return
+        absent = [
+            self.name(myid)
+            for myid, (has, _, _, start, news) in self._restarts(one)
+            if has == one.base and news and news.message != line.message and news.time < line.time < start.time
+        ]
+        if not absent:
+            return
+        session = line.message.split()[3]
+        what = f"the end of epoch {before.epoch}, with session {session} that was committed at {line.time}"
+        details = [line.at, f"{self._elected(one)} ({one.line.at})"]
+        details.append(
+            f"it began after {show(one.base)}, the last zxid of {servers(absent)}, which logged no such commit"
+        )
+        first = (before.epoch << 32) + 1
+        whole = [disk for disk in disks if size_within(disk.spans, first, one.base) > one.base - first >= 0]
+        if not whole:
+            details.append(
+                "a stop between storing and committing the session would also explain it: the data would tell"
+            )
+            yield Finding("unknown", "missed_commit", f"epoch {one.epoch} may have lost {what}", details)
+        elif all(f"{stored.session:#x}" != session for stored in transactions(whole[0].blocks, first, one.base)):
+            details.append(f"the transactions of server {whole[0].name} up to there do not have the session")
+            yield Finding("rejected", "lost", f"epoch {one.epoch} lost {what}", details, facts={"epoch": one.epoch})

@@ -9,14 +9,14 @@ from __future__ import annotations
 import itertools
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from typing import Literal, NamedTuple
 
 from pyspec.observe.comparison import Finding, Omission
 from pyspec.observe.progress import Progress
 from pyspec.observe.zookeeper import txnlog
-from pyspec.observe.zookeeper.evidence import Commit, Contents, Evidence, Start, servers
+from pyspec.observe.zookeeper.evidence import Commit, Contents, Evidence, Forgetful, Start, servers
 from pyspec.observe.zookeeper.layout import Folder
 from pyspec.observe.zookeeper.txnlog import Block, Transaction
 from pyspec.observe.zookeeper.zxids import counter_of, epoch_of, merged, show, size_within
@@ -36,14 +36,20 @@ class Disk:
             blocks, damage = txnlog.index(path, progress)
             self.blocks += blocks
             if damage is not None:
-                self.damage.append(Omission(None, f"{path} is damaged at byte {damage:,}, and was read up to there", True))
+                self.damage.append(
+                    Omission(None, f"{path} is damaged at byte {damage:,}, and was read up to there", True)
+                )
         self.spans = merged((block.first, block.last) for block in self.blocks)
         self.last = max([0, *folder.snapshots, *(last for _, last in self.spans)])
-        self.config = b""  # /zookeeper/config in its newest snapshot
 
     def has(self, zxid: int) -> bool:
         """Whether the log has a transaction."""
         return size_within(self.spans, zxid, zxid) > 0
+
+    def was_empty_until(self, start: Start) -> bool:
+        """Whether the server had no data until it got the snapshot with which an epoch began."""
+        is_first = sorted(self.folder.snapshots)[:2] == [0, start.base] and not size_within(self.spans, 0, start.base)
+        return is_first and (self.folder.current_epoch or 0) >= start.epoch and not self.damage
 
     def transaction(self, zxid: int) -> Transaction | None:
         """A transaction of the log."""
@@ -59,7 +65,7 @@ class _Claim(NamedTuple):
 
 
 def gather(disks: Sequence[Disk], evidence: Evidence, progress: Progress) -> None:
-    """Adds what the folders show."""
+    """Adds what the logs and the names of the snapshots show."""
     claims: dict[int, list[_Claim]] = defaultdict(list)
     for disk in disks:
         evidence.hold(disk.name, [*disk.folder.snapshots, *(last for _, last in disk.spans)])
@@ -72,10 +78,16 @@ def gather(disks: Sequence[Disk], evidence: Evidence, progress: Progress) -> Non
                 claims[epoch_of(block.first)].append(claim)
     for epoch, made in claims.items():
         _add_starts(epoch, made, evidence)
-    voters, observers = _members(disks)
+    evidence.readers.append(partial(_contents, disks, progress))
+
+
+def gather_quorums(disks: Sequence[Disk], configs: Collection[bytes], evidence: Evidence) -> None:
+    """Adds what follows from the ensemble's members, which `configs` list as /zookeeper/config does."""
+    voters, observers = _members(configs)
     evidence.starts += _empty_epochs(disks, voters)
     evidence.commits += _commits_by_members(disks, voters, observers)
-    evidence.readers.append(partial(_contents, disks, progress))
+    for start in evidence.starts:
+        evidence.forgetful += _forgetful(disks, voters, start)
 
 
 def _claim(disk: Disk, before: Block | None, block: Block) -> _Claim | None:
@@ -107,13 +119,12 @@ def _add_starts(epoch: int, claims: list[_Claim], evidence: Evidence) -> None:
             evidence.commits.append(Commit(base, f"epoch {epoch} continues from it in {where}"))
 
 
-def _members(disks: Sequence[Disk]) -> tuple[set[int], set[int]]:
+def _members(configs: Collection[bytes]) -> tuple[set[int], set[int]]:
     """The voters and the observers. None are known if the snapshots disagree, or if votes have weights."""
-    configs = {frozenset(re.findall(rb"server\.(\d+)=.*:(participant|observer)", disk.config)) for disk in disks}
-    configs -= {frozenset()}
-    if len(configs) != 1 or any(b"group." in disk.config for disk in disks):
+    lists = {frozenset(re.findall(rb"server\.(\d{1,19})=.*:(participant|observer)", one)) for one in configs if one}
+    if len(lists) != 1 or any(b"group." in one for one in configs):
         return set(), set()
-    (members,) = configs
+    (members,) = lists
     voters = {int(number) for number, role in members if role == b"participant"}
     return voters, {int(number) for number, _ in members} - voters
 
@@ -127,7 +138,9 @@ def _empty_epochs(disks: Sequence[Disk], voters: set[int]) -> Iterator[Start]:
         is_quorum = len(ids & voters) * 2 > len(voters) if voters and None not in ids else len(joined) * 2 > len(disks)
         if bases and epoch_of(max(bases)) < epoch and is_quorum and not any(disk.damage for disk in joined):
             where = f"currentEpoch and the last zxid of {servers(disk.name for disk in joined)}"
-            yield Start(epoch, max(bases), where, bases.count(max(bases)) > 1)
+            # Without its dataLogDir, a server seems to end at its newest snapshot.
+            is_certain = bases.count(max(bases)) > 1 and any(disk.has(max(bases)) for disk in joined)
+            yield Start(epoch, max(bases), where, is_certain)
 
 
 def _commits_by_members(disks: Sequence[Disk], voters: set[int], observers: set[int]) -> Iterator[Commit]:
@@ -138,6 +151,21 @@ def _commits_by_members(disks: Sequence[Disk], voters: set[int], observers: set[
             yield Commit(zxid, f"{servers(holders.values())} logged it, a quorum of the {len(voters)} voters")
         for number in holders.keys() & observers:
             yield Commit(zxid, f"the observer {holders[number]} has it")
+
+
+def _forgetful(disks: Sequence[Disk], voters: set[int], start: Start) -> Iterator[Forgetful]:
+    """The servers that had lost their data, if an epoch can have had no quorum without them."""
+    empty = [disk for disk in disks if disk.folder.myid in voters and disk.was_empty_until(start)]
+    # A server that joins an epoch before it is established truncates its log to the base.
+    ahead = [disk for disk in disks if size_within(disk.spans, start.base + 1, start.epoch << 32)]
+    if len(voters - {disk.folder.myid for disk in (*empty, *ahead)}) * 2 > len(voters) or not ahead:
+        return
+    for disk in empty:
+        # The first byte of a session's id is the number of the server that opened it.
+        earlier = txnlog.transactions(ahead[0].blocks, 1 << 32, start.epoch << 32)
+        if served := next((one for one in earlier if one.session >> 56 == disk.folder.myid), None):
+            why = f"server {disk.name} had served session {served.session:#x}, but had no data when it voted"
+            yield Forgetful(disk.name, start.epoch, f"{why} in epoch {start.epoch} ({disk.folder.data})")
 
 
 def _contents(disks: Sequence[Disk], progress: Progress, first: int, last: int, start: Start) -> Contents:
@@ -164,8 +192,7 @@ def _contents(disks: Sequence[Disk], progress: Progress, first: int, last: int, 
         if one.milliseconds - oldest.milliseconds > LONGEST_WITHOUT_QUORUM and found.commit is None:
             found.commit = Commit(oldest.zxid, "its leader still had a quorum five minutes later")
     for disk in disks:
-        began_empty = sorted(disk.folder.snapshots)[:2] == [0, start.base] and not size_within(disk.spans, 0, start.base)
-        if began_empty and disk.folder.current_epoch:
+        if disk.was_empty_until(start):
             found.doubts.append(f"server {disk.name} had an empty folder until epoch {start.epoch} began")
     return found
 
@@ -180,7 +207,9 @@ def gaps(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
             bases = [one.base for one in evidence.starts if one.epoch == epoch_of(first) and counter_of(one.base)]
             needed = first - 1 if counter_of(first) > 1 else min(bases, default=0)
             if needed > have:
-                summary = f"the log of server {disk.name} goes from {show(have)} to {show(first)}, without {show(needed)}"
+                summary = (
+                    f"the log of server {disk.name} goes from {show(have)} to {show(first)}, without {show(needed)}"
+                )
                 details = [
                     "no snapshot covers the gap: if the server starts from this folder, it lacks those transactions",
                     "a file that was left out of the copy would also explain it",

@@ -24,7 +24,7 @@ MESSAGES = (
     ("Either no config or no quorum defined", "", "_started_standalone"),
     ("Starting server", "$", "_started_standalone"),
     ("Snapshot loaded in ", rf"\d+ ms, highest zxid is 0x{X}", "_loaded"),
-    ("New election. My id = ", rf" *\d+, proposed zxid=0x{X}", "_stored"),
+    ("New election. My id = ", rf" *\d+, proposed zxid=0x{X}", "_votes"),
     ("Creating new log file: log.", X, "_rolled"),
     ("Snapshotting: 0x", X, "_snapshot"),
     ("Peer state changed: ", r"(\w+)(?: - (\w+))?", "_state"),
@@ -80,6 +80,16 @@ class Leadership:
     acknowledged: int | None = None  #: the last zxid with two acknowledgements, if one file has all of the epoch
     restart: Restart | None = None  #: the leader's, if it has not been synchronized since
 
+    @property
+    def needs_two(self) -> bool:
+        """Whether each of its commits needs two acknowledgements or more."""
+        return self.has_fixed_members and len(self.supporters) > 1
+
+
+def _zxid(text: str) -> int:
+    """A server without a database logs -1."""
+    return 0 if text == "f" * 16 else int(text, 16)
+
 
 class Journal:
     """What the log of one server shows. Raises SpecError."""
@@ -100,6 +110,7 @@ class Journal:
         self._restart: Restart | None = None
         self._news: Line | None = None
         self._on_disk = self._seen = 0
+        self._is_unbroken = False  # whether this file has shown that it still leads its epoch
         self._mode = "running"  # or "starting", "standalone"
         self._read(progress)
 
@@ -110,7 +121,7 @@ class Journal:
         path = None
         for line in self.log.lines(table, progress):
             if line.path is not path:  # a file between the two may be missing
-                path = line.path
+                path, self._is_unbroken = line.path, False
                 self.packets.interrupt()
             for pattern, method in table[line.message[:KEY]]:
                 if match := pattern.match(line.message):
@@ -138,37 +149,40 @@ class Journal:
 
     def _loaded(self, line: Line, text: str) -> None:
         if self._mode == "starting":  # the database is also loaded again after TRUNC
-            zxid = int(text, 16) if text != "f" * 16 else 0
+            zxid = _zxid(text)
             # An empty folder is a loss even if the log shows only what the server had in memory.
             stored = max(self._on_disk, self._seen if zxid == 0 else 0)
             restart = Restart(zxid, stored, self.packets.committed, line, self._news)
             if self._restart is None or self._restart.has != zxid:
                 self._restart = restart
                 self.restarts.append(restart)
-            self._mode, self._on_disk, self._seen = "running", zxid, zxid
+            self._mode, self._on_disk, self._seen = "running", 0, 0
             self.packets.committed = 0
-            self._had(line, f"{zxid:x}")
+            self._stored(line, text)
 
     def _had(self, line: Line, text: str) -> None:
-        if text != "f" * 16:
-            self._seen = max(self._seen, int(text, 16))
-            self.held.add((self.log.myid, int(text, 16)))
+        if counter_of(zxid := _zxid(text)):
+            self._seen = max(self._seen, zxid)
+            self.held.add((self.log.myid, zxid))
 
     def _stored(self, line: Line, text: str) -> None:
         self._had(line, text)
-        if counter_of(int(text, 16)) and text != "f" * 16:
-            self._on_disk = max(self._on_disk, int(text, 16))
+        if counter_of(zxid := _zxid(text)):
+            self._on_disk = max(self._on_disk, zxid)
+
+    def _votes(self, line: Line, text: str) -> None:
+        self._end_role(line)
+        self._stored(line, text)
 
     def _rolled(self, line: Line, text: str) -> None:
         zxid = int(text, 16)
-        if self._mode != "standalone":
+        if self._mode != "standalone" or line.thread != "SyncThread:0":
             self._had(line, text)
             self._on_disk = max(self._on_disk, zxid - 1 if counter_of(zxid) > 1 else 0)
-        elif (epoch_of(zxid) or self._seen) and not (self.standalone and self._since_start(self.standalone[-1].line)):
-            self.standalone.append(Standalone(zxid, line))
-
-    def _since_start(self, line: Line) -> bool:
-        return self.last_start is None or self.last_start.time < line.time
+        elif epoch_of(zxid) or self._seen:  # else it has not yet been in an ensemble
+            since = self.last_start.time if self.last_start else ""
+            if not any(one.line.time > since for one in self.standalone):
+                self.standalone.append(Standalone(zxid, line))
 
     def _snapshot(self, line: Line, text: str) -> None:
         if self._mode == "standalone":
@@ -187,9 +201,9 @@ class Journal:
 
     def _state(self, line: Line, state: str, phase: str | None) -> None:
         self._mode = "running"
-        if state == "looking":
+        if phase is None:
             self._end_role(line)
-        elif state == "leading" and self._leading is None and phase != "broadcast":
+        if state == "leading" and self._leading is None and phase != "broadcast":
             self._leading = Leadership(self.log.myid, line, restart=self._restart)
             self.leads, self.packets.is_leader_established = True, False
         elif phase == "broadcast":
@@ -200,7 +214,7 @@ class Journal:
         if self._mode == "standalone":
             return
         self._news = line
-        if self._leading and self._leading.epoch:
+        if self._leading and self._leading.epoch and self._is_unbroken:
             # The line has no zxid, but it is a later one than those that are known to be committed.
             zxid = max(self._leading.committed, self._leading.epoch << 32) + 1
             self._commit(zxid, f"server {self.name} committed a session at or after it ({line.at})")
@@ -214,7 +228,8 @@ class Journal:
     # ------------------------------------------------------------------------------- a follower or an observer
 
     def _replaced(self, line: Line, text: str) -> None:
-        self._on_disk, self._seen = 0, int(text, 16)
+        self._on_disk = self._seen = 0
+        self._had(line, text)
 
     def _packet(self, line: Line, kind: str, text: str) -> None:
         self.follows = True
@@ -227,13 +242,13 @@ class Journal:
             self._leading.voters.add(int(peer))
 
     def _synchronized(self, line: Line, peer: str, own: str, theirs: str) -> None:
-        if theirs != "f" * 16:
-            self.held.add((int(peer), int(theirs, 16)))
+        self.held.add((int(peer), _zxid(theirs)))
         if self._leading is None:  # its log begins later, or it is a follower that serves observers
             return
-        self._leading.peers.setdefault(int(peer), int(theirs, 16) if theirs != "f" * 16 else 0)
+        self._leading.peers.setdefault(int(peer), _zxid(theirs))
         self._had(line, own)
         if self._leading.epoch:
+            self._is_unbroken = epoch_of(int(own, 16)) == self._leading.epoch
             self._commit(int(own, 16), f"server {self.name} had applied it ({line.at})")
         else:
             self._leading.base = int(own, 16)
@@ -244,7 +259,7 @@ class Journal:
         own.supporters = set(map(int, re.findall(N, supporters)))
         self.leaderships.append(own)
         self.leads = self.packets.is_leader_established = True
-        self._seen = max(self._seen, own.epoch << 32)
+        self._is_unbroken = True
 
     def _fixed(self, line: Line) -> None:
         if self._leading:
@@ -258,5 +273,4 @@ class Journal:
         self.packets.acknowledge(int(text, 16))
 
     def _sent_commit(self, line: Line, text: str) -> None:
-        needs_two = self._leading is not None and self._leading.has_fixed_members and len(self._leading.supporters) > 1
-        self.packets.sent_commit(int(text, 16), line, needs_two)
+        self.packets.sent_commit(int(text, 16), line, self._leading is not None and self._leading.needs_two)

@@ -17,7 +17,7 @@ DEPTH = 4  #: levels of folders that are searched
 
 @dataclass
 class Folder:
-    """A server's data. `place` is its dataDir, or the source that holds it."""
+    """A server's data. `place` is its dataDir."""
 
     place: Path
     data: Path  #: the folder `version-2`
@@ -27,13 +27,12 @@ class Folder:
     @property
     def myid(self) -> int | None:
         """The server's number in its ensemble."""
-        return _number(self.data.parent / "myid") or _number(self.data / "myid")
+        return _number(self.place / "myid")
 
     @property
     def current_epoch(self) -> int | None:
         """The epoch of the last leader whose history the server has taken."""
         return _number(self.data / "currentEpoch")
-
 
 
 @dataclass(frozen=True)
@@ -61,7 +60,9 @@ def find(sources: Sequence[Path]) -> Layout:
         for file in files:
             if match := DATA_FILE.fullmatch(file.name):
                 data = Path(os.path.abspath(file.parent))
-                folder = folders.setdefault(data.resolve(), Folder(data.parent if data.name == "version-2" else data, data))
+                folder = folders.setdefault(
+                    data.resolve(), Folder(data.parent if data.name == "version-2" else data, data)
+                )
                 (folder.logs if match[1] == "log" else folder.snapshots)[int(match[2], 16)] = file
             elif file == source:
                 named.append(file)
@@ -72,7 +73,9 @@ def find(sources: Sequence[Path]) -> Layout:
                 raise unfit("the data in this folder is named twice", source)
             empty.append(source)
     for source in empty:  # the folder of a new or wiped server is empty too
-        if len(empty) == len(sources) or not (source.name == "version-2" or {"myid", "version-2"} & set(os.listdir(source))):
+        if len(empty) == len(sources) or not (
+            source.name == "version-2" or {"myid", "version-2"} & set(os.listdir(source))
+        ):
             raise unfit("this folder has no transaction log, snapshot or text log of ZooKeeper", source)
     servers = _paired(list(folders.values()))
     return Layout(dict(zip(server_names([folder.place for folder in servers]), servers)), named, found, empty)

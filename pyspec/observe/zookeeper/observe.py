@@ -43,10 +43,12 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
 
 def _compare(sources: Sequence[Path], progress: Progress) -> Comparison:
     disks, elections, notes = _read(sources, progress)
-    snapshots, evidence = trees.compare(disks, progress), Evidence()
+    evidence = Evidence()
     if disks:
         folders.gather(disks, evidence, progress)
     elections.gather(evidence)
+    snapshots = trees.Trees(disks, evidence, progress)
+    folders.gather_quorums(disks, snapshots.configs, evidence)
     divergences = diverged.findings(disks, progress)
     findings = [*divergences.values(), *elections.violations()]
     # From the first epoch with two histories on, a zxid does not tell which of them is meant.
@@ -55,9 +57,9 @@ def _compare(sources: Sequence[Path], progress: Progress) -> Comparison:
     tails = list(dropped.tails(evidence))
     findings[:0] = [tail.finding for tail in tails if tail.finding and epoch_of(tail.first) < ambiguous]
     notes += [tail.note for tail in tails if tail.note and epoch_of(tail.first) < ambiguous]
-    findings += snapshots.findings(evidence.starts) if not divergences else []
+    findings += snapshots.findings() if not divergences else []
     if all(one.verdict == "unknown" for one in findings):
-        findings += [*folders.gaps(disks, evidence), *elections.suspicions([disk.name for disk in disks])]
+        findings += [*folders.gaps(disks, evidence), *elections.suspicions(disks)]
     count = _counted(disks, elections, evidence, tails)
     if not disks:
         notes.append("text logs do not have the contents of transactions: name the data folders to compare those")
@@ -69,7 +71,7 @@ def _compare(sources: Sequence[Path], progress: Progress) -> Comparison:
         omitted=[*count.omitted, *(part for disk in disks for part in disk.damage), *snapshots.omitted],
         findings=findings,
         notes=[*notes, *snapshots.notes],
-        window=partial(window.around, elections, tails, findings),
+        window=partial(window.around, elections, evidence, findings),
     )
 
 
@@ -77,6 +79,8 @@ def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Disk], Elec
     found = layout.find(sources)
     logs, notes = textlog.logs(found.named, found.found)
     notes += [f"{path} has no data" for path in found.empty]
+    without = [name for name, folder in found.folders.items() if not folder.logs]
+    notes += [f"server {name} has no transaction log: if it has a dataLogDir, name that too" for name in without]
     if not logs and not found.folders:
         raise unfit("this is not the log of a ZooKeeper server, nor its data", sources[0], notes[0] if notes else None)
     files = [start.path for log in logs for start in log.starts]
@@ -84,7 +88,9 @@ def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Disk], Elec
         files += [*folder.logs.values(), *(path for _, path in sorted(folder.snapshots.items())[-1:])]
     progress.expect(sum(path.stat().st_size for path in files))
     ids = Counter(folder.myid for folder in found.folders.values())
-    names = {myid: name for name, folder in found.folders.items() if (myid := folder.myid) and ids[myid] == 1}
+    names = {
+        myid: name for name, folder in found.folders.items() if (myid := folder.myid) is not None and ids[myid] == 1
+    }
     journals = [Journal(names.get(log.myid, str(log.myid)), log, progress) for log in logs]
     if not found.folders and any(one.follows for one in journals) and not any(one.leads for one in journals):
         message = "a log is missing: these servers follow a leader, and none of these logs is the leader's"
@@ -119,6 +125,8 @@ def _transactions(spans: Mapping[str, Sequence[Span]], tails: Sequence[dropped.T
     omitted = [
         Omission(gone, "that one server has and a later epoch dropped"),
         Omission(latest, f"at the end, which only server {ends[-1][1] if ends else ''} has"),
-        Omission(alone - gone - latest, "that only one server's logs have, as after a purge or a snapshot from the leader"),
+        Omission(
+            alone - gone - latest, "that only one server's logs have, as after a purge or a snapshot from the leader"
+        ),
     ]
     return _Count("transactions", checked, checked + alone, [part for part in omitted if part.count])

@@ -36,7 +36,9 @@ class Packets:
     @property
     def commits(self) -> list[Commit]:
         """The last commit of each epoch."""
-        return [Commit(zxid, f"server {self.name} logged its COMMIT ({line.at})") for zxid, line in self._commits.values()]
+        return [
+            Commit(zxid, f"server {self.name} logged its COMMIT ({line.at})") for zxid, line in self._commits.values()
+        ]
 
     def received(self, kind: str, zxid: int, line: Line) -> None:
         """Handles a packet from the leader."""

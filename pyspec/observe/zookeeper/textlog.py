@@ -19,9 +19,10 @@ from pyspec.observe.sources import unfit
 
 #: The groups are the time, the thread and the message.
 LINE = re.compile(
-    r"^(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[,.]\d+) .*?\b[A-Z]+ +\[(.*?):[\w$.]+(?:@[^\s\]]+)?\](?:\[[^\]]*\])?(?: -)? (.*)$"
+    r"^(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[,.]\d+) .*?\b[A-Z]+ +"
+    r"\[(.*?):[\w$.]+(?:@[^\s\]]+)?\](?:\[[^\]]*\])?(?: -)? (.*)$"
 )
-ID = re.compile(r"(?:myid[:=]|SyncThread:|Processor:|ProcessThread\(sid:)([1-9]\d{0,18})")
+ID = re.compile(r"(?:myid[:=]|(?:SyncThread:|Processor:|ProcessThread\(sid:)(?!0))(\d{1,19})")  #: 0 if standalone
 MYID = re.compile(r"Starting quorum peer, myid=(\d{1,19})")
 KEY = 7  #: characters at the start of a message that select it
 OVERLAP = timedelta(seconds=5)  #: threads log out of order, so a file may begin this long before the previous one ends
@@ -121,7 +122,7 @@ def logs(named: Sequence[Path], found: Sequence[Path]) -> tuple[list[Log], list[
             notes.append(f"{path} was skipped: {wrong.diagnostics[0].message}")
     servers: dict[int, Log] = {}
     for first, myid in sorted(known, key=lambda one: one[0].moment):
-        if (myid := myid or _of_neighbours(first.path, known)) is None:
+        if myid is None and (myid := _of_neighbours(first.path, known)) is None:
             if first.path in named:
                 raise unfit("this log does not say which server of an ensemble wrote it", first.path)
             notes.append(f"{first.path} was skipped: it does not say which server wrote it")
@@ -136,7 +137,7 @@ def logs(named: Sequence[Path], found: Sequence[Path]) -> tuple[list[Log], list[
 
 def _of_neighbours(path: Path, known: Sequence[tuple[Line, int | None]]) -> int | None:
     """The server of the files with the same name before `.log`, or else of the whole folder."""
-    near = [(first.path.name, myid) for first, myid in known if myid and first.path.parent == path.parent]
+    near = [(first.path.name, myid) for first, myid in known if myid is not None and first.path.parent == path.parent]
     same = {myid for name, myid in near if name.partition(".log")[0] == path.name.partition(".log")[0]}
     ids = same or {myid for _, myid in near}
     return ids.pop() if len(ids) == 1 else None

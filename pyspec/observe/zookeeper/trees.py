@@ -1,4 +1,4 @@
-"""Compares the trees in the servers' newest snapshots.
+"""Compares the tree in each server's newest snapshot with the other servers' snapshots and logs.
 
 Snapshots are fuzzy and are taken at different times, so only differences that no later transaction explains count.
 """
@@ -6,124 +6,184 @@ Snapshots are fuzzy and are taken at different times, so only differences that n
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from pyspec.observe.comparison import Finding, Omission
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import utc
 from pyspec.observe.zookeeper import txnlog
-from pyspec.observe.zookeeper.evidence import KEPT, Start, counted
+from pyspec.observe.zookeeper.evidence import KEPT, Evidence, counted
 from pyspec.observe.zookeeper.folders import Disk
 from pyspec.observe.zookeeper.snapshot import Damaged, Tree, Znode
-from pyspec.observe.zookeeper.txnlog import show_path
+from pyspec.observe.zookeeper.txnlog import Transaction, show_path
 from pyspec.observe.zookeeper.zxids import counter_of, epoch_of, merged, show, size_within
 
 SHOWN = 8  #: znodes that a finding lists
 
 
-@dataclass(frozen=True)
-class _Snapshot:
+class _Snapshot(NamedTuple):
     disk: Disk
     zxid: int
     path: Path
     tree: Tree
 
 
-@dataclass(frozen=True)
-class Difference:
-    """A znode that the snapshot of `holder` has, and that of `other` lacks or has in another state."""
+class _Change(NamedTuple):
+    """A change to a znode that a snapshot should have and does not. `source` is the file that has it."""
 
-    holder: str
-    other: str
-    zxid: int  #: the transaction that `other` does not show
-    path: bytes
+    zxid: int
     milliseconds: int
-    how: str
-    is_certain: bool
+    source: Path
+    how: str = "is missing"
+    is_certain: bool = True
 
 
-@dataclass
 class Trees:
-    """The result of comparing each server's snapshot with the newest of all."""
+    """Compares on creation. At most two trees are in memory at a time."""
 
-    differences: list[Difference] = field(default_factory=list)
-    files: dict[str, Path] = field(default_factory=dict)
-    notes: list[str] = field(default_factory=list)
-    omitted: list[Omission] = field(default_factory=list)
+    def __init__(self, disks: Sequence[Disk], evidence: Evidence, progress: Progress) -> None:
+        self.configs: list[bytes] = []  # /zookeeper/config of each snapshot
+        self.notes: list[str] = []
+        self.omitted: list[Omission] = []
+        self._evidence, self._progress = evidence, progress
+        self._blocks = sorted(block for disk in disks for block in disk.blocks)
+        self._spans = merged(span for disk in disks for span in disk.spans)
+        self._found: dict[tuple[str, Path], dict[bytes, _Change]] = {}
+        newest = None
+        for disk in sorted(disks, key=lambda disk: -max(disk.folder.snapshots, default=0)):
+            if (one := self._load(disk)) is not None:
+                self.configs.append(one.tree.config)
+                self._against_logs(one)
+                if (newest := newest or one) is not one:
+                    self._against_snapshot(one, newest)
+                    self._against_snapshot(newest, one)
+            del one
+        if newest is not None and len(self.configs) > 1:
+            znodes = counted(len(newest.tree.packed), "znode")
+            self.notes.append(f"{len(self.configs)} snapshots were compared; the newest has {znodes}")
 
-    def findings(self, starts: Sequence[Start]) -> Iterator[Finding]:
-        """Yields a finding for each pair of servers. Transactions that an epoch dropped are reported elsewhere."""
-        pairs: dict[tuple[str, str], list[Difference]] = {}
-        for one in sorted(self.differences, key=lambda one: one.zxid):
-            if not any(start.epoch > epoch_of(one.zxid) and start.base < one.zxid for start in starts):
-                pairs.setdefault((one.holder, one.other), []).append(one)
-        for (holder, other), found in pairs.items():
-            lines = [f"{show_path(d.path)} ({show(d.zxid)}, {utc(d.milliseconds / 1000)}) {d.how}" for d in found[:SHOWN]]
-            summary = f"the tree of server {other} differs from that of server {holder} in {counted(len(found), 'znode')}"
-            details = [*lines[1:], f"snapshots: {self.files[holder]} and {self.files[other]}"]
-            is_certain = any(one.is_certain for one in found)
-            if not is_certain:
-                details.append(f"proposals that server {holder} had when it was elected would also explain it")
-            facts = {"count": len(found), "paths": [show_path(one.path) for one in found[:KEPT]]}
-            yield Finding("rejected" if is_certain else "unknown", "tree", f"{summary}: {lines[0]}", details, facts=facts)
+    def findings(self) -> Iterator[Finding]:
+        """Yields a finding for each tree that lacks something. What an epoch dropped is reported elsewhere."""
+        for (name, file), changes in self._found.items():
+            found = sorted((one, path) for path, one in changes.items() if not self._is_dropped(one.zxid))
+            if not found:
+                continue
+            lines = [
+                f"{show_path(path)} {one.how} ({show(one.zxid)}, {utc(one.milliseconds / 1000)})"
+                for one, path in found[:SHOWN]
+            ]
+            summary = f"the tree of server {name} differs from another server's data in {counted(len(found), 'znode')}"
+            details = [*lines[1:], f"compare {file} with {found[0][0].source}"]
+            facts = {"server": name, "count": len(found), "paths": [show_path(path) for _, path in found[:KEPT]]}
+            if any(one.is_certain for one, _ in found):
+                yield Finding("rejected", "tree", f"{summary}: {lines[0]}", details, facts=facts)
+            else:
+                details.append("proposals in the snapshot of a leader that found no quorum would also explain it")
+                yield Finding("unknown", "tree", f"{summary}: {lines[0]}", details, facts=facts)
 
+    def _is_dropped(self, zxid: int) -> bool:
+        return any(start.epoch > epoch_of(zxid) and start.base < zxid for start in self._evidence.starts)
 
-def compare(disks: Sequence[Disk], progress: Progress) -> Trees:
-    """Compares the snapshots, two at a time, and sets the configuration of each disk."""
-    result = Trees()
-    newest: _Snapshot | None = None
-    for disk in sorted(disks, key=lambda disk: -max(disk.folder.snapshots, default=0)):
-        if (one := _load(disk, result, progress)) is None:
-            continue
-        disk.config, result.files[disk.name] = one.tree.config, one.path
-        if newest is None:
-            newest = one
-            continue
-        result.differences += _differences(one, newest, disks, progress)
-        result.differences += _differences(newest, one, disks, progress)
-    if newest is not None and len(result.files) > 1:
-        znodes = counted(len(newest.tree.packed), "znode")
-        result.notes.append(f"{len(result.files)} snapshots were compared; the newest, {show(newest.zxid)}, has {znodes}")
-    return result
+    def _load(self, disk: Disk) -> _Snapshot | None:
+        """Reads the snapshot from which the server would start."""
+        for zxid, path in sorted(disk.folder.snapshots.items(), reverse=True):
+            try:
+                return _Snapshot(disk, zxid, path, Tree(path, self._progress))
+            except Damaged as wrong:
+                self.notes.append(f"{path} was skipped, as ZooKeeper would skip it: {wrong}")
+        if disk.folder.snapshots:
+            self.omitted.append(Omission(None, f"the tree of server {disk.name}, which has no valid snapshot", True))
+        else:
+            self.notes.append(f"server {disk.name} has no snapshot: name its dataDir as well as its dataLogDir")
+        return None
 
+    def _against_logs(self, one: _Snapshot) -> None:
+        """Checks a snapshot against the committed transactions before it that only other servers' logs have."""
+        found = self._found.setdefault((one.disk.name, one.path), {})
+        committed = {epoch_of(zxid): zxid for zxid, _ in sorted(self._evidence.commits)} | {
+            epoch_of(one.zxid): one.zxid
+        }
+        absent: dict[bytes, _Change] = {}
+        lacking = [b for b in self._blocks if size_within(one.disk.spans, b.first, b.last) <= b.last - b.first]
+        for source, transaction in self._transactions(lacking, 0, one.zxid):
+            zxid = transaction.zxid
+            for operation, path in transaction.changes() if zxid <= committed.get(epoch_of(zxid), 0) else ():
+                znode = one.tree.get(path)
+                if operation.startswith("delete"):
+                    absent.pop(path, None)
+                    if znode and znode.czxid < zxid:
+                        found[path] = _Change(zxid, transaction.milliseconds, source, "was not deleted")
+                elif znode and znode.mzxid < zxid and operation != "setACL":
+                    found[path] = _Change(zxid, transaction.milliseconds, source, "lacks a write")
+                elif not znode and operation == "create" and not transaction.may_create_ephemeral():
+                    absent[path] = _Change(zxid, transaction.milliseconds, source)
+        absent = {path: change for path, change in absent.items() if not path.startswith(b"/zookeeper/")}
+        found.update(self._never_deleted(absent, one, None))
 
-def _load(disk: Disk, result: Trees, progress: Progress) -> _Snapshot | None:
-    """Reads the snapshot from which the server would start."""
-    for zxid, path in sorted(disk.folder.snapshots.items(), reverse=True):
-        try:
-            return _Snapshot(disk, zxid, path, Tree(path, progress))
-        except Damaged as wrong:
-            result.notes.append(f"{path} was skipped, as ZooKeeper would skip it: {wrong}")
-    if disk.folder.snapshots:
-        result.omitted.append(Omission(None, f"the tree of server {disk.name}, which has no valid snapshot", True))
-    else:
-        result.notes.append(f"server {disk.name} has no snapshot: name its dataDir as well as its dataLogDir")
-    return None
+    def _against_snapshot(self, one: _Snapshot, other: _Snapshot) -> None:
+        """Checks a snapshot against what another has from before it was begun."""
+        found = self._found[one.disk.name, one.path]
+        # A server that is elected writes a snapshot with its proposals, and may then find no quorum.
+        is_committed = other.disk.last > other.zxid or not counter_of(other.zxid)
 
+        def change(zxid: int, milliseconds: int, how: str) -> _Change:
+            is_certain = is_committed or epoch_of(zxid) < epoch_of(other.zxid) or epoch_of(zxid) == epoch_of(one.zxid)
+            return _Change(zxid, milliseconds, other.path, how, is_certain)
 
-def _differences(one: _Snapshot, other: _Snapshot, disks: Sequence[Disk], progress: Progress) -> Iterator[Difference]:
-    """Yields what `one` has from before `other` was begun, and `other` does not."""
-    # The snapshot of a server that was elected and found no quorum may have proposals of its last epoch.
-    is_committed = one.disk.last > one.zxid or not counter_of(one.zxid)
+        absent: dict[bytes, _Change] = {}
+        for path, packed in other.tree.packed.items():
+            if one.tree.packed.get(path) == packed or (theirs := other.tree.get(path)) is None:
+                continue
+            if (ours := one.tree.get(path)) is None:
+                if theirs.czxid <= one.zxid and not theirs.owner:
+                    absent[path] = change(theirs.czxid, theirs.ctime, "is missing")
+            elif ours.mzxid < theirs.mzxid <= one.zxid:
+                found.setdefault(path, change(theirs.mzxid, theirs.mtime, "lacks a write"))
+            elif ours.mzxid == theirs.mzxid and one.disk.name > other.disk.name and _conflict(ours, theirs):
+                found.setdefault(path, change(theirs.mzxid, theirs.mtime, "has other contents"))
+        found |= self._never_deleted(absent, one, other.zxid) | found
 
-    def difference(path: bytes, zxid: int, milliseconds: int, how: str) -> Difference:
-        is_certain = is_committed or epoch_of(zxid) < epoch_of(one.zxid) or epoch_of(other.zxid) == epoch_of(zxid)
-        return Difference(one.disk.name, other.disk.name, zxid, path, milliseconds, how, is_certain)
+    def _never_deleted(self, absent: Mapping[bytes, _Change], one: _Snapshot, seen: int | None) -> dict[bytes, _Change]:
+        """Returns the znodes that a snapshot lacks and that were surely not deleted before it was finished.
 
-    absent: dict[bytes, Znode] = {}
-    for path, packed in one.tree.packed.items():
-        if other.tree.packed.get(path) == packed or (ours := one.tree.get(path)) is None:
-            continue
-        if (theirs := other.tree.get(path)) is None:
-            if ours.czxid <= other.zxid and not ours.owner:
-                absent[path] = ours
-        elif theirs.mzxid < ours.mzxid <= other.zxid:
-            yield difference(path, ours.mzxid, ours.mtime, f"is older there, of {show(theirs.mzxid)}")
-        elif theirs.mzxid == ours.mzxid and one.disk.name < other.disk.name and _conflict(ours, theirs):
-            yield difference(path, ours.mzxid, ours.mtime, "has other contents there")
-    for path in _never_deleted(absent, one, other, disks, progress):
-        yield difference(path, absent[path].czxid, absent[path].ctime, "is missing there")
+        They existed at the zxid `seen`, or if that is None, when they were created.
+        """
+        if not absent or not self._is_logged(one.zxid, one.tree.newest):
+            return {}
+        left = dict(absent)
+        first = min(change.zxid for change in absent.values()) if seen is None else seen + 1
+        if epoch_of(one.zxid) < epoch_of(first):  # the end of its epoch may have been dropped, with a deletion in it
+            first = epoch_of(one.zxid) << 32
+        for _, transaction in self._transactions(self._blocks, first, 2**64):
+            for operation, path in transaction.changes():
+                if operation.startswith("delete") and path in left and left[path].zxid <= transaction.zxid:
+                    del left[path]
+        return {
+            path: change
+            for path, change in left.items()
+            if self._is_logged(since := max(seen or 0, change.zxid), one.zxid)
+            or _children_changed(one.tree, path) <= since
+        }
+
+    def _transactions(
+        self, blocks: Sequence[txnlog.Block], first: int, last: int
+    ) -> Iterator[tuple[Path, Transaction]]:
+        """Yields each zxid of sorted blocks once."""
+        for block in blocks:
+            self._progress.advance(0)
+            yield from ((block.path, transaction) for transaction in txnlog.transactions([block], first, last))
+            first = max(first, block.last + 1)
+
+    def _is_logged(self, after: int, last: int) -> bool:
+        """Whether the logs have every transaction of the history between two zxids."""
+        while last > after:
+            since = max(after, epoch_of(last) << 32)
+            bases = [one.base for one in self._evidence.starts if one.epoch == epoch_of(last) and one.is_certain]
+            if size_within(self._spans, since + 1, last) < last - since or (since > after and not bases):
+                return False
+            last = min(max(bases), since - 1) if since > after else after
+        return True
 
 
 def _conflict(one: Znode, other: Znode) -> bool:
@@ -132,33 +192,6 @@ def _conflict(one: Znode, other: Znode) -> bool:
         return True
     is_same_acl_change = one.czxid == other.czxid and one.aversion == other.aversion
     return is_same_acl_change and 0 not in (one.acl, other.acl) and one.acl != other.acl
-
-
-def _never_deleted(
-    absent: Mapping[bytes, Znode], one: _Snapshot, other: _Snapshot, disks: Sequence[Disk], progress: Progress
-) -> list[bytes]:
-    """Returns the paths that were surely not deleted between the start of `one` and the end of `other`."""
-    spans = merged(span for disk in disks for span in disk.spans)
-    paths, end = set(absent), max(other.tree.newest, other.zxid)
-    if not paths or not _is_logged(spans, other.zxid, end):
-        return []
-    # The end of an earlier epoch may have been dropped, with a deletion in it.
-    unread = one.zxid + 1 if epoch_of(other.zxid) >= epoch_of(one.zxid) else epoch_of(other.zxid) << 32
-    for block in sorted(block for disk in disks for block in disk.blocks):
-        progress.advance(0)
-        for transaction in txnlog.transactions([block], unread):
-            for operation, path in transaction.changes():
-                if operation.startswith("delete") and path in absent and absent[path].czxid <= transaction.zxid:
-                    paths.discard(path)
-        unread = max(unread, block.last + 1)
-    if _is_logged(spans, one.zxid, other.zxid):
-        return sorted(paths)
-    return sorted(path for path in paths if _children_changed(other.tree, path) <= one.zxid)
-
-
-def _is_logged(spans: Sequence[tuple[int, int]], after: int, last: int) -> bool:
-    """Whether the logs have every transaction in a range. The end of an epoch is not known from zxids alone."""
-    return last <= after or size_within(spans, after + 1, last) == last - after
 
 
 def _children_changed(tree: Tree, path: bytes) -> int:

@@ -127,10 +127,10 @@ def index(path: Path, progress: Progress) -> tuple[list[Block], int | None]:
             data += more
             used = _scan(data, path, offset, blocks)
             data, offset = data[used:], offset + used
-            length = FRAME.unpack_from(data)[1] if len(data) >= FRAME.size else LONGEST
-            if not HEAD.size <= length <= LONGEST or len(data) > length + 12:
+            length = FRAME.unpack_from(data)[1] if len(data) >= FRAME.size else HEAD.size
+            if not HEAD.size <= length <= LONGEST or len(data) > length + 12:  # more data cannot make it valid
                 break
-            wanted = CHUNK if length == LONGEST else max(CHUNK, length)
+            wanted = max(CHUNK, length)
         return blocks, offset if _is_damaged(data, file, progress) else None
 
 
@@ -162,7 +162,8 @@ def _is_damaged(rest: bytes, file: BinaryIO, progress: Progress) -> bool:
     _, length, zxid = FRAME.unpack_from(rest.ljust(FRAME.size, b"\0"))
     end = 12 + (length if HEAD.size <= length <= LONGEST else 0)
     # A wrong length can hide the records that follow.
-    if rest[end:].strip(b"\0") or (zxid and struct.pack(">Q", (zxid + 1) % 2**64) in rest):
+    following = rest.find(struct.pack(">Q", (zxid + 1) % 2**64), 12 + HEAD.size + 24) - 24
+    if rest[end:].strip(b"\0") or (following > 0 and _scan(rest[following:], Path(), 0, [])):
         return True
     while more := file.read(CHUNK):
         progress.advance(len(more))

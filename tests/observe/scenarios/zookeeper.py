@@ -23,7 +23,7 @@ from tests.observe.scenarios.harness import Case
 from tests.observe.scenarios.zookeeper_servers import Ensemble
 
 PAST = ("restart", "kill_leader", "lag", "replace_disk", "uncommitted", "uncommitted", "purge", "new_epoch")
-FAULTS = ("wiped", "wiped", "rolled_back", "rolled_back", "majority_wiped", "standalone", "standalone", "split")
+FAULTS = (*("wiped", "rolled_back", "standalone") * 2, "majority_wiped", "split", "log_deleted")
 
 
 def installations() -> dict[str, Path]:
@@ -225,7 +225,7 @@ class Run:
 
     def fault(self, name: str) -> Iterator[Case]:
         """Yields cases from before and after the servers with the other history rejoin."""
-        inject = self.leave if name in ("standalone", "split") else self.lose
+        inject = {"standalone": self.leave, "split": self.leave, "log_deleted": self.delete_log}.get(name, self.lose)
         culprits, absent, written = inject(name)
         early = self.copy()
         self.zk.start(*absent)
@@ -238,6 +238,7 @@ class Run:
             in_data = any(path.encode() in log for path in written for log in logs)
             # At level INFO, a server logs its last zxid only when it starts or looks for a leader.
             in_text = self.zk.level == "TRACE" or label == "rejoined" or name in ("standalone", "majority_wiped")
+            in_text &= name != "log_deleted"
             shown = {"data": in_data, "text": in_text, "both": in_data or in_text}
             for form, sources in self.forms(copies.values()).items():
                 yield Case(sources, [*self.past, label, form], name, shown[form], names, written)
@@ -286,3 +287,24 @@ class Run:
         written = self.write([number]) + self.write(rest)
         self.zk.kill(number)
         return [number], [number], written
+
+    def delete_log(self, name: str) -> tuple[list[int], list[int], list[str]]:
+        """A follower starts without a transaction log that it needs, and writes snapshots of what is left."""
+        number = self.followers()[0]
+        batches = []
+        for _ in range(2):  # each start begins a new file
+            self.zk.kill(number)
+            self.zk.start(number, snapCount=100_000)
+            batches.append(self.write())
+        self.zk.kill(number)
+        for file in self.zk.home(number).glob("*/version-2/log.*"):
+            if batches[0][-1].encode() in file.read_bytes():
+                file.unlink()
+        self.zk.start(number, snapCount=4)
+        self.write()
+        client = self.connect(number)
+        lost = [path for path in batches[0] if not client.exists(path)]
+        client.stop()
+        if not lost:
+            raise DemoError("the fault lost nothing")
+        return [number], [], lost
