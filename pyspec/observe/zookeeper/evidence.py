@@ -66,6 +66,10 @@ class Evidence:
     #: Each returns the servers that had a committed zxid and lacked it when they established an epoch.
     accusers: list[Callable[[int, Start], Sequence[Forgetful]]] = field(default_factory=list)
 
+    def is_dropped(self, zxid: int) -> bool:
+        """Whether a later epoch began without a transaction."""
+        return any(start.epoch > epoch_of(zxid) and start.base < zxid for start in self.starts)
+
     def hold(self, server: str, zxids: Iterable[int]) -> None:
         """Records that a server had these transactions."""
         for zxid in zxids:

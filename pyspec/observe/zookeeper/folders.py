@@ -42,6 +42,11 @@ class Disk:
         self.spans = merged((block.first, block.last) for block in self.blocks)
         self.last = max([0, *folder.snapshots, *(last for _, last in self.spans)])
 
+    def __str__(self) -> str:
+        current, accepted = self.folder.current_epoch, self.folder.accepted_epoch
+        epochs = f"epoch {current}" + (f", accepted {accepted}" if accepted not in (None, current) else "")
+        return f"{self.name} {show(self.last)}" + (f" ({epochs})" if current is not None else "")
+
     def has(self, zxid: int) -> bool:
         """Whether the log has a transaction."""
         return size_within(self.spans, zxid, zxid) > 0
@@ -217,3 +222,15 @@ def gaps(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
                 yield Finding("unknown", "gap", summary, details, facts={"after": show(have), "before": show(first)})
                 break
             have = last
+
+
+def reversals(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
+    """Finds a server whose last transaction has a lower zxid than that of another, and a later time."""
+    ends = [(disk, last) for disk in disks if (last := disk.transaction(disk.last))]
+    for (behind, low), (ahead, high) in itertools.permutations(ends, 2):
+        is_reversed = low.zxid < high.zxid and low.milliseconds > high.milliseconds
+        if is_reversed and not ahead.has(low.zxid) and not evidence.is_dropped(low.zxid):
+            summary = f"server {behind.name} has {low}, which is later than {high} of server {ahead.name}"
+            details = ["a quorum that lost its data begins again with lower zxids; a wrong clock would also explain it"]
+            yield Finding("unknown", "zxids_went_back", summary, details)
+            return

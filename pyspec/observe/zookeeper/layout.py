@@ -34,6 +34,11 @@ class Folder:
         """The epoch of the last leader whose history the server has taken."""
         return _number(self.data / "currentEpoch")
 
+    @property
+    def accepted_epoch(self) -> int | None:
+        """The highest epoch that a leader has proposed to the server. It joins no leader of a lower one."""
+        return _number(self.data / "acceptedEpoch")
+
 
 @dataclass(frozen=True)
 class Layout:
@@ -53,7 +58,9 @@ def _number(path: Path) -> int | None:
 def find(sources: Sequence[Path]) -> Layout:
     """Sorts out the sources. Raises SpecError."""
     folders: dict[Path, Folder] = {}
-    named, found, empty = [], [], []
+    named: list[Path] = []
+    found: list[Path] = []
+    empty: list[Path] = []
     for source in sources:
         files = list(_files(source, DEPTH)) if source.is_dir() else [source]
         known = len(folders), len(found)

@@ -59,9 +59,11 @@ def _compare(sources: Sequence[Path], progress: Progress) -> Comparison:
     notes += [tail.note for tail in tails if tail.note and epoch_of(tail.first) < ambiguous]
     findings += snapshots.findings() if not divergences else []
     if all(one.verdict == "unknown" for one in findings):
-        findings += [*folders.gaps(disks, evidence), *elections.suspicions(disks)]
+        findings += [*folders.gaps(disks, evidence), *folders.reversals(disks, evidence), *elections.suspicions(disks)]
     count = _counted(disks, elections, evidence, tails)
-    if not disks:
+    if disks:
+        notes.append(f"last zxids: {', '.join(map(str, disks))}")
+    else:
         notes.append("text logs do not have the contents of transactions: name the data folders to compare those")
     return Comparison(
         unit=count.unit,

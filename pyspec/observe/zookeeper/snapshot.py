@@ -9,12 +9,14 @@ from __future__ import annotations
 import gzip
 import struct
 import zlib
-from collections.abc import Iterator
+from bisect import bisect
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
 from pyspec.observe.progress import Progress
 from pyspec.observe.zookeeper import snappy
+from pyspec.observe.zookeeper.zxids import Span
 
 MAGIC = b"ZKSN\0\0\0\2"
 CHUNK = 1 << 20
@@ -58,6 +60,16 @@ class Tree:
     def get(self, path: bytes) -> Znode | None:
         """The znode at a path. That of the root is empty."""
         return Znode._make(PACKED.unpack(self.packed[path])) if path in self.packed else None
+
+    def written(self, spans: Sequence[Span]) -> dict[int, tuple[bytes, int]]:
+        """Returns a path and its time for each zxid in sorted ranges that created or last changed a znode."""
+        found = {}
+        for path, packed in self.packed.items() if spans else ():
+            czxid, mzxid, ctime, mtime = PACKED.unpack(packed)[:4]
+            for zxid, time in ((czxid, ctime), (mzxid, mtime)):
+                if (at := bisect(spans, (zxid + 1,))) and zxid <= spans[at - 1][1]:
+                    found[zxid] = (path, time)
+        return found
 
     def _read(self, stream: _Stream) -> None:
         if not stream.take(16).startswith(MAGIC):

@@ -66,7 +66,7 @@ class Trees:
     def findings(self) -> Iterator[Finding]:
         """Yields a finding for each tree that lacks something. What an epoch dropped is reported elsewhere."""
         for (name, file), changes in self._found.items():
-            found = sorted((one, path) for path, one in changes.items() if not self._is_dropped(one.zxid))
+            found = sorted((one, path) for path, one in changes.items() if not self._evidence.is_dropped(one.zxid))
             if not found:
                 continue
             lines = [
@@ -81,9 +81,6 @@ class Trees:
             else:
                 details.append("proposals in the snapshot of a leader that found no quorum would also explain it")
                 yield Finding("unknown", "tree", f"{summary}: {lines[0]}", details, facts=facts)
-
-    def _is_dropped(self, zxid: int) -> bool:
-        return any(start.epoch > epoch_of(zxid) and start.base < zxid for start in self._evidence.starts)
 
     def _load(self, disk: Disk) -> _Snapshot | None:
         """Reads the snapshot from which the server would start."""
@@ -101,13 +98,16 @@ class Trees:
     def _against_logs(self, one: _Snapshot) -> None:
         """Checks a snapshot against the committed transactions before it that only other servers' logs have."""
         found = self._found.setdefault((one.disk.name, one.path), {})
-        committed = {epoch_of(zxid): zxid for zxid, _ in sorted(self._evidence.commits)} | {
-            epoch_of(one.zxid): one.zxid
-        }
+        committed = {epoch_of(zxid): zxid for zxid, _ in sorted(self._evidence.commits)}
+        committed[epoch_of(one.zxid)] = one.zxid
         absent: dict[bytes, _Change] = {}
         lacking = [b for b in self._blocks if size_within(one.disk.spans, b.first, b.last) <= b.last - b.first]
+        written = one.tree.written(merged((block.first, block.last) for block in lacking))
         for source, transaction in self._transactions(lacking, 0, one.zxid):
             zxid = transaction.zxid
+            if zxid in written and written[zxid][1] != transaction.milliseconds:
+                how = f"has the zxid of another transaction, of {utc(transaction.milliseconds / 1000)}"
+                found[written[zxid][0]] = _Change(zxid, written[zxid][1], source, how)
             for operation, path in transaction.changes() if zxid <= committed.get(epoch_of(zxid), 0) else ():
                 znode = one.tree.get(path)
                 if operation.startswith("delete"):

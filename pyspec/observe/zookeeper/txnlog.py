@@ -7,6 +7,8 @@ only the transaction, as in that code; the comment there also names its length a
 from __future__ import annotations
 
 import hashlib
+import itertools
+import re
 import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -162,8 +164,9 @@ def _is_damaged(rest: bytes, file: BinaryIO, progress: Progress) -> bool:
     _, length, zxid = FRAME.unpack_from(rest.ljust(FRAME.size, b"\0"))
     end = 12 + (length if HEAD.size <= length <= LONGEST else 0)
     # A wrong length can hide the records that follow.
-    following = rest.find(struct.pack(">Q", (zxid + 1) % 2**64), 12 + HEAD.size + 24) - 24
-    if rest[end:].strip(b"\0") or (following > 0 and _scan(rest[following:], Path(), 0, [])):
+    following = re.compile(re.escape(struct.pack(">Q", (zxid + 1) % 2**64))).finditer(rest, FRAME.size)
+    starts = [match.end() - FRAME.size for match in itertools.islice(following, 10)] if zxid else []
+    if rest[end:].strip(b"\0") or any(_scan(rest[start:], Path(), 0, []) for start in starts):
         return True
     while more := file.read(CHUNK):
         progress.advance(len(more))

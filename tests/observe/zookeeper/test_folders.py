@@ -209,3 +209,18 @@ def test_a_torn_record_ends_a_log(tmp_path: Path) -> None:
         file.write_bytes(whole[:end] + bytes(random.choice([0, 500])))
         one = compared(first, second)
         assert (one.verdict, one.checked) == ("accepted", 1), end
+
+
+@pytest.mark.parametrize(("czxid", "found"), [(2, ("rejected", "tree")), (40, ("unknown", "zxids_went_back"))])
+def test_a_wiped_majority_repeats_zxids_that_the_other_server_has_purged(
+    tmp_path: Path, czxid: int, found: tuple
+) -> None:
+    old = folder(tmp_path / "z1", creates(3, 8, 9), snapshots={z(3, 7): tree(z(1, czxid), z(3, 7))})
+    again = creates(1, 1, 5, time=TIME + 9000)
+    assert kinds(compared(old, folder(tmp_path / "z2", again), folder(tmp_path / "z3", again))) == [found]
+
+
+def test_the_epochs_of_each_server_are_reported(tmp_path: Path) -> None:
+    first, second = folder(tmp_path / "z1", FIRST), folder(tmp_path / "z2", FIRST + SECOND)
+    (first / "version-2" / "acceptedEpoch").write_text("2")
+    assert "last zxids: z1 0x100000005 (epoch 1, accepted 2), z2 0x200000003 (epoch 2)" in compared(first, second).notes
