@@ -170,7 +170,7 @@ def _forgetful(disks: Sequence[Disk], voters: set[int], start: Start) -> Iterato
         earlier = txnlog.transactions(ahead[0].blocks, 1 << 32, start.epoch << 32)
         if served := next((one for one in earlier if one.session >> 56 == disk.folder.myid), None):
             why = f"server {disk.name} had served session {served.session:#x}, but had no data when it voted"
-            yield Forgetful(disk.name, start.epoch, f"{why} in epoch {start.epoch} ({disk.folder.data})")
+            yield Forgetful(disk.name, start.epoch, f"{why} in epoch {start.epoch}")
 
 
 def _contents(disks: Sequence[Disk], progress: Progress, first: int, last: int, start: Start) -> Contents:
