@@ -136,11 +136,15 @@ def _members(configs: Collection[bytes]) -> tuple[set[int], set[int]]:
 
 def _empty_epochs(disks: Sequence[Disk], voters: set[int]) -> Iterator[Start]:
     """The epochs that a quorum has begun, and that have no transaction yet."""
-    for epoch in {disk.folder.current_epoch or 0 for disk in disks}:
+    epochs = {disk.folder.current_epoch or 0 for disk in disks}
+    for epoch in epochs:
         joined = [disk for disk in disks if disk.folder.current_epoch == epoch]
         bases = [disk.last for disk in joined if disk.last != epoch << 32]
         ids = {disk.folder.myid for disk in joined}
-        is_quorum = len(ids & voters) * 2 > len(voters) if voters and None not in ids else len(joined) * 2 > len(disks)
+        if voters and None not in ids:
+            is_quorum = len(ids & voters) * 2 > len(voters)
+        else:  # former members may be among the sources, so their number says nothing
+            is_quorum = len(joined) > 1 and epoch == max(epochs)
         if bases and epoch_of(max(bases)) < epoch and is_quorum and not any(disk.damage for disk in joined):
             where = f"currentEpoch and the last zxid of {servers(disk.name for disk in joined)}"
             # Without its dataLogDir, a server seems to end at its newest snapshot.

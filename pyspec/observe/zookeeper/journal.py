@@ -201,7 +201,8 @@ class Journal:
 
     def _state(self, line: Line, state: str, phase: str | None) -> None:
         self._mode = "running"
-        if phase is None:
+        # After a reconfiguration, a leader takes its next role without an election.
+        if phase is None or (self._leading and (state != "leading" or (phase == "discovery" and self._leading.epoch))):
             self._end_role(line)
         if state == "leading" and self._leading is None and phase != "broadcast":
             self._leading = Leadership(self.log.myid, line, restart=self._restart)

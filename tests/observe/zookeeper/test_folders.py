@@ -224,3 +224,11 @@ def test_the_epochs_of_each_server_are_reported(tmp_path: Path) -> None:
     first, second = folder(tmp_path / "z1", FIRST), folder(tmp_path / "z2", FIRST + SECOND)
     (first / "version-2" / "acceptedEpoch").write_text("2")
     assert "last zxids: z1 0x100000005 (epoch 1, accepted 2), z2 0x200000003 (epoch 2)" in compared(first, second).notes
+
+
+def test_former_members_do_not_hide_an_epoch_without_transactions(tmp_path: Path) -> None:
+    old = folder(tmp_path / "z1", [*FIRST, session(z(1, 6), 9), create(z(1, 7), session=9)])
+    former = [
+        folder(tmp_path / f"z{n}", FIRST[:2], snapshots={0: tree(config="server.4=h:participant")}) for n in (4, 5)
+    ]
+    assert compared(old, *former, *(folder(tmp_path / f"z{n}", FIRST, epoch=2) for n in (2, 3))).verdict == "rejected"

@@ -184,3 +184,10 @@ def test_a_commit_without_a_quorum(tmp_path: Path) -> None:
         logs.say(1, f"Proposing:: sessionid:0x1 type:create cxid:0x1 zxid:{zxid:#x} txntype:1 reqpath:/a")
         logs.say(1, *[f"Ack zxid: {zxid:#x}"] * acks, f"o COMMIT {zxid:x} null")
     assert logs.findings() == [("rejected", "no_quorum", [])]
+
+
+def test_a_leader_becomes_a_follower_by_reconfiguration(tmp_path: Path) -> None:
+    logs = Logs(tmp_path).begin()
+    logs.elect(2, 3, 0x100000001, 2, 0x100000001)
+    logs.say(1, "Peer state changed: following - broadcast", *["Committing global session 0x5"] * 3)
+    assert logs.findings() == []
