@@ -34,12 +34,12 @@ jobs:
           apt-get install -y -q --no-install-recommends chromium graphviz procps rustc-web \
             redis-server redis-tools etcd-server postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
             zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
-      - name: code-server and MongoDB, which Debian does not have
+      - name: code-server, MongoDB and MySQL, which Debian does not have
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-root-path: /opt/mamba
           environment-name: tools
-          create-args: -c conda-forge code-server mongodb
+          create-args: -c conda-forge code-server mongodb mysql-server
           init-shell: none
       - name: ZooKeeper 3.9 and Curator, for the tests of the Zab cluster
         run: |
@@ -53,6 +53,8 @@ jobs:
           .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang playwright ipython pymysql
           .venv/bin/python -m pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
           npm --prefix docs/editors/vscode run vsix
+          npm --prefix /opt/node install redlock@5.0.0-beta.2 ioredis
+          echo NODE_PATH=/opt/node/node_modules >> "$GITHUB_ENV"
       - name: make nightly
         env:
           SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}

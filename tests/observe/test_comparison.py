@@ -47,12 +47,12 @@ def test_a_tail_is_counted_and_accepted():
 def test_an_incomplete_comparison_has_no_verdict_and_no_suspect(fields):
     result = observed(f"return [made({fields})]")
     assert (result.exit_code, result.suspects) == (3, ())
-    assert result.text.startswith("no verdict: ") and "evidence against" not in result.text
+    assert result.text.startswith("no verdict: ") and "suspects:" not in result.text
 
 
 def test_the_loss_comes_first_and_names_its_server():
     result = observed("return [made(findings=[UNCLEAR, LOST])]")
-    assert result.text.splitlines()[:3] == ["rejected: ticket 2 is lost\ufffd[2J", "  at b:3", "  evidence against: b"]
+    assert result.text.splitlines()[:3] == ["rejected: ticket 2 is lost\ufffd[2J", "  at b:3", "  suspects: b"]
     assert (result.exit_code, result.to_json()["suspects"]) == (1, ["b"])
 
 

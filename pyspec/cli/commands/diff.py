@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from pyspec import run
-from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, _fenced, _inline
+from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, fenced, inline
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.run.reports.outcomes import Outcome
@@ -47,16 +47,16 @@ def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
 
 def markdown(report: Report) -> str:
     """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
-    heading = f"## {_inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
-    text = "\n".join([heading, "", *(f"- {_inline(line)}" for line in introduction(report))]) + "\n"
+    heading = f"## {inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
+    text = "\n".join([heading, "", *(f"- {inline(line)}" for line in introduction(report))]) + "\n"
     charts = 0
     for line, trace in sections(report):
-        part = f"\n**{_inline(line)}**\n"
+        part = f"\n**{inline(line)}**\n"
         if trace and trace["length"] > 0 and charts < MOST_CHARTS and len(trace["mermaid"]) <= CHART_LIMIT:
-            part += f"\n{_fenced('mermaid', trace['mermaid'].rstrip())}\n"
+            part += f"\n{fenced('mermaid', trace['mermaid'].rstrip())}\n"
             charts += 1
         if trace:
-            steps = _fenced("text", Outcome("", "", "", story=trace["text"]).excerpt)
+            steps = fenced("text", Outcome("", "", "", story=trace["text"]).excerpt)
             part += f"\n<details><summary>step by step</summary>\n\n{steps}\n\n</details>\n"
         if len((text + part).encode()) > SUMMARY_LIMIT:
             return text + "\n... and more: run `pyspec diff` without `--markdown`.\n"

@@ -55,21 +55,21 @@ def _table(reports: Sequence[Report], result: RunResult) -> Iterator[str]:
     for r in reports[:MOST_ROWS]:
         own = RunResult(tuple(o for o in result.failures if (o.spec, o.suite) == (r["file"], suite_of(r))))
         states = f"{r['distinct']:,}" if "distinct" in r else ""
-        yield f"| {_inline(r['protocol'])} | {_inline(r.get('model', ''))} | {label(r, own.exit_code)} | {states} |"
+        yield f"| {inline(r['protocol'])} | {inline(r.get('model', ''))} | {label(r, own.exit_code)} | {states} |"
     if len(reports) > MOST_ROWS:
         yield f"\n... and {len(reports) - MOST_ROWS} more searches."
 
 
 def _failure(o: Outcome, *, charted: bool) -> str:
-    lines = ["", f"### {_inline(o.suite)}: {_inline(o.problem)}"]
+    lines = ["", f"### {inline(o.suite)}: {inline(o.problem)}"]
     if o.file:
         place = plain(f"{in_repository(o.file)}:{o.line}")
         ticks, pad = _backticks(place, 1), " " * ("`" in place)
         lines += ["", f"{ticks}{pad}{place}{pad}{ticks}"]
     if charted and o.chart and len(o.chart) <= CHART_LIMIT:
-        lines += ["", _fenced("mermaid", o.chart.rstrip())]
+        lines += ["", fenced("mermaid", o.chart.rstrip())]
     if o.story:
-        block = _fenced("diff" if o.code == "snapshot" else "text", o.excerpt)
+        block = fenced("diff" if o.code == "snapshot" else "text", o.excerpt)
         title = "step by step" if o.chart else "details"
         lines += ["", f"<details><summary>{title}</summary>", "", block, "", "</details>"]
     return "\n".join(lines) + "\n"
@@ -80,11 +80,12 @@ def _backticks(text: str, least: int) -> str:
     return "`" * max([least, *(len(run) + 1 for run in re.findall("`+", text))])
 
 
-def _fenced(language: str, text: str) -> str:
+def fenced(language: str, text: str) -> str:
+    """Returns text as a Markdown code block."""
     fence = _backticks(text, 3)
     return f"{fence}{language}\n{text.encode('utf-8', 'replace').decode()}\n{fence}"
 
 
-def _inline(text: str) -> str:
+def inline(text: str) -> str:
     """Escapes text for Markdown. An underscore inside a word needs no escape."""
     return re.sub(r"[\\`*\[\]<>&|~#$!@]|(?<![^\W_])_|_(?![^\W_])", r"\\\g<0>", plain(" ".join(text.split())))

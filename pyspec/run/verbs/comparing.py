@@ -59,7 +59,7 @@ def _finding_lines(system: System, finding: Finding, about: str) -> list[str]:
     out = [f"{about}{_LABELS.get(finding.verdict, finding.verdict)}: {finding.summary}"]
     out += [f"  {line}" for line in finding.details]
     if finding.suspects and finding.verdict != "unknown":
-        out.append(f"  evidence against: {', '.join(finding.suspects)}")
+        out.append(f"  suspects: {', '.join(finding.suspects)}")
     return out + [f"  known flaw {name}: {_flaw_text(system, name)}".rstrip(": ") for name in finding.flaws]
 
 
