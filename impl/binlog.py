@@ -162,9 +162,9 @@ class Binlog(Tentative):
         for node, first in sorted(s.pulling.items()):
             # Ship only what is flushed, as with sync_binlog=1. Otherwise a replica could have events that the source
             # forgets in a crash.
-            if first <= s.flushed:
+            if first <= s.flushed and not self.in_flight(s, node, first):
                 s.pulling = s.pulling.delete(node)
-                turn.send(node, Events(s.sources, *self.batch(s, first, s.flushed)), held=False)
+                turn.send(node, Events(s.sources, *self.ship(s, node, first, s.flushed)), held=False)
         if any(isinstance(effect, Persist | Rewrite) for effect in turn.out):
             turn.send(s.me, s.position)
         Tentative.finish(self, turn)

@@ -246,9 +246,9 @@ class ReplicaSet(Tentative):
         """Answer the pending pulls for which there are new entries."""
         s = turn.s
         for node, first in sorted(s.pulling.items()):
-            if first <= s.end:
+            if first <= s.end and not self.in_flight(s, node, first):
                 s.pulling = s.pulling.delete(node)
-                turn.send(node, Entries(s.term, s.oplog, s.executed, *self.batch(s, first, s.end)))
+                turn.send(node, Entries(s.term, s.oplog, s.executed, *self.ship(s, node, first, s.end)))
 
     def heartbeat(self, turn: Turn[State]) -> None:
         """As primary, send every secondary a heartbeat with the commit point."""

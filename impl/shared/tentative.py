@@ -18,6 +18,9 @@ from impl.shared.sessions import NONE, Entry, Kind, Replica
 from pyspec.runtime.core.effects import BUSY, UNKNOWN, Request, Tick
 from pyspec.runtime.core.turn import Turn, timer
 
+RESEND_BYTES = 1 << 16
+"""A batch is not sent to the same node again for one tick for each multiple of this size."""
+
 
 @dataclass(frozen=True)
 class Options(ordered.Options):
@@ -40,7 +43,8 @@ class Logged:
 class State(ordered.State):
     """The state of a node. The writer has the replies `owed` for entries, and the position each node is `pulling` from.
 
-    `written` and `shown` cache the machine after part of the tail, for the last write and the last read.
+    `written` and `shown` cache the machine after part of the tail, for the last write and the last read. `shipped` has
+    the start of the last large batch that each node was sent, and the ticks until it may be sent again.
     """
 
     tail: Map[int, Entry] = NONE
@@ -48,6 +52,7 @@ class State(ordered.State):
     pulling: Map[str, int] = NONE
     written: Replica | None = field(default=None, compare=False)
     shown: Replica | None = field(default=None, compare=False)
+    shipped: Map[str, tuple[int, int]] = field(default=NONE, compare=False)
     unanswered: int = timer()
     quiet: int = timer()
 
@@ -92,6 +97,20 @@ class Tentative(Ordered):
             return s.copy.snapshot.index + 1, ()
         found = (s.tail[place] if place > s.executed else s.copy.log[place] for place in range(first, last + 1))
         return first, tuple(first_of(found, s.options.chunk_bytes))
+
+    def ship(self, s: State, node: str, first: int, last: int) -> tuple[int, tuple[Entry, ...]]:
+        """Return the `batch` for a node, and remember a large one for `in_flight`."""
+        start, entries = self.batch(s, first, last)
+        if ticks := sum([len(entry.data) for entry in entries]) // RESEND_BYTES:
+            s.shipped = s.shipped.set(node, (first, ticks))
+        return start, entries
+
+    def in_flight(self, s: State, node: str, first: int) -> bool:
+        """Whether a large batch from `first` on has recently been sent to a node.
+
+        Nodes report their position on every tick. Answering each report with the batch would congest a slow link.
+        """
+        return node in s.shipped and s.shipped[node][0] == first
 
     # ------------------------------------------------------------------------------------------- clients
 
@@ -142,6 +161,8 @@ class Tentative(Ordered):
     def ticked(self, turn: Turn[Any], event: Tick) -> None:
         """Advance the timers, and give up on writes that have waited `give_up_ticks`."""
         turn.s.quiet += 1
+        if shipped := turn.s.shipped:
+            turn.s.shipped = Map({node: (first, ticks - 1) for node, (first, ticks) in shipped.items() if ticks > 1})
         if turn.s.owed:
             turn.s.unanswered += 1
         if turn.s.unanswered >= turn.s.options.give_up_ticks:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from impl import crdt_set, raft, redis_lock, replica_set, zab
+from impl import binlog, crdt_set, raft, redis_lock, replica_set, zab
 from pyspec.runtime.core.effects import Command, Receive, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
 from pyspec.runtime.node import Node, Outlets
@@ -125,3 +125,22 @@ def test_large_overwrites_keep_a_small_multiple_of_the_data(protocol: Protocol) 
         most = max(most, sum(len(one) for one in cluster.objects() if type(one) is bytes))
     assert cluster.answered == cluster.tickets
     assert most / len(NAMES) < 3 * keys * size
+
+
+@pytest.mark.parametrize("protocol", [replica_set.PROTOCOL, binlog.PROTOCOL], ids=lambda one: one.name)
+def test_a_large_batch_is_not_sent_again_on_every_tick(protocol: Protocol) -> None:
+    """The followers keep reporting their old position while it is in flight. Its copies would fill the link's queue."""
+    cluster, copies = Cluster(protocol, {}), []
+    (leader,) = {protocol.observe(node.state)["leader"] for node in cluster.nodes.values()}
+
+    class SlowLink(deque[tuple[str, str, bytes]]):
+        def append(self, item: tuple[str, str, bytes]) -> None:
+            (copies.append if len(item[2]) > 1 << 20 else super().append)(item)
+
+    cluster.net = SlowLink()
+    cluster.nodes[leader].handle(Request(1, ((b"SET", b"key", bytes(1 << 20)),), cluster.clock))
+    cluster.pass_time(10)
+    assert (len(copies), cluster.answered) == (2, 0)
+    cluster.net = deque()  # both copies were lost
+    cluster.pass_time(10)
+    assert cluster.answered == 1
