@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from impl.shared import keys
+from impl.shared import keys, timeless
 from pyspec.runtime.core import protocol
 from pyspec.runtime.core.effects import Effect, Persist, Rewrite, Send
 from pyspec.runtime.processes import node
@@ -25,12 +25,12 @@ LATER = 9
 
 def upgrade() -> None:
     """Give the keyspace its later version."""
-    keys.KEYS = replace(
-        keys.KEYS,
-        version=LATER,
-        command_version=lambda command: LATER if NEW in command else 1,
-        value_version=lambda value: LATER if any(item.value == NEW for item in value.items.values()) else 1,
-    )
+    changes: dict[str, Any] = {
+        "version": LATER,
+        "command_version": lambda command: LATER if NEW in command else 1,
+        "value_version": lambda value: LATER if any(item.value == NEW for item in value.items.values()) else 1,
+    }
+    keys.KEYS, timeless.STORE = replace(keys.KEYS, **changes), replace(timeless.STORE, **changes)
 
 
 def values_in(effect: Effect) -> tuple[Any, ...]:
