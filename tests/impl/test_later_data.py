@@ -87,6 +87,7 @@ def test_an_older_node_is_kept_from_later_data_and_catches_up_once_upgraded(tmp_
         live.kill("n3")
         assert start("n3", later_version.__name__)
         assert live.patiently("n3", "MGET", "old", "new") == [b"value", NEW]
+        until(lambda: (view := cluster.status(tmp_path)["n3"]).get("durable", -1) == view.get("persisted"))
         live.kill("n3")
         assert not start("n3", cluster.NODE)
         assert "data of version 9, which a later version of pyspec wrote" in live.log("n3").splitlines()[-1]

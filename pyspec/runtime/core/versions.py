@@ -55,7 +55,10 @@ class DataVersions:
     def needed(self, value: Any) -> int:
         """Return the lowest version that can read all data in a message, a record, or a tuple of them."""
         if type(value) in self.of:
-            return self.of[type(value)](value)
+            try:
+                return self.of[type(value)](value)
+            except (Unreadable, AttributeError, LookupError, TypeError, ValueError):
+                return self.latest  # malformed data from a peer must not stop this node, nor reach an older one
         if type(value) is tuple:
             return max(map(self.needed, value), default=ANY)
         if dataclasses.is_dataclass(value):
