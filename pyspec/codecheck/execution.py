@@ -8,9 +8,10 @@ import inspect
 import re
 import sys
 import traceback
+import warnings
 from collections import Counter
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import nullcontext
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
@@ -32,6 +33,7 @@ NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, as
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+UNAWAITED = re.compile(r"coroutine .* was never awaited")
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 
 
@@ -64,7 +66,7 @@ class Run:
         self.observations: list[Observation] = []
         self.lines: list[list[SourceLine]] = []  # with a tracer only
         self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
-        self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure
+        self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
         self.failure: Failure | None = None
         self.outcome: Outcome | None = None
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
@@ -84,7 +86,7 @@ class Run:
         self._instance = self._call("__init__", self.adapter.cls)
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         try:
-            with self.sim, self.tracer or nullcontext():
+            with self._noting_unawaited(), self.sim, self.tracer or nullcontext():
                 for event in self.schedule.events:
                     self._enqueue(event)
                 if attach is not None:
@@ -131,6 +133,22 @@ class Run:
         while time in self._times:
             time += instant
         self._enqueue(Event(time, action, arguments))
+
+    @contextmanager
+    def _noting_unawaited(self) -> Iterator[None]:
+        """Counts Python's warnings about coroutines that were never awaited, since a search discards all output."""
+        show = warnings.showwarning
+
+        def note(message: Warning | str, category: type[Warning], file: str, line: int, *more: Any) -> None:
+            if found := UNAWAITED.match(str(message)):
+                self.tolerated[found[0], Span(file, line, 1) if is_program(file) else self.adapter.place] += 1
+            else:
+                show(message, category, file, line, *more)
+
+        with warnings.catch_warnings():
+            warnings.filterwarnings("always", UNAWAITED.pattern, RuntimeWarning)
+            warnings.showwarning = note  # type: ignore[assignment]
+            yield
 
     def _advance(self, until: float) -> None:
         self.sim.run(until)

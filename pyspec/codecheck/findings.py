@@ -10,6 +10,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
+from pyspec.codecheck.crashes import lost_writes, torn_step
 from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
@@ -18,10 +19,6 @@ from pyspec.conform.inference import Observation
 
 MOST_LINES = 40
 CORRUPTIONS = 12
-TORN_STEP = (
-    "the crash came inside a step that writes files, and an action of the specification is atomic; if the state",
-    "between the writes is harmless, split the action, or set faults={'crash_in_write': False}",
-)
 
 
 @dataclass(frozen=True)
@@ -48,6 +45,7 @@ class Counterexample:
     code: tuple[CodeLine, ...]
     chart: tuple[str, ...]
     flaws: tuple[str, ...]  # with any of these declared flaws, the specification allows the run
+    settings: tuple[str, ...]  # and with any of these, such as "LATE_TERMS=True"
 
 
 @dataclass(frozen=True)
@@ -78,23 +76,14 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         node=step.node,
         time=step.time,
         step=step.index,
-        reason=failure.reason + (TORN_STEP if rejected and _crashed_in_step(run, failure) else ()),
+        reason=(*failure.reason, *lost_writes(run, step.index), *(torn_step(run, failure.index) if rejected else ())),
         schedule=run.failing_schedule(failure),
         original_events=original_events,
         code=_code(run.lines[step.index]),
         chart=tuple(message_chart(run, step.index)),
         flaws=tuple(checker.explaining_flaws(run.observations, failure.index)) if checker and rejected else (),
+        settings=tuple(checker.explaining_settings(run.observations, failure.index)) if checker and rejected else (),
     )
-
-
-def _crashed_in_step(run: Run, failure: Failure) -> bool:
-    step = run.steps[failure.index]
-    kills = [
-        event.arguments
-        for before, event in run.applied
-        if before <= step.index and event.action in ("kill", "power_loss") and event.arguments[0] == step.node
-    ]
-    return step.kind == "crash" and bool(kills) and kills[-1][1] is not None
 
 
 def _code(lines: list[SourceLine]) -> tuple[CodeLine, ...]:

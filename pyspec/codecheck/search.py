@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 from collections import Counter, deque
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -122,8 +123,12 @@ def search(
     seed: int,
     timescale: float,
     go_on: Callable[[Totals], bool],
+    deadline: float = math.inf,
 ) -> Totals:
-    """Searches until a run fails or `go_on` says no. `start` begins a run, and returns a function that waits for it."""
+    """Searches until a run fails or `go_on` says no. `start` begins a run, and returns a function that waits for it.
+
+    A run that is not decided when `time.monotonic()` passes the deadline stays undecided.
+    """
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial]]] = deque()
     while True:
@@ -134,7 +139,7 @@ def search(
         trial = result()
         # Deciding takes long where it fails, so it is tried less and less often.
         if trial.failure and trial.failure.kind == "unknown" and totals.undecided & (totals.undecided + 1) == 0:
-            trial = Trial.of(decided(Run(adapter, trial.schedule).execute(), trial.failure))
+            trial = Trial.of(decided(Run(adapter, trial.schedule).execute(), trial.failure, deadline))
         totals.add(trial)
         if trial.failure is None:
             corpus.add(trial.schedule, trial.features, plan.start)

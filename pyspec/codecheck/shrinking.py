@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -16,28 +17,42 @@ MOST_SECONDS = 20.0  # of CPU time
 
 
 def shrink(
-    run: Run, failure: Failure, on_run: Callable[[int], object] | None = None, most_runs: int = MOST_RUNS
+    run: Run,
+    failure: Failure,
+    on_run: Callable[[int], object] | None = None,
+    most_runs: int = MOST_RUNS,
+    seconds: float = MOST_SECONDS,
 ) -> list[Schedule]:
     """Returns ever smaller schedules that seem to fail like a run: they got only the checker's fast search."""
-    return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, on_run).shrink()
+    return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, seconds, on_run).shrink()
 
 
-def decided(run: Run, failure: Failure) -> Run:
-    """Gives an undecided run the checker's full effort: in a smaller form, or if that passes, as it is."""
-    for schedule in shrink(run, failure, most_runs=MOST_RUNS // 3)[-1:]:
-        smaller = Run(run.adapter, schedule).execute().check()
+def decided(run: Run, failure: Failure, deadline: float = math.inf) -> Run:
+    """Gives an undecided run the checker's full effort: in a smaller form, or if that passes, as it is.
+
+    It gives up when `time.monotonic()` passes the deadline.
+    """
+    seconds = min(MOST_SECONDS, deadline - time.monotonic()) / 3
+    for schedule in shrink(run, failure, most_runs=MOST_RUNS // 3, seconds=seconds)[-1:]:
+        smaller = Run(run.adapter, schedule).execute().check(deadline=deadline)
         if smaller.failure is not None:
             return smaller
-    return run.check()
+    return run.check(deadline=deadline)
 
 
 class _Shrinker:
     def __init__(
-        self, adapter: Adapter, best: Schedule, failure: Failure, most_runs: int, on_run: Callable[[int], object] | None
+        self,
+        adapter: Adapter,
+        best: Schedule,
+        failure: Failure,
+        most_runs: int,
+        seconds: float,
+        on_run: Callable[[int], object] | None,
     ) -> None:
         self.adapter, self.best, self.failure = adapter, best, failure
         self._runs_left, self._on_run = most_runs, on_run
-        self._deadline = time.process_time() + MOST_SECONDS * most_runs / MOST_RUNS
+        self._deadline = time.process_time() + seconds
         self._tried: set[Schedule] = {self.best}
         self._found: list[Schedule] = []
 

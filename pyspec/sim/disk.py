@@ -133,10 +133,14 @@ class Disk:
         """Let the whole disk survive as it is from now on."""
         self._modelled = False
 
-    def lose_power(self) -> None:
-        """Rewrite the real files to a state that a power loss could leave."""
+    def lose_power(self, folder: str) -> list[str]:
+        """Rewrite the real files to a state that a power loss could leave.
+
+        Return a description of each loss, with paths from `folder`.
+        """
+        lost: list[str] = []
         if not self._modelled:
-            return
+            return lost
         self._losses += 1
         random = Random(f"{self._seed} {self._losses}")
         self._write_back_names()
@@ -147,16 +151,24 @@ class Disk:
                 self.stop_modelling(file)
         kept = _survivors(len(self._journal), random)
         while len(self._journal) > kept:
+            lost.insert(0, _describe(self._journal[-1], folder))
             with suppress(OSError):  # something unobserved has changed the same name
                 self._undo(self._journal.pop())
         self._journal.clear()
         for path, file in self.files.items():
             if file.changes:
                 self._write_back(file)
+                written, since = _content(file, len(file.changes)), file.changes[0].time if file.changes else 0.0
                 file.durable = self._after_power_loss(file, random)
+                if file.durable != written:
+                    sizes = f"{len(file.durable):,} bytes instead of {len(written):,}"
+                    left = sizes if len(file.durable) != len(written) else "old content"
+                    name = os.path.relpath(path, folder)
+                    lost.append(f"writes to {name}, which has {left} (it was not synced after {since:.3f} s)")
                 file.size = len(file.durable)
                 file.changes.clear()
                 _write(path, file.durable)
+        return lost
 
     def _write_back(self, file: File) -> None:
         while file.changes and file.changes[0].time < self._scheduler.now - WRITEBACK_SECONDS:
@@ -204,6 +216,15 @@ class Disk:
         for piece in appended[: random.randint(1, len(appended) - 1) if len(appended) > 1 else 0]:
             _apply(content, piece)
         return content
+
+
+def _describe(entry: Naming, folder: str) -> str:
+    path = os.path.relpath(entry.path, folder)
+    if entry.kind == "rename":
+        what = f"renaming of {os.path.relpath(entry.source, folder)} to {path}"
+    else:
+        what = f"removal of {path}" if entry.kind in ("remove", "rmdir") else f"creation of {path}"
+    return f"the {what} (its folder was not synced after {entry.time:.3f} s)"
 
 
 def _survivors(count: int, random: Random) -> int:

@@ -34,6 +34,7 @@ class Run:
         self.network, self.machines, self.observer = network, machines, observer
         self.steps = 0
         self.errors: list[ProgramError] = []
+        self.losses: dict[int, list[str]] = {}
 
 
 class Incarnation(Node):
@@ -221,7 +222,7 @@ class Incarnation(Node):
             shutil.rmtree(self.disk.root)
             shutil.move(self._saved_folder, self.disk.root)
         if self.power_loss:
-            self.disk.lose_power()
+            self._run.losses[step.index] = self.disk.lose_power(self.machine.folder)
         else:
             # Hardly any program syncs what it reads at recovery, and a missing sync shows in a direct power loss too.
             self.disk.sync_all()

@@ -140,6 +140,11 @@ class Simulation:
         return self._run.errors
 
     @property
+    def losses(self) -> Mapping[int, Sequence[str]]:
+        """Descriptions of what each power loss took from the disk, by the index of its step."""
+        return self._run.losses
+
+    @property
     def conditions(self) -> Conditions:
         """The network conditions. A new value applies to what is sent afterwards."""
         return self._network.conditions

@@ -183,3 +183,31 @@ def test_a_crash_inside_a_step_is_pointed_out(tmp_path):
     cls = adapter(tmp_path / "p.pspec", {"start": start, "client": client}, faults=["crash_in_write"])
     found = checked(cls, 20).counterexample
     assert found.kind == "rejected" and "crash_in_write" in found.reason[-1]
+    assert "  done: false before the step, false after the whole step, true on the disk" in found.reason
+
+
+def test_a_change_that_was_never_saved_is_not_blamed_on_the_moment_of_the_crash():
+    def client(self, node, random):
+        for peer in node.me.peers:
+            node.me.send(peer, "tell")
+        with open(os.path.join(node.me.folder, "log"), "a") as file:
+            file.write("done")
+        node.done = True
+
+    found = checked(adapter(members={"client": client}, nodes=1, faults=["crash_in_write"]), 20).counterexample
+    assert found.kind == "rejected" and "between two writes" not in " ".join(found.reason)
+
+
+def test_a_setting_that_would_allow_a_run_is_named(tmp_path):
+    def client(self, node, random):
+        node.done = not node.done
+
+    text = (
+        LATCH.read_text()
+        .replace("when resets", "when resets or UNDO")
+        .replace("network set", "const UNDO: bool = false\nconst OTHER: bool = true\nnetwork set")
+    )
+    (tmp_path / "p.pspec").write_text(text)
+    assert checked(adapter(tmp_path / "p.pspec", {"client": client})).counterexample.settings == ("UNDO=True",)
+    found = checked(adapter(tmp_path / "p.pspec", {"client": client}, UNDO=True)).counterexample
+    assert found.kind == "violated" and found.reason[0].startswith("the step property stays_set is false")

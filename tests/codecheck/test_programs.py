@@ -172,3 +172,37 @@ def test_the_time_scale_is_the_timeout_and_not_the_heartbeat(timeout):
 
     cls = gossip({"start": start, "client": None, "view": lambda self, node: {"suspicions": node.suspicions}})
     assert Probe(prepare(cls)).timescale() == pytest.approx(timeout, rel=0.25)
+
+
+@pytest.mark.parametrize(
+    ("synced", "lost"),
+    [("folder", "writes to value, which has 0 bytes instead of 1"), ("file", "the renaming of value~ to value")],
+)
+def test_the_report_names_what_a_power_loss_undid(synced, lost):
+    def start(self, me):
+        path = os.path.join(me.folder, "value")
+        assert not hasattr(self, "saved") or os.path.exists(path) and os.path.getsize(path)
+        return SimpleNamespace(path=path, folder=me.folder)
+
+    def client(self, node, random):
+        if not hasattr(self, "saved"):
+            with open(node.path + "~", "wb", buffering=0) as file:
+                file.write(b"1")
+                if synced == "file":
+                    os.fsync(file.fileno())
+            os.rename(node.path + "~", node.path)
+            if synced == "folder":
+                os.fsync(os.open(node.folder, os.O_RDONLY))
+            self.saved = True
+
+    cls = gossip({"start": start, "client": client, "finish": None}, nodes=1, faults=["power_loss"])
+    *_, head, line = checked(cls, 20).counterexample.reason
+    assert head.startswith("the power loss at n1") and line.startswith(f"  {lost}")
+
+
+def test_a_coroutine_that_is_never_awaited_is_a_warning():
+    def client(self, node, random):
+        asyncio.sleep(1)
+
+    (warning,) = checked(gossip({"client": client}), 2).warnings
+    assert warning.message.startswith("coroutine 'sleep' was never awaited") and line_of(warning) == "asyncio.sleep(1)"

@@ -6,6 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import make_mapping
+from tests.codecheck.conftest import LATCH
 from tests.conform.inference.programs import Program
 
 MAPPING = """
@@ -113,3 +114,11 @@ def test_a_wrong_mapping_is_an_error(tmp_path, old, new, message):
 def test_a_log_without_any_of_the_fields_is_not_accepted(tmp_path):
     with pytest.raises(SpecError, match="nothing was validated"):
         validate(tmp_path, [{"node": "n1"}], '[log]\nnode = "node"\n[state]\nterm = "term?"')
+
+
+def test_the_result_lists_the_properties_that_were_not_evaluated(tmp_path):
+    spec, log = tmp_path / "p.pspec", tmp_path / "log.jsonl"
+    spec.write_text(LATCH.read_text() + "liveness all_done: eventually all n in Node: n.done\n")
+    log.write_text('{"node": "n1", "done": true}\n')
+    result = make_mapping(spec, '[log]\nnode = "node"\n[state]\ndone = "done"\n').validate([log])
+    assert result.accepted and [note.partition(" (")[0] for note in result.notes[1:]] == ["not evaluated: all_done"]

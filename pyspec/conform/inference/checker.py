@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import math
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -17,6 +18,16 @@ from pyspec.conform.inference.verdict import EFFORT, Budget, Run
 from pyspec.conform.inference.views import View, Views
 from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
+
+#: The kinds of property that a run of a program cannot refute.
+_OF_ALL_RUNS = (
+    "eventually",
+    "always_eventually",
+    "eventually_always",
+    "eventually_always_steps",
+    "leads_to",
+    "refines",
+)
 
 
 class Checker:
@@ -89,11 +100,17 @@ class Checker:
 
     @property
     def unevaluated(self) -> dict[str, str]:
-        """The invariants and step properties that runs are not checked against, each with the reason."""
+        """The properties that the runs so far were not checked against, each with the reason."""
         monitor = self._models.monitor({})
-        found = {one.name: "it reads messages in a bag or a fifo channel" for one in monitor.skipped if not one.is_goal}
-        steps = "it holds for every step of the specification if `pyspec check` says so"
-        return found | {prop.name: steps for prop in self.spec.properties if prop.kind == "step"}
+        unknown = set(self._models.smallest.model.attributes).union(var.name for var in self.spec.vars if var.ghost)
+        unknown -= self._views.shown - self._views.partly_shown
+        tolerated = [one.name for one in monitor.predicates if self.flaws and one.reads & unknown and not one.is_goal]
+        of_all_runs = [one.name for one in self.spec.properties if one.kind in _OF_ALL_RUNS]
+        return (
+            monitor.skipped
+            | dict.fromkeys(tolerated, "it reads variables that are inferred, perhaps with a tolerated flaw")
+            | dict.fromkeys(of_all_runs, "only `pyspec check` decides liveness and refinement")
+        )
 
     # ------------------------------------------------------------------------------------------------- checks
 
@@ -102,27 +119,46 @@ class Checker:
         return None if view is None else self._views.snapshot(node, view)
 
     def check(
-        self, observations: Sequence[Observation], effort: int = EFFORT, goals: bool = True, tries: int = TRIES
+        self,
+        observations: Sequence[Observation],
+        effort: int = EFFORT,
+        goals: bool = True,
+        tries: int = TRIES,
+        deadline: float = math.inf,
     ) -> Outcome:
         """Return the verdict on a run.
 
         With `effort` 0 only the fast search runs, with `tries` steps for each change. A run that it cannot explain is
         "unknown", with the `index` and `differing` of a rejection and no diagnosis: the cheap test for shrinking.
+        The other searches give up when `time.monotonic()` passes `deadline`.
         """
         self._models.trim()
-        return Run(self._models, self._showable, observations, Budget(effort, tries, goals)).outcome()
+        return Run(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).outcome()
 
     def explaining_flaws(self, observations: Sequence[Observation], index: int | None = None) -> list[str]:
         """Return the declared flaws with which the specification explains a rejected run, up to observation `index`."""
         index = self.check(observations, 0, goals=False).index if index is None else index
-        found = []
-        for flaw in self.spec.flaws if index is not None else ():
-            if flaw.name not in self.flaws:
-                try:
-                    other = Checker(self.spec, *self._arguments, flaws=(*self.flaws, flaw.name))
-                except SpecError:
-                    continue
-                run = Run(other._models, other._showable, observations, Budget(tries=TRIES // 8))
-                if run.follow(index)[0] is None:
-                    found.append(flaw.name)
-        return found
+        names = [flaw.name for flaw in self.spec.flaws if flaw.name not in self.flaws and index is not None]
+        return [name for name in names if self._explains(observations, index, {}, (name,))]
+
+    def explaining_settings(self, observations: Sequence[Observation], index: int) -> list[str]:
+        """Return, as "NAME=True", each change of one Boolean constant with which a rejected run is explained."""
+        constants, flaws = self._models.smallest.model.instance.constants, {flaw.name for flaw in self.spec.flaws}
+        flipped = {name: not value for name, value in constants.items() if type(value) is bool and name not in flaws}
+        return [
+            f"{name}={value}" for name, value in flipped.items() if self._explains(observations, index, {name: value})
+        ]
+
+    def _explains(
+        self,
+        observations: Sequence[Observation],
+        index: int | None,
+        changes: Mapping[str, object],
+        flaws: tuple[str, ...] = (),
+    ) -> bool:
+        roles, settings, model = self._arguments
+        try:
+            other = Checker(self.spec, roles, {**(settings or {}), **changes}, model, (*self.flaws, *flaws))
+        except SpecError:
+            return False
+        return Run(other._models, other._showable, observations, Budget(tries=TRIES // 8)).follow(index)[0] is None

@@ -157,7 +157,8 @@ def _condition(ran: Ran) -> list[str]:
     """Return the line of a condition as it is written, and its truth with the values that it read."""
     if ran.condition is None:
         return []
-    span = ran.statement.span
+    # An `elif` has the span of its `if`.
+    span = ran.condition.span if isinstance(ran.statement, core.If) and ran.condition.span.line else ran.statement.span
     written = linecache.getline(span.file, span.line).partition("#")[0].strip()
     head = f"  {Path(span.file).name}:{span.line}: {written}"
     with contextlib.suppress(EvaluationError):

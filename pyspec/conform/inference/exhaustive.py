@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from pyspec.conform.inference.observations import Change
 from pyspec.conform.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
 from pyspec.conform.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
-from pyspec.conform.inference.tokens import Effect, OutOfEffort, Tokens, members
+from pyspec.conform.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
 from pyspec.conform.inference.views import View
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
@@ -65,7 +65,7 @@ class Stuck:
 
 
 class Exhaustive:
-    """Searches for the explanations of one run, with at most `effort` evaluations of steps."""
+    """Searches for the explanations of one run, within the budget of `tokens`."""
 
     def __init__(
         self,
@@ -73,10 +73,10 @@ class Exhaustive:
         clocks: Callable[[], list[dict[str, int]]] | None,
         hidden: set[str],
         relaxed: bool,
-        effort: int,
+        tokens: Tokens,
     ) -> None:
         self._stepper, self._relaxed = stepper, relaxed
-        self._tokens, self._targets = Tokens(stepper, effort), Targets(stepper)
+        self._tokens, self._targets = tokens, Targets(stepper)
         self._actors = {actor: at for at, actor in enumerate(stepper.private)}
         written = set(stepper.shared) & stepper.written
         self._coupled = bool(hidden & written) or bool(stepper.foreign_writes) or stepper.has_environment
@@ -112,8 +112,8 @@ class Exhaustive:
                 break
             try:
                 explained = self._explain(change)
-            except OutOfEffort:
-                explained, self._gave_up = False, "too many states of the specification fit the views"
+            except OutOfEffort as why:
+                explained, self._gave_up = False, str(why)
             if not explained:
                 reached = [self._position(state, change.node) for state in self._reached if not state.detours]
                 return Stuck(change, self._gave_up or self._tokens.overflow, reached)
@@ -202,7 +202,7 @@ class Exhaustive:
     def _keep(self, node: str, states: list[_State]) -> None:
         if not self._relaxed and len(states) > WIDTH:
             states = sorted(states, key=lambda state: -state.sent.bit_count())[:WIDTH]
-            self._gave_up = "too many states of the specification fit the views"
+            self._gave_up = TOO_MANY
         self._groups[self._group(node)] = states
         self._shared = list(dict.fromkeys(state.shared for state in states))
 
@@ -275,7 +275,7 @@ class Exhaustive:
     def _exhausted(self, visits: int) -> bool:
         if self._relaxed or visits < VISITS:
             return False
-        self._gave_up = "too many states of the specification fit the views"
+        self._gave_up = TOO_MANY
         return True
 
     def _available(self, state: _State, actor: str) -> int:

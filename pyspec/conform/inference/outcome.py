@@ -11,7 +11,7 @@ from pyspec.conform.inference.targets import Step
 
 @dataclass(frozen=True)
 class Outcome:
-    """The verdict on a run: "accepted", "rejected", "violated" (an `invariant`) or "unknown".
+    """The verdict on a run: "accepted", "rejected", "violated" (`invariant` names the property) or "unknown".
 
     `index` is the observation at which the run fails, and `reason` says why. `steps` explains the observations before
     it: each has `observation`, `actor` and `move`. `goals` names the `reachable` goals that the run reached.

@@ -1,4 +1,4 @@
-"""Replay an inferred run with the ghost variables and the network, and evaluate invariants and goals on it."""
+"""Replay an inferred run with the ghost variables and the network, and evaluate the properties on it."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from pyspec.conform.inference.access import Analysis
 from pyspec.conform.inference.flat import flat_model
@@ -16,44 +16,70 @@ from pyspec.conform.inference.targets import Step, Witness
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.walk import locals_in, rewritten
 from pyspec.model.traces.explain import because
 
-_PREFIX = "property."
+_PREFIX, _NEXT = "property.", "next."
 
 
 def with_properties(spec: core.Spec) -> core.Spec:
-    """Return the specification with its invariants and goals as functions, and the ghosts that they read."""
+    """Return the specification with its invariants, step properties and goals as functions, and the ghosts that they read."""
     spec = for_inference(spec)
-    kept = [prop for prop in spec.properties if prop.kind in ("invariant", "reachable") and not prop.params]
+    kept = [prop for prop in spec.properties if prop.kind in ("invariant", "step", "reachable") and not prop.params]
     needed = (*spec.init_where, *(prop.body for prop in kept))
     left = sliced(Slice(spec.vars, spec.actions, spec.functions), needed, {var.name for var in spec.vars if var.ghost})
-    added = [core.Function(f"{_PREFIX}{prop.kind}.{prop.name}", (), ty.Bool(), prop.body) for prop in kept]
-    functions = (*left.functions, *added)
+    functions = (*left.functions, *(_as_function(prop, spec) for prop in kept))
     return dataclasses.replace(
         spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=functions
     )
 
 
+def _as_function(prop: core.Property, spec: core.Spec) -> core.Function:
+    """Return a property as a function. The variables that it reads in the next state become parameters."""
+    unfolder = Unfolder(spec.functions)
+    following = {var.name: core.Local(var.type, _NEXT + var.name) for var in spec.vars}
+    body = rewritten(prop.body, lambda e: unfolder.expr(e.item, following) if isinstance(e, core.Prime) else None)
+    used = locals_in(body)
+    params = tuple((local.name, local.type) for local in following.values() if local.name in used)
+    return core.Function(f"{_PREFIX}{prop.kind}.{prop.name}", params, ty.Bool(), body)
+
+
 @dataclass(frozen=True)
 class Predicate:
-    """An invariant or a goal, with the variables that it reads."""
+    """An "invariant", a "step" property or a "reachable" goal. `following` names what it reads in the next state."""
 
     name: str
-    is_goal: bool
+    kind: str
     body: core.Expr
-    holds: Callable[[Any], object]
+    holds: Callable[..., object]
     reads: frozenset[str]
+    following: tuple[str, ...]
+
+    @property
+    def is_goal(self) -> bool:
+        """Whether it is a `reachable` goal."""
+        return self.kind == "reachable"
+
+
+class Violation(NamedTuple):
+    """A false property. It is `between_views` if a state in which it is false lies within a step of the program."""
+
+    predicate: Predicate
+    step: Step
+    lines: list[str]
+    between_views: bool = False
 
 
 @dataclass
 class Replay:
-    """The goals that a run reaches, and its first violation of each invariant: the step and an explanation."""
+    """The goals that a run reaches, and its first violation of each other property."""
 
     goals: set[str] = field(default_factory=set)
-    violations: list[tuple[Predicate, Step, list[str]]] = field(default_factory=list)
+    violations: list[Violation] = field(default_factory=list)
 
 
 class TooSmall(Exception):
@@ -70,35 +96,47 @@ class Monitor:
         functions = [one for one in instance.spec.functions if one.name.startswith(_PREFIX)]
         every = [self._predicate(one, frozenset(analysis.of_expression(one.body).reads)) for one in functions]
         inexact = {info.var for info in network.tracked.values() if info.network != "set"}
-        #: What a bag or a fifo channel holds at a given time is not inferred.
-        self.skipped = [one for one in every if one.reads & inexact]
-        self.predicates = [one for one in every if not one.reads & inexact]
+        #: The properties that are not evaluated, each with the reason.
+        self.skipped = {
+            one.name: "it reads messages, and when they are sent or lost is not inferred"
+            for one in every
+            if one.reads & (network.variables if one.kind == "step" else inexact) and not one.is_goal
+        }
+        if instance.flaws:
+            steps = [one.name for one in every if one.kind == "step"]
+            self.skipped |= dict.fromkeys(steps, "the steps of a tolerated flaw may violate it")
+        self.predicates = [one for one in every if one.name not in self.skipped and not one.reads & inexact]
         # Sets of messages are large and only grow, so what reads them is evaluated once, at the end.
         self._at_end = [one for one in self.predicates if one.reads & network.variables]
-        self._each_step = [one for one in self.predicates if not one.reads & network.variables]
+        self._on_steps = [one for one in self.predicates if one.kind == "step"]
+        self._on_states = [one for one in self.predicates if one not in self._at_end and one.kind != "step"]
         self._emptied = [self._model.attributes[name] for name in inexact]
         self._writes = {a.name: analysis.of_action(a, own=False).writes for a in instance.spec.actions}
 
     def _predicate(self, function: core.Function, reads: frozenset[str]) -> Predicate:
         kind, name = function.name.removeprefix(_PREFIX).split(".", 1)
         compiled = self._model.function(function.name)
-        holds = compiled if function.name in self._model.stateful else lambda state: compiled()
-        return Predicate(name, kind == "reachable", function.body, holds, reads)
+        holds = compiled if function.name in self._model.stateful else lambda state, *following: compiled(*following)
+        following = tuple(param.removeprefix(_NEXT) for param, _ in function.params)
+        return Predicate(name, kind, function.body, holds, reads.union(following), following)
 
     def replay(self, witness: Witness, goals: bool) -> Replay:
-        """Evaluate the properties after the steps of each observation. Raises TooSmall."""
+        """Evaluate step properties on each step, and the others after those of each observation. Raises TooSmall."""
         found, state = Replay(), self._start(witness.initial)
-        left = [one for one in self._each_step if goals or not one.is_goal]
-        slots = self._model.attributes
-        changed: set[str] | None = None
-        for _, group in groupby(witness.steps, key=lambda step: step.observation):
-            before, names = state, set()
+        left = [one for one in self._on_states if goals or not one.is_goal]
+        on_steps, slots = list(self._on_steps), self._model.attributes
+        for number, (_, group) in enumerate(groupby(witness.steps, key=lambda step: step.observation)):
+            taken = []
             for step in group:
-                state = self._after(state, step)
-                names |= self._writes[step.move.rule.action.name] | step.move.rule.writes
-            first = changed is None
-            changed = {name for name in names if getattr(state, slots[name]) != getattr(before, slots[name])}
-            for one in [one for one in left if first or not one.reads.isdisjoint(changed)]:
+                before, state, rule = state, self._after(state, step), step.move.rule
+                written = self._writes[rule.action.name] | rule.writes
+                changed = {name for name in written if getattr(state, slots[name]) != getattr(before, slots[name])}
+                taken.append((step, before, state, changed))
+            for one in list(on_steps):
+                if self._broken_by(one, [row for row in taken if not one.reads.isdisjoint(row[3])], found):
+                    on_steps.remove(one)
+            changed = changed.union(*[row[3] for row in taken])
+            for one in [one for one in left if not number or not one.reads.isdisjoint(changed)]:
                 if self._decided(one, state, step, found):
                     left.remove(one)
         for one in self._at_end if witness.steps else ():
@@ -106,12 +144,21 @@ class Monitor:
                 self._decided(one, state, witness.steps[-1], found)
         return found
 
-    def _decided(self, predicate: Predicate, state: Any, step: Step, found: Replay) -> bool:
-        """Record a goal that is reached or an invariant that is violated, and return whether there is one."""
+    def _broken_by(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], found: Replay) -> bool:
+        """Record the first of an observation's steps that violates a step property, and return whether one does."""
+        for step, before, after, _ in taken:
+            if self._decided(predicate, before, step, found, after):
+                found.violations[-1] = found.violations[-1]._replace(between_views=len(taken) > 1)
+                return True
+        return False
+
+    def _decided(self, predicate: Predicate, state: Any, step: Step, found: Replay, after: Any = None) -> bool:
+        """Record a goal that is reached or a property that is violated, and return whether there is one."""
+        following = [getattr(after, self._model.attributes[name]) for name in predicate.following]
         try:
-            if bool(predicate.holds(state)) != predicate.is_goal:
+            if bool(predicate.holds(state, *following)) != predicate.is_goal:
                 return False
-            lines = [] if predicate.is_goal else because(predicate.body, self._scope(state))
+            lines = [] if predicate.is_goal else self._why(predicate, state, after)
         except EvaluationError as problem:
             if problem.kind in ("range", "capacity", "key"):
                 raise TooSmall(problem.message) from None
@@ -121,12 +168,19 @@ class Monitor:
         if predicate.is_goal:
             found.goals.add(predicate.name)
         else:
-            found.violations.append((predicate, step, lines))
+            found.violations.append(Violation(predicate, step, lines))
         return True
 
-    def _scope(self, state: Any) -> Scope:
-        functions = {function.name: function for function in self._model.instance.spec.functions}
-        return Scope(self._model.values(state), None, functions)
+    def _why(self, predicate: Predicate, state: Any, after: Any) -> list[str]:
+        def primed(expr: core.Expr) -> core.Expr | None:
+            if isinstance(expr, core.Local) and expr.name.startswith(_NEXT):
+                return core.Prime(expr.type, core.StateVar(expr.type, expr.name.removeprefix(_NEXT)))
+            return None
+
+        model = self._model
+        functions = {function.name: function for function in model.instance.spec.functions}
+        scope = Scope(model.values(state), None if after is None else model.values(after), functions)
+        return because(rewritten(predicate.body, primed), scope)
 
     def _start(self, initial: Any) -> Any:
         slots = [(slot, self._model.attributes[name]) for name, slot in self._stepper.model.attributes.items()]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from itertools import chain
 
@@ -10,6 +11,7 @@ from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.
 MOST_COPIES = 8
+TOO_MANY = "too many states of the specification fit the views"
 
 #: What a step does: the actor's variables and the shared ones afterwards, and the messages that it sends.
 Effect = tuple[Values, Values, tuple[Rec, ...]]
@@ -46,7 +48,7 @@ class Edges:
 class Tokens:
     """Numbers messages in the order in which they can first be sent."""
 
-    def __init__(self, stepper: Stepper, effort: int) -> None:
+    def __init__(self, stepper: Stepper, effort: int, deadline: float) -> None:
         self._stepper, self._network = stepper, stepper.network
         self.messages: list[Rec] = []
         self._numbers: dict[tuple[object, ...], int] = {}
@@ -60,13 +62,15 @@ class Tokens:
         self._earlier: dict[int, int] = {}
         self._observation, self._before_observation = -1, 0
         self.overflow: str | None = None
-        self.work, self._effort = 0, effort
+        self.work, self._effort, self._deadline = 0, effort, deadline
 
     def spend(self, work: int) -> None:
-        """Count work, and raise OutOfEffort once it is too much."""
+        """Count work, and raise OutOfEffort once it is too much or too late."""
         self.work += work
         if self.work > self._effort:
-            raise OutOfEffort
+            raise OutOfEffort(TOO_MANY)
+        if time.monotonic() > self._deadline:
+            raise OutOfEffort("the time ran out")
 
     def begin(self, observation: int) -> None:
         """Note that the following messages are sent during this observation."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
@@ -16,6 +17,7 @@ from pyspec.conform.inference.outcome import Outcome
 from pyspec.conform.inference.properties import TooSmall
 from pyspec.conform.inference.rollback import rolled_back
 from pyspec.conform.inference.targets import Target, Witness
+from pyspec.conform.inference.tokens import Tokens
 from pyspec.conform.inference.views import View
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
@@ -26,11 +28,15 @@ REPAIRS = 4
 
 @dataclass(frozen=True)
 class Budget:
-    """The work allowed for each exhaustive search, and for each change in the fast one; and whether goals matter."""
+    """The work allowed for each exhaustive search, and for each change in the fast one; and whether goals matter.
+
+    The exhaustive searches give up when `time.monotonic()` passes `deadline`.
+    """
 
     effort: int = EFFORT
     tries: int = TRIES
     goals: bool = True
+    deadline: float = math.inf
 
 
 class Run:
@@ -111,7 +117,8 @@ class Run:
         return Stuck(failed, found.gave_up, []) if isinstance(found, Stuck) and found.gave_up else found
 
     def _exhaustive(self, until: int, relaxed: bool) -> Witness | Stuck | None:
-        search = Exhaustive(self._stepper, self._clocks, self._hidden, relaxed, self._budget.effort)
+        tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
+        search = Exhaustive(self._stepper, self._clocks, self._hidden, relaxed, tokens)
         return search.follow(self.changes, until)
 
     # ------------------------------------------------------------------------------------------------ reasons
@@ -174,17 +181,18 @@ class Run:
         try:
             replay = self._models.replay(witness, self._needs, self._budget.goals)
         except TooSmall as problem:
-            line = f"no verdict: the invariants cannot be evaluated on this run: {problem}"
+            line = f"no verdict: the properties cannot be evaluated on this run: {problem}"
             return Outcome("unknown", len(self._observations) - 1, (line,), steps=witness.steps)
         outcome = Outcome("accepted", steps=witness.steps, goals=frozenset(replay.goals))
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
-        for predicate, step, lines in replay.violations:
-            visible = predicate.reads <= shown
+        for predicate, step, lines, between_views in replay.violations:
+            visible = predicate.reads <= shown and not between_views
             if not visible and stepper.model.instance.flaws:
                 continue  # an inferred run may use a tolerated flaw where the program does not
             where = "" if visible else " in a run of the specification that explains the views"
-            reason = (f"the invariant {predicate.name} is false{where}", *lines)
+            kind = "step property" if predicate.kind == "step" else "invariant"
+            reason = (f"the {kind} {predicate.name} is false{where}", *lines)
             if visible or not stepper.network.single:
                 return replace(
                     outcome, verdict="violated", index=step.observation, reason=reason, invariant=predicate.name

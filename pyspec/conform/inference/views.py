@@ -52,8 +52,9 @@ class Views:
         self._kept = {var.name for var in instance.spec.vars}
         self._decoder = _Decoder(instance)
         self._last: dict[str, dict[str, tuple[object, Shown]]] = {node: {} for node in nodes}
-        #: The variables that any view has shown.
+        #: The variables that any view has shown, and those of them that one has shown with unknown parts.
         self.shown: set[str] = set()
+        self.partly_shown: set[str] = set()
         self._whole: dict[str, tuple[dict[str, object], View]] = {}
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
@@ -96,6 +97,8 @@ class Views:
         except _Mismatch as problem:
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
         key = self._nodes[node] if keyed else None
+        if not is_exact(pattern):
+            self.partly_shown.add(var.name)
         return Shown(name, var.name, key, pattern, is_exact(pattern), tuple(self._decoder.needs.items()))
 
     def _declared(self, shown: Shown) -> tuple[core.Var, bool]:

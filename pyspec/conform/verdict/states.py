@@ -61,7 +61,8 @@ def validate_states(
     except OutOfTime:
         raise error("E0835", "time ran out: no verdict", Span(files[0])) from None
     verdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
-    notes = (f"nodes: {', '.join(log.nodes)}",)
+    skipped = [f"not evaluated: {name} ({why})" for name, why in log.checker.unevaluated.items()]
+    notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
     return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start)
 
 
@@ -86,7 +87,7 @@ class _StateLog:
         settings = {**dict(text.model), **sizes}
         model = model or settings.pop("model", None)
         self.nodes = self._nodes(settings.pop(self._role.sort, None))
-        self._checker = Checker(spec, {self._role.name: self.nodes}, settings, model, flaws)
+        self.checker = Checker(spec, {self._role.name: self.nodes}, settings, model, flaws)
 
     def _nodes(self, given: object) -> list[str]:
         if isinstance(given, list):
@@ -145,7 +146,7 @@ class _StateLog:
             try:
                 values = {left: (name, read(line.record)) for left, (name, read) in self._readers.items()}
                 shown = {name: value for name, value in values.values() if value is not ABSENT}
-                view = self._checker.snapshot(node, shown)
+                view = self.checker.snapshot(node, shown)
             except SpecError as wrong:
                 raise SpecError([dataclasses.replace(one, span=line.span) for one in wrong.diagnostics]) from None
             unseen -= {left for left, (_, value) in values.items() if value is not ABSENT}
@@ -162,7 +163,7 @@ class _StateLog:
     def check(self) -> tuple[int, Rejection | None]:
         """Return how many lines are explained, and the rejection of the next one, if any."""
         lines, observations = zip(*self._observations(), strict=True)
-        outcome = self._checker.check(observations, goals=False)
+        outcome = self.checker.check(observations, goals=False)
         if outcome.index is None:
             return len(self.lines), None
         line = lines[outcome.index]
@@ -170,7 +171,7 @@ class _StateLog:
         return explained, self._rejection(line, explained, outcome, observations)
 
     def _rejection(self, line: Line, explained: int, outcome: Outcome, run: tuple[Observation, ...]) -> Rejection:
-        flaws = self._checker.explaining_flaws(run, outcome.index) if outcome.verdict == "rejected" else []
+        flaws = self.checker.explaining_flaws(run, outcome.index) if outcome.verdict == "rejected" else []
         reason = (*outcome.reason, *(f"the flaw {flaw} would explain it" for flaw in flaws))
         kind = self._kind(line.record)
         event = "state" if kind is ABSENT else str(kind)

@@ -84,6 +84,8 @@ class AdapterCheck:
             yield f"  {count(self.findings.undecided)} of the runs are undecided; show more variables in `view`"
         for flaw in found.flaws:
             yield f"  the declared flaw {flaw} would explain it; flaws=[{flaw!r}] tolerates it"
+        for setting in found.settings:
+            yield f"  the specification allows it with {setting}; if that is intended, pass it to `implements`"
         if found.code:
             yield from ("", "The code that ran in this step:")
         for (file, function), group in groupby(found.code, lambda line: (line.file, line.function)):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import math
 import os
 import sys
 import time
@@ -23,6 +24,8 @@ from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared,
 from pyspec.run.reports.text import count, duration, plural
 from pyspec.run.workers.fixed_hash import Progress
 from pyspec.run.workers.pool import worker_pool
+
+GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
 
 
 @dataclass(frozen=True)
@@ -84,7 +87,7 @@ class Job:
             return totals.runs < most_runs and (not seconds or spent < seconds)
 
         with _workers(cls, min(self.jobs, most_runs, LAG)) as start:
-            totals = search(adapter, start, self.seed, timescale, go_on)
+            totals = search(adapter, start, self.seed, timescale, go_on, began + (seconds or math.inf) + GRACE)
         return campaign.conclude(
             adapter, totals, timescale, lambda left: progress(f"{cls.__name__}: shrinking, {plural(left, 'event')}")
         )

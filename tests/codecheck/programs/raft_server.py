@@ -78,8 +78,7 @@ class Server:
         while True:
             (size,) = struct.unpack("!I", await reader.readexactly(4))
             kind, peer, term, *fields = json.loads(await reader.readexactly(size))
-            # The specification has no late refusals, so the term of a reply is not adopted.
-            if term > self.disk.term and kind in ("request", "append"):
+            if term > self.disk.term:
                 self.disk.write(term=term, vote=None)
                 self.follow()
             getattr(self, kind)(peer, term, *fields)
@@ -161,8 +160,8 @@ class Server:
             self.commit = stored
 
 
-# The term and the vote are two writes here, and one action in the specification.
-@pyspec.implements("raft", nodes=3, Value=["x", "y"], PIECES=True, BATCH=BATCH, faults={"crash_in_write": False})
+# The term and the vote are two writes here. After a crash between them, only `learn_term` explains the state.
+@pyspec.implements("raft", nodes=3, Value=["x", "y"], PIECES=True, BATCH=BATCH, LATE_TERMS=True)
 class Raft:
     async def start(self, me):
         server = Server(me.name, me.addresses, me.folder)

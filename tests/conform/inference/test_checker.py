@@ -1,6 +1,7 @@
 """Small runs with known verdicts."""
 
 import enum
+import math
 from dataclasses import dataclass
 
 import pytest
@@ -294,3 +295,34 @@ def test_a_message_that_nobody_could_have_sent_points_to_the_sender(make):
     outcome = check(make(), client(1), server(0, 0, 0), client(1, 1, (1,)))
     assert outcome.verdict == "rejected"
     assert any(line.startswith("on_Total can write these variables") for line in outcome.reason)
+
+
+def test_step_properties_are_evaluated_on_each_inferred_step(make):
+    text = COUNTER + "def total() -> int: max({s.count for s in Server})\nstep small: total()' <= total() + 1\n"
+    steps = client(1), client(2), server(2, 2, 0, 1)
+    assert check(make(text=text), *steps).verdict == "accepted"
+    outcome = check(make("set", text=text + "step low: all s in Server: s.count' < 2 or s.count == 2\n"), *steps)
+    assert (outcome.verdict, outcome.invariant, outcome.index) == ("violated", "low", 2)
+
+
+def test_properties_that_are_not_evaluated_are_listed(make):
+    text = COUNTER + "step asked: network.Ask <= network.Ask'\nliveness counts: eventually exists s in Server: s.count > 0\n"
+    assert list(make("set", text=text).unevaluated) == ["asked", "counts"]
+    text = COUNTER + 'step kept: issued <= issued\'\nflaw other violates kept\n    "No effect."\n'
+    assert not make(text=text).unevaluated
+    assert list(make(text=text, flaws=["other"]).unevaluated) == ["kept", "counted_once"]
+
+
+def test_the_exhaustive_search_gives_up_at_a_deadline(make):
+    steps = client(1), server(2, 1, 0)
+    assert check(make(), *steps).verdict == "rejected"
+    late = check(make(), *steps, deadline=-math.inf)
+    assert late.verdict == "unknown" and "no verdict: the time ran out" in late.reason
+
+
+def test_an_elif_is_shown_with_its_own_line(make):
+    text = COUNTER.replace(
+        "        last = n\n", "        if n > 5:\n            last = 0\n        elif n > 0:\n            last = n\n"
+    )
+    reason = check(make(text=text), client(1), server(1, 0, 0)).reason
+    assert [line.partition(": ")[2] for line in reason if "spec.pspec:" in line] == ["if n > 5:", "elif n > 0:"]
