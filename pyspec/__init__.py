@@ -81,7 +81,7 @@ def implements(
     flaws: Sequence[str] | str = (),
     faults: Mapping[str, bool] | Sequence[str] | None = None,
     ignore: Sequence[type[BaseException]] = (),
-    runs: int = 200,
+    runs: int | None = None,
     steps: int = 2000,
     timescale: float | None = None,
     **settings: Any,

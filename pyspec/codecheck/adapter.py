@@ -72,7 +72,7 @@ class Adapter:
     roles: Mapping[str, str | None]  # of each node
     faults: frozenset[str]
     ignore: tuple[type[BaseException], ...]
-    runs: int
+    runs: int | None
     steps: int
     timescale: float | None
 
@@ -135,7 +135,7 @@ def _suggestion(name: object, known: Any) -> str:
 
 
 def _check_numbers(given: Declaration) -> None:
-    for name, value in (("runs", given.runs), ("steps", given.steps)):
+    for name, value in (("runs", 1 if given.runs is None else given.runs), ("steps", given.steps)):
         if type(value) is not int or value < 1:
             raise given.invalid(f"{name}= must be a whole number above 0, not {value!r}")
     scale = given.timescale

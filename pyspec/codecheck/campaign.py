@@ -16,19 +16,19 @@ from pyspec.codecheck.timescale import Probe
 from pyspec.codecheck.tracing import Tracer
 
 
-def timescale_of(adapter: Adapter) -> float:
-    """Returns the time scale. The probe always runs, so that the program's lazy imports come before the first run."""
-    measured = Probe(adapter).timescale()
-    return adapter.timescale or measured
+def timescales_of(adapter: Adapter) -> tuple[float, ...]:
+    """Returns the time scales. The probe always runs, so that the program's lazy imports come before the first run."""
+    measured = Probe(adapter).timescales()
+    return (adapter.timescale,) if adapter.timescale else measured
 
 
 def conclude(
-    adapter: Adapter, totals: Totals, timescale: float, on_shrink: Callable[[int], object] | None = None
+    adapter: Adapter, totals: Totals, timescales: tuple[float, ...], on_shrink: Callable[[int], object] | None = None
 ) -> Findings:
     """Shrinks and explains the failure of a search, or else its shortest undecided run. Raises SpecError."""
     trial = totals.failed or totals.shortest_undecided
     found = None if trial is None else _explained(adapter, trial, on_shrink)
-    return findings(adapter, totals, timescale, found)
+    return findings(adapter, totals, timescales, found)
 
 
 def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object] | None) -> Counterexample:
@@ -57,4 +57,4 @@ def replay(adapter: Adapter, schedule: Schedule) -> Findings:
     run, totals = Run(adapter, schedule, Tracer()).execute().check(), Totals()
     totals.add(Trial.of(run))
     found = counterexample(run, run.failure, len(schedule.events)) if run.failure else None
-    return replace(findings(adapter, totals, schedule.timescale, found), never_taken=())
+    return replace(findings(adapter, totals, (schedule.timescale,), found), never_taken=())

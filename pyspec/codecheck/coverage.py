@@ -9,7 +9,7 @@ from typing import Any
 
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Schedule
-from pyspec.codecheck.views import View, label
+from pyspec.codecheck.views import SEQUENCES, View, label
 
 MOST_FEATURES = 100_000
 MOST_ENTRIES = 1_000
@@ -66,13 +66,13 @@ def _states(run: Run) -> Iterator[tuple[int, Any]]:
 
 
 def _relation(own: View, other: View) -> tuple[Any, ...]:
-    return tuple(_compared(own.get(name), value) for name, value in other.items())
+    return tuple(map(_compared, map(own.get, other), other.values()))
 
 
 def _compared(own: Any, other: Any) -> Any:
     if type(own) is int and type(other) is int:
         return (other > own) - (other < own)
-    if isinstance(own, list | tuple) and isinstance(other, list | tuple):
+    if isinstance(own, SEQUENCES) and isinstance(other, SEQUENCES):
         shared = min(len(own), len(other))
         return (len(other) > len(own)) - (len(other) < len(own)), own[:shared] == other[:shared]
     return label(other)

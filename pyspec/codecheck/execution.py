@@ -76,6 +76,7 @@ class Run:
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
+        self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
         self._step_limit = adapter.steps
@@ -228,7 +229,8 @@ class Run:
         self.changes.append(change)
         self.signatures.append(signature)
         self.observations.append(Observation(node, view, step.kind, step.causes, bool(step.sent_to)))
-        self._check_step(step, program)
+        if self._check is not None or program is None or self._errors_seen < len(self._errors):
+            self._check_step(step, program)
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
             self.sim.stop()
@@ -238,8 +240,7 @@ class Run:
             self.tracer.take()  # the lines of `view` and `check`
 
     def _check_step(self, step: Step, program: Any) -> None:
-        if self._errors_seen < len(self.sim.errors):
-            self._read_errors()
+        self._read_errors()
         if self.failure is not None:
             return
         if step.kind == "start" and program is None:
@@ -300,7 +301,7 @@ class Run:
                 raise
 
     def _read_errors(self) -> None:
-        errors, self._errors_seen = self.sim.errors[self._errors_seen :], len(self.sim.errors)
+        errors, self._errors_seen = self._errors[self._errors_seen :], len(self._errors)
         for raised in errors:
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"

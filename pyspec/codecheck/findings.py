@@ -57,7 +57,7 @@ class Findings:
     runs: int
     steps: int
     undecided: int
-    timescale: float
+    timescales: tuple[float, ...]
     faults: tuple[str, ...]
     never_taken: tuple[str, ...]  # actions of the specification
     goals: tuple[str, ...]  # the `reachable` goals that some run reached
@@ -95,7 +95,7 @@ def _code(lines: list[SourceLine]) -> tuple[CodeLine, ...]:
     return tuple(CodeLine(line.file, line.line, line.function, line.text) for line in distinct[-MOST_LINES:])
 
 
-def findings(adapter: Adapter, totals: Totals, timescale: float, found: Counterexample | None) -> Findings:
+def findings(adapter: Adapter, totals: Totals, timescales: tuple[float, ...], found: Counterexample | None) -> Findings:
     """Sums up a search."""
     checker = adapter.checker
     warnings = [
@@ -110,7 +110,7 @@ def findings(adapter: Adapter, totals: Totals, timescale: float, found: Countere
         runs=totals.runs,
         steps=totals.steps,
         undecided=totals.undecided,
-        timescale=timescale,
+        timescales=timescales,
         faults=tuple(sorted(adapter.faults)),
         never_taken=tuple(name for name in checker.actions if name not in totals.actions) if checker else (),
         goals=tuple(sorted(totals.goals)),

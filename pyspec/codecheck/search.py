@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import math
 from collections import Counter, deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 
@@ -25,6 +25,8 @@ LAG = 32
 TRACED = 24  # one run in so many records its lines, which takes three times as long
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
+#: By default a search has so many runs, and more if they are too short to reach so many steps.
+LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
 
 
 @dataclass(frozen=True)
@@ -83,6 +85,11 @@ class Totals:
     shortest_undecided: Trial | None = None
     liveliest: Trial | None = None  # the accepted run in which the views changed most
 
+    @property
+    def is_enough(self) -> bool:
+        """Whether a search of the default length ends here."""
+        return self.runs >= (LEAST_RUNS if self.steps >= LEAST_STEPS else MOST_RUNS)
+
     def add(self, trial: Trial) -> None:
         """Counts one run."""
         self.runs += 1
@@ -121,7 +128,7 @@ def search(
     adapter: Adapter,
     start: Callable[[Plan], Callable[[], Trial]],
     seed: int,
-    timescale: float,
+    timescales: Sequence[float],
     go_on: Callable[[Totals], bool],
     deadline: float = math.inf,
 ) -> Totals:
@@ -133,7 +140,7 @@ def search(
     pending: deque[tuple[Plan, Callable[[], Trial]]] = deque()
     while True:
         while len(pending) < LAG:
-            plan = _plan(totals.runs + len(pending), random, corpus, timescale)
+            plan = _plan(totals.runs + len(pending), random, corpus, timescales)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
         trial = result()
@@ -149,9 +156,10 @@ def search(
             return totals
 
 
-def _plan(number: int, random: Random, corpus: Corpus, timescale: float) -> Plan:
+def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float]) -> Plan:
     # Early on, fresh runs find as much as continued ones, and need not repeat a prefix.
     entry = corpus.pick(random) if random.random() < (0.2 if number < 200 else 0.5) else None
+    timescale = timescales[number % len(timescales)] if entry is None else entry.schedule.timescale
     if entry is None:
         schedule = Schedule(random.getrandbits(30), timescale, timescale * random.choice((8, 12, 20, 30)))
         return Plan(number, schedule, 0.0, random.getrandbits(30))

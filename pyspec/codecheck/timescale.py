@@ -15,6 +15,7 @@ from pyspec.codecheck.schedule import Schedule
 DEFAULT = 1.0  # for a program without timers
 SHORTEST, LONGEST = 1e-3, 3600.0
 MESSAGES = 40  # for each node: after so many deliveries, the fault-free part ends
+SLOWER = 3  # timers that only send get a time scale of their own if they wait so many times longer
 STEPS = 5_000  # the limit of each part
 
 
@@ -37,7 +38,12 @@ class Probe:
             scale = 2 * median_high(waits)
         else:
             scale = DEFAULT
-        return float(f"{min(max(scale, SHORTEST), LONGEST):.2g}")
+        return _rounded(scale)
+
+    def timescales(self) -> tuple[float, ...]:
+        """Returns the time scale, and a second one if nodes wait much longer before they send again."""
+        scale, resending = self.timescale(), median_high(self._waits(0, changing=False) or [0.0])
+        return (scale, _rounded(resending)) if resending > SLOWER * scale else (scale,)
 
     def _without_faults(self) -> None:
         run, now = self.run, self.run.sim.now
@@ -82,3 +88,7 @@ class Probe:
         for (node, _), found in waits.items():
             longest[node] = max(longest[node], *found[:3])  # later waits may have backed off
         return list(longest.values())
+
+
+def _rounded(seconds: float) -> float:
+    return float(f"{min(max(seconds, SHORTEST), LONGEST):.2g}")

@@ -9,12 +9,17 @@ from typing import Any
 
 View = dict[str, Any]
 ATOMS = frozenset({int, str, bool, float, bytes, type(None), type(...)})
+SEQUENCES = (list, tuple)
 
 
 def copied(value: Any) -> Any:
     """Returns a deep copy made of lists, tuples, sets and dicts. Raises TypeError for an iterator."""
     kind = type(value)
-    if kind in ATOMS or isinstance(value, Enum | int | str):
+    if kind in ATOMS:
+        return value
+    if kind is list:
+        return [item if type(item) in ATOMS else copied(item) for item in value]
+    if isinstance(value, (Enum, int, str)):
         return value
     if isinstance(value, tuple):
         return tuple([item if type(item) in ATOMS else copied(item) for item in value])
@@ -34,9 +39,10 @@ def copied(value: Any) -> Any:
 
 def label(value: Any) -> Any:
     """Returns the value if it names a mode, such as "leader" or True; otherwise None."""
-    if isinstance(value, Enum):
-        return value.name
-    return value if type(value) is bool or (type(value) is str and value.isalpha() and len(value) > 1) else None
+    kind = type(value)
+    if kind is str:
+        return value if value.isalpha() and len(value) > 1 else None
+    return value if kind is bool else value.name if isinstance(value, Enum) else None
 
 
 def direction(old: Any, new: Any) -> Any:
@@ -45,7 +51,7 @@ def direction(old: Any, new: Any) -> Any:
         return name
     if type(old) is int and type(new) is int:
         return "down" if new < old else "next" if new == old + 1 else "up"
-    if isinstance(old, list | tuple) and isinstance(new, list | tuple):
+    if isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
         return "longer" if new[: len(old)] == old else "shorter" if len(new) < len(old) else "replaced"
     if isinstance(old, set) and isinstance(new, set):
         return "more" if new > old else "fewer"

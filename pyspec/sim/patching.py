@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
+from operator import is_
 from random import Random
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
@@ -63,7 +64,7 @@ class Patcher:
         }
         self._searched: dict[str, tuple[object, list[_Site], list[Random]]] = {}
         self._undo: list[Callable[[], object]] = []
-        self._module_ids: list[int] = []
+        self._modules: list[object] = []
         self._found: list[tuple[list[_Site], list[Random]]] = []
         self._users = 0
 
@@ -93,12 +94,12 @@ class Patcher:
 
     def _search_new_modules(self) -> None:
         modules = sys.modules.copy()
-        if self._module_ids == (ids := list(map(id, modules.values()))):
+        if len(modules) == len(self._modules) and all(map(is_, modules.values(), self._modules)):
             return
         for name, module in modules.items():
             if name != "__main__" and (name not in self._searched or self._searched[name][0] is not module):
                 self._searched[name] = (module, *self._search_module(name, module))
-        self._module_ids = ids
+        self._modules = list(modules.values())
         self._found = [entry[1:] for entry in self._searched.values() if entry[1] or entry[2]]
 
     def _replaced(self, value: Any) -> Any:

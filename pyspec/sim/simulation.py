@@ -166,8 +166,8 @@ class Simulation:
 
     def program(self, node: str) -> Any:
         """Return what `start` returned; None while the node is down or still starting."""
-        process = self._process(self._machine(node))
-        return None if process is None else process.program
+        process = self._machine(node).process
+        return process.program if isinstance(process, Incarnation) else None
 
     def is_up(self, node: str) -> bool:
         """Return whether the node has a process, which may be paused or still starting."""

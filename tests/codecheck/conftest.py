@@ -20,9 +20,9 @@ LATCH = Path(__file__).parent / "programs" / "latch.pspec"
 def checked(cls: type, runs: int = 5, seed: int = 0) -> Findings:
     """Searches and concludes without starting a process."""
     adapter = prepared(cls)
-    timescale = campaign.timescale_of(adapter)
-    totals = search(adapter, lambda plan: partial(attempt, cls, plan), seed, timescale, lambda t: t.runs < runs)
-    return campaign.conclude(adapter, totals, timescale)
+    timescales = campaign.timescales_of(adapter)
+    totals = search(adapter, lambda plan: partial(attempt, cls, plan), seed, timescales, lambda t: t.runs < runs)
+    return campaign.conclude(adapter, totals, timescales)
 
 
 def error_of(cls: type) -> Diagnostic:

@@ -171,7 +171,22 @@ def test_the_time_scale_is_the_timeout_and_not_the_heartbeat(timeout):
         return node
 
     cls = gossip({"start": start, "client": None, "view": lambda self, node: {"suspicions": node.suspicions}})
-    assert Probe(prepare(cls)).timescale() == pytest.approx(timeout, rel=0.25)
+    assert Probe(prepare(cls)).timescales() == pytest.approx((timeout,), rel=0.25)
+
+
+def test_a_slow_timer_that_only_sends_gets_a_time_scale_of_its_own():
+    def client(self, node, random):
+        asyncio.get_running_loop().call_later(0.01, setattr, node, "value", node.value + 1)
+        node.value += 1
+
+    def start(self, me):
+        node = Gossip.start(self, me)
+        me.on_message = None
+        return node
+
+    cls = gossip({"period": 1, "start": start, "client": client, "view": lambda self, node: {"value": node.value}})
+    short, long = Probe(prepare(cls)).timescales()
+    assert short <= 0.01 and long == 1
 
 
 @pytest.mark.parametrize(

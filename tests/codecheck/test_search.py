@@ -13,6 +13,7 @@ from pyspec.codecheck.adapter import FAULTS, OPTIONAL_FAULTS, prepare
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.schedule import ACTIONS, Event, Schedule, read_schedule
+from pyspec.codecheck.search import Totals
 from pyspec.conform.inference import Checker, Outcome
 from pyspec.run.reports.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
@@ -96,6 +97,11 @@ def test_the_search_goes_on_after_an_undecided_run(monkeypatch):
     calls = iter(range(10**6))
     giving_up(monkeypatch, lambda observations: next(calls) < 1)
     assert checked(adapter(members={"client": client})).verdict == "failed"
+
+
+def test_a_search_of_short_runs_is_longer_by_default():
+    sizes = (199, 10**6), (200, 10**5), (200, 10**4), (1000, 10**4)
+    assert [Totals(runs, steps).is_enough for runs, steps in sizes] == [False, True, False, True]
 
 
 def test_the_corpus_is_bounded_and_prefers_rare_features(monkeypatch):

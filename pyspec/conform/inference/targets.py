@@ -59,7 +59,10 @@ class Target:
             else (False, stepper.shared.index(shown.variable), shown)
             for shown in view
         ]
-        self._known: dict[tuple[int, int], tuple[object, int]] = {}
+        self._patterns = [shown.pattern for shown in view]
+        #: The first values that were measured, with their distances. Most steps leave most of them as they are.
+        self._first: list[tuple[Any, int]] = []
+        self._known: dict[tuple[Values, Values], list[int]] = {}
 
     def values(self, own: Values, shared: Values) -> list[Any]:
         """Return the value of each variable of the view."""
@@ -73,15 +76,14 @@ class Target:
         if before_crash:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):
                 own, shared = move.own, move.shared
-        found = []
-        for at, (value, shown) in enumerate(zip(self.values(own, shared), self.view, strict=True)):
-            if value is shown.pattern:
-                found.append(0)
-                continue
-            known = self._known.get((at, id(value)))
-            if known is None:
-                known = self._known[at, id(value)] = (value, distance(value, shown.pattern))
-            found.append(known[1])
+        found = self._known.get((own, shared))
+        if found is None:
+            values = self.values(own, shared)
+            self._first = self._first or list(zip(values, map(distance, values, self._patterns)))
+            found = self._known[own, shared] = [
+                far if value is first else distance(value, pattern)
+                for value, pattern, (first, far) in zip(values, self._patterns, self._first)
+            ]
         return found
 
     def overshot(self, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
@@ -104,7 +106,7 @@ class Target:
 
     def numbers(self, own: Values, shared: Values) -> tuple[int, ...]:
         """Return the integers that the steps from a state to the view probably have as arguments."""
-        return numbers_in(self.values(own, shared), [shown.pattern for shown in self.view], self.distances(own, shared))
+        return numbers_in(self.values(own, shared), self._patterns, self.distances(own, shared))
 
     def distance(self, own: Values, shared: Values, before_crash: bool = False) -> int:
         """Return the sum of the distances."""

@@ -49,7 +49,11 @@ class Run:
         self.changes = changes(observations)
         self._needs: dict[str, int] = {}
         whole: dict[str, set[str]] = {}
-        for change in {id(change.view): change for change in self.changes if change.view}.values():
+        last: dict[str, View] = {}
+        for change in self.changes:
+            if not change.view or change.view is last.get(change.node):
+                continue
+            last[change.node] = change.view
             exact = {shown.variable for shown in change.view if shown.exact}
             whole[change.node] = whole.get(change.node, exact) & exact
             for shown in change.view:

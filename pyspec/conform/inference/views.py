@@ -55,6 +55,7 @@ class Views:
         #: The variables that any view has shown, and those of them that one has shown with unknown parts.
         self.shown: set[str] = set()
         self.partly_shown: set[str] = set()
+        self._declared = {var.name: var for var in spec.vars}
         self._whole: dict[str, tuple[dict[str, object], View]] = {}
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
@@ -88,7 +89,10 @@ class Views:
 
     def _shown(self, node: str, name: str, value: object) -> Shown:
         known = self._last[node].get(name)
-        var, keyed = self._variable(node, name) if known is None else self._declared(known[1])
+        if known is None:
+            var, keyed = self._variable(node, name)
+        else:
+            var, keyed = self._declared[known[1].variable], known[1].key is not None
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
@@ -97,12 +101,9 @@ class Views:
         except _Mismatch as problem:
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
         key = self._nodes[node] if keyed else None
-        if not is_exact(pattern):
+        if not (exact := is_exact(pattern)):
             self.partly_shown.add(var.name)
-        return Shown(name, var.name, key, pattern, is_exact(pattern), tuple(self._decoder.needs.items()))
-
-    def _declared(self, shown: Shown) -> tuple[core.Var, bool]:
-        return next(var for var in self._spec.vars if var.name == shown.variable), shown.key is not None
+        return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()))
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:
         variables = self.variables(node)
@@ -131,7 +132,9 @@ def _copied(value: Any) -> object:
     if kind is list or kind is tuple:
         return kind([item if type(item) in _IMMUTABLE else _copied(item) for item in value])
     if kind is dict:
-        return {key: _copied(item) for key, item in value.items()}
+        return {key: item if type(item) in _IMMUTABLE else _copied(item) for key, item in value.items()}
+    if kind is set and _IMMUTABLE.issuperset(map(type, value)):
+        return set(value)
     try:
         return copy.deepcopy(value)
     except (TypeError, copy.Error):
@@ -176,6 +179,8 @@ class _Decoder:
         if atoms is None:
             listed = values_of(self._types.get(of.name, of))
             atoms = self._atoms[of.name] = {atom.name: atom for atom in listed if isinstance(atom, Atom)}
+        if type(value) is str and value in atoms:
+            return atoms[value]
         words = (value.name, str(value.value)) if isinstance(value, enum.Enum) else (str(value),)
         for word in (*words, *(word.lower() for word in words if isinstance(of, ty.Enum))):
             if word in atoms:

@@ -68,7 +68,8 @@ class AdapterCheck:
     def _coverage(self) -> Iterator[str]:
         result = self.findings
         if self.seed is not None:
-            yield f"  time scale {result.timescale:g} s; faults: {', '.join(result.faults) or 'none'}"
+            scales = " and ".join(f"{scale:g} s" for scale in result.timescales)
+            yield f"  time scale {scales}; faults: {', '.join(result.faults) or 'none'}"
         for title, names in (
             ("actions that the code never took", result.never_taken),
             ("goals reached", result.goals),

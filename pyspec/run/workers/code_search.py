@@ -75,7 +75,7 @@ class Job:
         adapter, began = prepared(cls), time.monotonic()
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes)
         with _silenced():
-            timescale = campaign.timescale_of(adapter)
+            timescales = campaign.timescales_of(adapter)
         if schedule is not None:
             return campaign.replay(adapter, schedule)
         most_runs = self.runs or (sys.maxsize if seconds else adapter.runs)
@@ -84,12 +84,14 @@ class Job:
             spent = time.monotonic() - began
             done = f"{plural(totals.runs, 'run')}, {plural(totals.steps, 'step')}"
             progress(f"{cls.__name__}: {done}, {count(totals.features)} coverage features, {duration(spent)}")
+            if most_runs is None:
+                return not totals.is_enough
             return totals.runs < most_runs and (not seconds or spent < seconds)
 
-        with _workers(cls, min(self.jobs, most_runs, LAG)) as start:
-            totals = search(adapter, start, self.seed, timescale, go_on, began + (seconds or math.inf) + GRACE)
+        with _workers(cls, min(self.jobs, most_runs or LAG, LAG)) as start:
+            totals = search(adapter, start, self.seed, timescales, go_on, began + (seconds or math.inf) + GRACE)
         return campaign.conclude(
-            adapter, totals, timescale, lambda left: progress(f"{cls.__name__}: shrinking, {plural(left, 'event')}")
+            adapter, totals, timescales, lambda left: progress(f"{cls.__name__}: shrinking, {plural(left, 'event')}")
         )
 
 
