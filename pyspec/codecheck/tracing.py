@@ -69,7 +69,8 @@ class Tracer:
         if wanted and len(self._lines) < MOST_LINES:
             code = frame.f_code
             values = hash(_digest(frame.f_locals, 3)) if self._with_values else 0
-            self._lines.append(SourceLine(code.co_filename, frame.f_lineno, code.co_name, values))
+            # The constructor of a named tuple is Python code, and costs more than most lines that are traced.
+            self._lines.append(tuple.__new__(SourceLine, (code.co_filename, frame.f_lineno, code.co_name, values)))
         return self._on_line
 
 

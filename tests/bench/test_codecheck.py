@@ -1,6 +1,7 @@
-"""`make bench`: the search on the primary-backup example, beside the simulator alone, and its memory over time.
+"""`make bench`: the search on the primary-backup example and on PySyncObj, and its memory over time.
 
-The simulator alone runs the same schedules without views, checker or coverage. `BENCH_RUNS` sets the number of runs.
+The simulator alone runs a sample of the same schedules without views, checker or coverage. `BENCH_RUNS` sets the number
+of runs of the example; PySyncObj, whose runs are longer, gets a tenth.
 """
 
 import os
@@ -21,35 +22,41 @@ from tests.codecheck.planted import EXAMPLE
 pytestmark = pytest.mark.bench
 
 
-def test_checked_steps(publish, monkeypatch) -> None:
-    monkeypatch.syspath_prepend(EXAMPLE)
-    cls, runs = Reference("test_replica", "TestReplica").load(), int(os.environ.get("BENCH_RUNS", "1000"))
+def measure(title: str, cls: type, runs: int) -> None:
     adapter, schedules, memory = prepared(cls), [], []
-    timescale = campaign.timescale_of(adapter)
+    timescales = campaign.timescales_of(adapter)
 
     def carry_out(plan):
         trial = attempt(cls, plan)
-        if plan.number % (runs // 50) == 0:
+        if plan.number % 10 == 0:
             schedules.append(trial.schedule)
         return trial
 
     def go_on(totals):
-        if totals.runs % (runs // 4) == 0:
-            memory.append(f"{resident_memory() / 1e6:.0f} MB after {totals.runs:,}")
+        if totals.runs % max(1, runs // 5) == 0:
+            memory.append(f"{resident_memory() / 1e6:.0f}")
         return totals.runs < runs
 
     began = time.process_time()
-    totals = search(adapter, lambda plan: partial(carry_out, plan), 0, timescale, go_on)
+    totals = search(adapter, lambda plan: partial(carry_out, plan), 0, timescales, go_on)
     checked = totals.steps / (time.process_time() - began)
-    assert totals.failed is None
-    bare = prepare(pyspec.implements()(type("Bare", (), {"start": cls.start, "client": cls.client})))
+    assert totals.failed is None, totals.failed.failure
+    bare = prepare(pyspec.implements()(type("Bare", (cls,), {"view": None})))
     began = time.process_time()
     steps = sum(len(Run(bare, schedule).execute().steps) for schedule in schedules)
     unchecked = steps / (time.process_time() - began)
-    print(
-        f"{totals.runs:,} runs, {totals.undecided} undecided; {totals.steps:,} steps, {totals.changes:,} change a view"
-    )
-    print(f"search, with all checks  {checked:8,.0f} steps per CPU second")
-    print(f"simulator alone          {unchecked:8,.0f} steps per CPU second")
-    print(f"memory                   {', '.join(memory)} runs")
+    print(f"{title}: {totals.runs:,} runs, {totals.undecided} undecided", end="; ")
+    print(f"{totals.steps:,} steps, {totals.changes:,} change a view")
+    print(f"  search, with all checks  {checked:8,.0f} steps per CPU second")
+    print(f"  simulator alone          {unchecked:8,.0f} steps per CPU second")
+    print(f"  memory                   {', '.join(memory)} MB after each fifth of the runs")
+
+
+def test_checked_steps(publish, monkeypatch) -> None:
+    pytest.importorskip("pysyncobj")
+    monkeypatch.syspath_prepend(EXAMPLE)
+    monkeypatch.syspath_prepend(EXAMPLE.parent / "libraries")
+    runs = int(os.environ.get("BENCH_RUNS", "1000"))
+    measure("primary-backup", Reference("test_replica", "TestReplica").load(), runs)
+    measure("PySyncObj", Reference("test_pysyncobj", "TestWithoutSnapshots").load(), runs // 10)
     publish("Checking your code")

@@ -196,7 +196,7 @@ def test_a_slow_timer_that_only_sends_gets_a_time_scale_of_its_own():
 def test_the_report_names_what_a_power_loss_undid(synced, lost):
     def start(self, me):
         path = os.path.join(me.folder, "value")
-        assert not hasattr(self, "saved") or os.path.exists(path) and os.path.getsize(path)
+        assert not hasattr(self, "saved") or (os.path.exists(path) and os.path.getsize(path))
         return SimpleNamespace(path=path, folder=me.folder)
 
     def client(self, node, random):

@@ -71,6 +71,11 @@ def model_bounds(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
     return found & integers
 
 
+def bounds_of(spec: core.Spec) -> set[str]:
+    """Return the constants that inference lifts unless they are set."""
+    return model_bounds(followed(for_inference(spec)), ())
+
+
 def _enumerated(spec: core.Spec) -> set[str]:
     """Return the constants that bound a range whose values are listed, as a domain or as the keys of a map."""
     found: set[str] = set()

@@ -152,6 +152,8 @@ class Greedy:
             taken = self._search(change, target)
             if taken and self._coupled:
                 taken = self._shortened(taken, target)
+            if taken and change.crash and change.sent:
+                taken = self._with_last_send(taken, node)
             if taken is None and not change.unseen:
                 return False
             self._take(change, taken or ())
@@ -250,6 +252,22 @@ class Greedy:
                         heap, (cost + PATIENCE * (1 + len(path.taken)), next(order), path, unlikely, False, 8 * size)
                     )
         return None
+
+    def _with_last_send(self, taken: Sequence[Taken], node: str) -> Sequence[Taken]:
+        """Return the steps with one that may have sent something just before the crash, which erased its effect."""
+        stepper = self._stepper
+        at = next((at for at, (_, move, _) in enumerate(taken) if move.rule.is_crash), None)
+        if at is None:
+            return taken
+        own = next((move.own for actor, move, _ in reversed(taken[:at]) if actor == node), self.owns[node])
+        position = stepper.position(node, own, taken[at - 1][1].shared if at else self.shared)
+        crash, hints = reboot(stepper, position), Hints(None, self.mail.numbers)
+        moves = (move for rule in stepper.changing[node] for move in stepper.guesses(position, rule, hints))
+        for move in itertools.islice(moves, SLICE):
+            again = reboot(stepper, stepper.position(node, move.own, move.shared)) if move.sent else []
+            if again and (again[-1].own, again[-1].shared) == (crash[-1].own, crash[-1].shared):
+                return [*taken[:at], *[(node, one, None) for one in (move, *again)], *taken[at + len(crash) :]]
+        return taken
 
     def _shortened(self, taken: Sequence[Taken], target: Target) -> Sequence[Taken]:
         """Return the steps without those that are not needed: they may decide hidden variables wrongly."""

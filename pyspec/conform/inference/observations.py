@@ -38,6 +38,7 @@ class Change:
     received: tuple[int, ...]
     #: Whether this very step received something.
     delivered: bool
+    sent: bool = False
     crash: bool = False
     unseen: bool = False
     #: After a crash: "down" until the restart, then "up".
@@ -58,7 +59,7 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
             view = None
         elif node not in down and not sent and index not in senders and (view is None or view is views.get(node)):
             continue
-        change = Change(index, node, view or (), received.pop(node, ()), bool(causes))
+        change = Change(index, node, view or (), received.pop(node, ()), bool(causes), sent or index in senders)
         if view is None:
             # The node may have changed its disk and sent messages in a step whose end nobody saw.
             later = _next_view(observations, index, across_crashes=kind == "crash")

@@ -27,7 +27,7 @@ _PREFIX, _NEXT = "property.", "next."
 
 
 def with_properties(spec: core.Spec) -> core.Spec:
-    """Return the specification with its invariants, step properties and goals as functions, and the ghosts that they read."""
+    """Return the specification with its safety properties and goals as functions, and the ghosts that they read."""
     spec = for_inference(spec)
     kept = [prop for prop in spec.properties if prop.kind in ("invariant", "step", "reachable") and not prop.params]
     needed = (*spec.init_where, *(prop.body for prop in kept))

@@ -97,7 +97,10 @@ class Views:
         self._decoder.needs = {}
         self.shown.add(var.name)
         try:
-            pattern = self._decoder.decode(value, of)
+            if known is not None and isinstance(of, ty.Seq) and _extends(value, known[0]):
+                pattern = self._decoder.extended(known[1], value, of)
+            else:
+                pattern = self._decoder.decode(value, of)
         except _Mismatch as problem:
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
         key = self._nodes[node] if keyed else None
@@ -122,6 +125,10 @@ class Views:
 
 
 _IMMUTABLE = frozenset({int, str, bool, float, bytes, type(None), type(...)})
+
+
+def _extends(value: object, old: object) -> bool:
+    return type(value) is list and type(old) is list and value[: len(old)] == old
 
 
 def _copied(value: Any) -> object:
@@ -153,6 +160,14 @@ class _Decoder:
     def decode(self, value: object, of: ty.Type) -> Pattern:
         """Return the pattern for a value of a type as it is declared."""
         return ... if value is ... else _DECODERS[type(of)](self, value, of)
+
+    def extended(self, known: Shown, value: Any, of: ty.Seq) -> Pattern:
+        """Return the pattern for a list that begins with the items of a known one. Logs usually only grow."""
+        self.needs = dict(known.needs)
+        old: Any = known.pattern if known.exact else known.pattern.parts  # type: ignore[attr-defined]
+        new = [self.decode(item, of.item) for item in value[len(old) :]]
+        self._need(of, len(value))
+        return (*old, *new) if known.exact and all(map(is_exact, new)) else Partial("seq", (*old, *new))
 
     def _need(self, of: ty.Type, size: int) -> None:
         if id(of) not in self._bounds:

@@ -306,7 +306,10 @@ def test_step_properties_are_evaluated_on_each_inferred_step(make):
 
 
 def test_properties_that_are_not_evaluated_are_listed(make):
-    text = COUNTER + "step asked: network.Ask <= network.Ask'\nliveness counts: eventually exists s in Server: s.count > 0\n"
+    text = (
+        COUNTER
+        + "step asked: network.Ask <= network.Ask'\nliveness counts: eventually exists s in Server: s.count > 0\n"
+    )
     assert list(make("set", text=text).unevaluated) == ["asked", "counts"]
     text = COUNTER + 'step kept: issued <= issued\'\nflaw other violates kept\n    "No effect."\n'
     assert not make(text=text).unevaluated
@@ -326,3 +329,27 @@ def test_an_elif_is_shown_with_its_own_line(make):
     )
     reason = check(make(text=text), client(1), server(1, 0, 0)).reason
     assert [line.partition(": ")[2] for line in reason if "spec.pspec:" in line] == ["if n > 5:", "elif n > 0:"]
+
+
+def test_the_fast_search_finds_a_step_that_sent_just_before_a_crash(make):
+    text = COUNTER.replace("    sent: 0", "    stable sent: 0").replace("        sent += 1\n", "        seen = 1\n")
+    checker = make(text=text.replace("Add(sent)", "Add(1)"))
+    steps = (
+        ("c", client(0)[1], "step", (), False),
+        ("c", None, "crash", (), True),
+        ("c", client(0)[1], "start", (), False),
+    )
+    run = [Observation(node, checker.snapshot(node, view), *more) for node, view, *more in steps]
+    run.append(Observation("s", checker.snapshot("s", {"count": 1, "last": 1}), "step", (1,)))
+    assert checker.check(run, effort=0).verdict == "accepted"
+
+
+def test_a_list_that_grows_is_read_like_a_new_one():
+    def checker():
+        return Checker("raft", {"Server": ["n1"]}, {"Value": ["x"]})
+
+    growing, log = checker(), []
+    for entry in [(1, "x"), (5, "x"), (2, ...), (2, "x")]:
+        log.append(entry)
+        (found,), (fresh,) = (one.snapshot("n1", {"log": log}) for one in (growing, checker()))
+        assert (found.pattern, found.exact, dict(found.needs)) == (fresh.pattern, fresh.exact, dict(fresh.needs))
