@@ -11,7 +11,7 @@ from typing import Any, get_args
 
 from pyspec.base.implementations import full_name
 from pyspec.base.user_modules import Reference
-from pyspec.refine.checker.refiner import Rejection, whole_run
+from pyspec.refine.checker.refiner import Rejection
 from pyspec.refine.checker.scenario import Call, Scenario, run
 from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.mapping import ProtocolMapping, Step
@@ -140,7 +140,7 @@ def walk_again(
         return rejection
     if texts and not taken:
         raise Outdated("none of the saved choices can be made any more")
-    return whole_run(checked.mapping, steps)
+    return checked.whole_run(steps)
 
 
 class Outdated(Exception):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from pyspec.refine.checker.inferred import checker_of
 from pyspec.refine.mapping import Exemption, ProtocolMapping
 from pyspec.refine.mapping.origin import spec_path
 from pyspec.refine.specification.abstract import declared
@@ -50,6 +51,7 @@ def in_live(mapping: ProtocolMapping) -> list[Unevaluated]:
 
 def _in_steps(mapping: ProtocolMapping, runs: Sequence[str]) -> Iterator[Unevaluated]:
     abstract = mapping.abstract
+    skipped = checker_of(mapping).unevaluated if mapping.is_inferred else {}
     loaded = {name for name, _ in (*abstract.invariants, *abstract.step_properties)}
     exempt = {run: mapping.exempt(abstract, run) for run in runs}
     for one in declared(abstract.path):
@@ -57,6 +59,9 @@ def _in_steps(mapping: ProtocolMapping, runs: Sequence[str]) -> Iterator[Unevalu
         if one.kind not in ("invariant", "step"):
             reason = "they are not invariants or step properties; `pyspec check` checks them on the specification"
             yield Unevaluated(abstract.path.name, one.name, one.kind, reason)
+        elif mapping.is_inferred:
+            if one.name in skipped:
+                yield Unevaluated(abstract.path.name, one.name, one.kind, skipped[one.name])
         elif one.name not in loaded:
             yield Unevaluated(abstract.path.name, one.name, one.kind, "the mapping's `load` or model leaves them out")
         elif exemptions:

@@ -78,6 +78,7 @@ def test_a_wrong_mapping_gets_a_message(project: Path, old: str, new: str, messa
     ("words", "message"),
     [
         ("refine exhaustive highest_mapping.py", "has no bounds to explore"),
+        ("refine guided highest_mapping.py", "define `follow`, or run a campaign"),
         ("refine campaign rafd", "no protocol 'rafd'"),
         ("cluster up absent.py", "there is no file absent.py"),
         ("cluster up highest.pspec", "neither a Python file nor a package"),
@@ -94,7 +95,7 @@ def test_a_wrong_argument_gets_a_message(project: Path, words: str, message: str
 
 def test_a_report_names_the_properties_that_were_not_evaluated(project: Path) -> None:
     edit(project / "highest.pspec", "model ci", "invariant never: all n in Node: n.best == 0\nmodel ci")
-    words = ("refine", "campaign", "highest_mapping.py", "--jobs", "1")
+    words = ("refine", "campaign", "highest_actions.py", "--jobs", "1")
     code, said = run(project, *words, "--json")
     assert code == 1 and json.loads(said)["not_evaluated"] == []
     edit(project / "highest_mapping.py", "    role =", '    unwatched, hears = frozenset({"never"}), False\n    role =')

@@ -20,7 +20,7 @@ import click
 from pyspec.base.cache import cache_dir
 from pyspec.base.resources import processors
 from pyspec.base.user_modules import LoadError, describe
-from pyspec.cli.commands import refine_code
+from pyspec.cli.commands import refine_code, refine_maelstrom
 from pyspec.cli.running import shards
 from pyspec.refine import saving, unevaluated
 from pyspec.refine.checker import walks
@@ -40,6 +40,8 @@ SAVE = click.option(
     type=click.Path(path_type=Path, dir_okay=False),
     help="Write a failure to this file as a regression test.",
 )
+#: The commands that run no code of the user in this process.
+OTHER_PROCESSES = (refine_code.command.name, refine_maelstrom.command.name)
 
 
 def lasting(default: float, what: str = "Time limit.") -> Callable[[F], F]:
@@ -62,7 +64,7 @@ class Group(click.Group):
         except (click.ClickException, click.exceptions.Exit):
             raise
         except Exception as problem:
-            if ctx.invoked_subcommand == refine_code.command.name:  # it runs no code of the user in this process
+            if ctx.invoked_subcommand in OTHER_PROCESSES:
                 raise
             raise click.UsageError(explained(problem)) from problem
 
@@ -75,12 +77,17 @@ def explained(problem: Exception) -> str:
     return message
 
 
-def prepared(protocol: str, needs: str) -> ProtocolMapping:
-    """The mapping with its specification loaded. Its method `needs` must give bounds to explore."""
+def prepared(protocol: str, needs: str, each_step: bool = False) -> ProtocolMapping:
+    """The mapping with its specification loaded. Its method `needs` must give bounds to explore.
+
+    With `each_step` it must have `follow`, since inference checks only whole runs.
+    """
     mapping = find(protocol)
     assert mapping.abstract.initial
     if not getattr(mapping, needs)():
         raise LoadError(f"the mapping of {mapping.protocol.name} has no bounds to explore: define `{needs}()`")
+    if each_step and mapping.is_inferred:
+        raise LoadError("this command needs the actions of each step: define `follow`, or run a campaign")
     return mapping
 
 
@@ -88,8 +95,9 @@ def prepared(protocol: str, needs: str) -> ProtocolMapping:
 def main() -> None:
     """Check an implementation against its specification.
 
-    `pyspec refine test_mine.py` checks your own program: see `pyspec refine test --help` and docs/your-code.md. The
-    other commands check protocol cores that have a mapping: see docs/refinement.md.
+    `pyspec refine test_mine.py` checks your own program: see `pyspec refine test --help` and docs/your-code.md.
+    `maelstrom` runs nodes in any language. The other commands check protocol cores that have a mapping: see
+    docs/refinement.md.
 
     Exit codes: 0 no violation found, 1 a step or a property failed, 2 the command line is wrong, 3 the time was up
     before everything within the bounds was covered.
@@ -124,6 +132,9 @@ def told(
     left_out: list[unevaluated.Unevaluated] | None = None,
 ) -> Told:
     """A result in words, or as JSON. `named` is the command's argument, `left_out` what was not evaluated."""
+    undecided = found is not None and found.rejection.kind == "unknown"
+    if undecided:
+        data = data | {"verdict": "incomplete"}
     if left_out is not None:
         data = data | {"not_evaluated": [asdict(row) for row in left_out]}
     mapping = mapping if found is None or found.mapping is None else found.mapping
@@ -135,7 +146,7 @@ def told(
         text = "\n".join([text, *(indent + line for line in unevaluated.lines(left_out or []))])
     own = reference(named) if named else None
     test = saving.as_test(mapping, found, save, own) if found is not None and save is not None else None
-    return Told(text, test, 1 if found is not None else 3 if data["verdict"] == "incomplete" else 0)
+    return Told(text, test, 1 if found is not None and not undecided else 3 if data["verdict"] == "incomplete" else 0)
 
 
 def finish(result: Told, save: Path | None) -> NoReturn:
@@ -195,7 +206,8 @@ def campaign(
     if isinstance(result, Told):
         finish(result, save)
     assert isinstance(result, Campaign)
-    data = report.campaign_data(result) | {"never_tried": never_tried(mapping, result.tried)}
+    unseen = set(mapping.abstract.runners) if mapping.is_inferred else set()  # these walks infer no actions
+    data = report.campaign_data(result) | {"never_tried": never_tried(mapping, result.tried | unseen)}
     if data["never_tried"] and result.tried:
         data["summary"] += f"\n    coverage-guided walks never reached: {', '.join(data['never_tried'])}"
     finish(said(data, None), save)
@@ -221,7 +233,7 @@ def exhaustive_(
     save: Path | None,
 ) -> None:
     """Check every step of small bounded configurations. Exit code 3: the search did not finish."""
-    mapping = prepared(protocol, "configurations")
+    mapping = prepared(protocol, "configurations", each_step=True)
     names = list(mapping.configurations())
     if only is not None and only not in names:
         raise click.UsageError(f"{protocol} has no configuration {only!r}; there are: {', '.join(names)}")
@@ -248,7 +260,7 @@ def exhaustive_(
 @SAVE
 def guided(protocol: str, seconds: float, seed: int, as_json: bool, save: Path | None) -> None:
     """Aim walks at every behaviour of the specification, and list those that the code never shows."""
-    mapping = prepared(protocol, "walks")
+    mapping = prepared(protocol, "walks", each_step=True)
     wanted, covered, walked, judged = coverage.guide(mapping, seconds, seed)
     found = None
     if walked is not None and walked.rejection is not None:
@@ -371,4 +383,5 @@ for subcommand in main.commands.values():
     )
 
 main.add_command(refine_code.command)
+main.add_command(refine_maelstrom.command)
 command = main

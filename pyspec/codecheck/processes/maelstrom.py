@@ -46,6 +46,11 @@ class MaelstromResult:
         ends = Counter(row["type"] for row in self.history)
         return {"ok": ends["ok"], "fail": ends["fail"], "info": ends["invoke"] - ends["ok"] - ends["fail"]}
 
+    def lines(self) -> list[str]:
+        """Return the result as text."""
+        counts = "{ok:,} operations succeeded, {fail:,} failed, {info:,} have an unknown outcome"
+        return [f"{self.workload}: {counts.format(**self.operations)}", *self.explanation, self.verdict]
+
     def to_json(self) -> dict[str, Any]:
         """Return the result without the history."""
         summary = {"workload": self.workload, "verdict": self.verdict, "ok": self.ok}

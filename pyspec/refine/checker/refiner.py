@@ -9,12 +9,14 @@ import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, NoReturn
 
-from pyspec.base.user_modules import is_user_code
+from pyspec.base.user_modules import LoadError, is_user_code
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec, show
 from pyspec.model.traces.explain import explain
+from pyspec.refine.checker.inferred import WithoutState, infer
 from pyspec.refine.mapping import ProtocolMapping, Step, View
 from pyspec.refine.mapping.whole_run import with_losses
 from pyspec.refine.specification.abstract import OutOfBounds, at
@@ -23,6 +25,8 @@ from pyspec.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite
 from pyspec.runtime.core.protocol import Setup
 
 MAPPING_RAISED = "the mapping raised an exception"
+INFERRED = MappingProxyType({"rejected": "step", "violated": "invariant", "unknown": "unknown"})
+"""The kind of rejection for each verdict of inference."""
 LAST_MOVES = 12
 """How many moves of a whole run a report shows."""
 
@@ -50,8 +54,8 @@ class Rejection(Exception):
 
     @property
     def is_crash(self) -> bool:
-        """Whether the core or the mapping raised an exception, rather than a check failing."""
-        return self.kind == "stopped" or self.title.endswith(MAPPING_RAISED)
+        """Whether the core or the mapping raised an exception or inference gave up, rather than a check failing."""
+        return self.kind in ("stopped", "unknown") or self.title.endswith(MAPPING_RAISED)
 
     def __str__(self) -> str:
         return f"{self.kind}: {self.title}"
@@ -88,6 +92,7 @@ class Refiner:
         self.without = without | {name for name, one in exempt.items() if one.every is None}
         self.sampled = {name: one.every for name, one in exempt.items() if one.every is not None}
         self.abstract = mapping.abstract
+        self._is_inferred = mapping.is_inferred
         chosen = dict(mapping.options if options is None else options)
         self.setup = {node: Setup(node, mapping.nodes, chosen, mapping.signing) for node in mapping.nodes}
 
@@ -100,7 +105,7 @@ class Refiner:
         if step.node in self.mapping.faulty:
             return position
         self.mapping.quick_check(step)
-        cursor = SpecCursor(self.abstract, position, self.mapping.free)
+        cursor = (WithoutState if self._is_inferred else SpecCursor)(self.abstract, position, self.mapping.free)
         after = self.explained(cursor, position, step)
         try:
             self._properties(cursor, position, after, step)
@@ -130,7 +135,7 @@ class Refiner:
             rejection = self._rejection("step", refused.title, refused.lines, cursor, step)
         except Rejection as found:
             rejection = found
-        except OutOfBounds:
+        except (OutOfBounds, LoadError):
             raise
         except Exception as problem:
             lines = [f"{type(problem).__name__}: {problem}", *_places(problem)]
@@ -142,12 +147,12 @@ class Refiner:
         heard = self._heard(cursor, step)
         if step.event is None:
             self._boot(cursor, position, step)
-        else:
+        elif not self._is_inferred:
             self.mapping.follow(cursor, step)
         view = self.mapping.view(cursor, step.node, step.after)
-        if lines := self.differences(cursor.state, view):
+        if not self._is_inferred and (lines := self.differences(cursor.state, view)):
             raise self._rejection("step", f"the states differ after the step of {step.node}", lines, cursor, step)
-        left = self._messages(cursor, step) | heard
+        left = heard if self._is_inferred else self._messages(cursor, step) | heard
         for problem in self.mapping.check_invariants(cursor, step):
             raise self._rejection("demand", problem, [], cursor, step)
         incarnation = self._disk(cursor, position, step, self._stable(cursor, step.node, step.after, view))
@@ -338,6 +343,8 @@ class Refiner:
             raise self._rejection(
                 "recovery", f"{step.node} restarts with a state that it never wrote", lines, cursor, step
             )
+        if self._is_inferred:
+            return
         self._undo(cursor, found)
         survived = max(number for number, view in incarnation.views if view == found)
         cursor.unsay({message for number, message in incarnation.said if number > survived})
@@ -375,8 +382,17 @@ def in_sample(key: str, every: int) -> bool:
 def whole_run(
     mapping: ProtocolMapping, steps: Iterable[Step], seconds: float = math.inf, calls: Sequence[Any] = ()
 ) -> Rejection | None:
-    """Checks a run against the mapping's whole-run specifications for at most `seconds`. Returns any rejection."""
-    known = with_losses(step for step in steps if step.node not in mapping.faulty) if mapping.whole_runs else []
+    """Infers the actions of a run if the mapping has no `follow`, then checks it against further specifications.
+
+    The second part stops after `seconds`. Returns any rejection.
+    """
+    if not mapping.whole_runs and not mapping.is_inferred:
+        return None
+    known = with_losses(step for step in steps if step.node not in mapping.faulty)
+    if mapping.is_inferred:
+        outcome, step = infer(mapping, known)
+        if outcome.verdict != "accepted":
+            return Rejection(INFERRED[outcome.verdict], outcome.reason[0], outcome.reason[1:], step=step)
     for kind in mapping.whole_runs:
         checker = kind(mapping, calls)
         checker.until = time.monotonic() + seconds / len(mapping.whole_runs)

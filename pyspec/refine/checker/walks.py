@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, fields
+from itertools import chain
 from random import Random
 from typing import Any
 
@@ -60,12 +61,20 @@ class CheckedCluster:
         except Exception as problem:
             raise stopped(problem) from problem
         position = self.refiner.start()
+        for step in self._boots():
+            position = self.refiner.check(position, step)
+        return Place(world, position)
+
+    def _boots(self) -> Iterator[Step]:
         for place, node in enumerate(self.bounds.nodes):
             setup = Setup(node, self.bounds.nodes, dict(self.bounds.options))
             clock = small.clock_at_start(self.bounds, node)
             state, effects = self.mapping.protocol.boot(setup, (), clock, place + 1)
-            position = self.refiner.check(position, Step(node, None, None, state, effects))
-        return Place(world, position)
+            yield Step(node, None, None, state, effects)
+
+    def whole_run(self, steps: Iterable[Step]) -> Rejection | None:
+        """Checks a walk as a whole, with the first boots, whose writes a crash may undo too."""
+        return whole_run(self.mapping, chain(self._boots(), steps))
 
     def take(self, place: Place, choice: Choice) -> tuple[Place, tuple[Step, ...]]:
         """Applies a choice; returns the new state and the core's steps. Raises Rejection."""
@@ -326,7 +335,7 @@ def walk_by(checked: CheckedCluster, choose: Chooser, most: int) -> Walked:
         found.rejection = rejection
     except OutOfBounds:
         found.choices.pop()
-    found.rejection = found.rejection or whole_run(checked.mapping, (step for _, step in found.steps))
+    found.rejection = found.rejection or checked.whole_run(step for _, step in found.steps)
     return found
 
 
@@ -352,7 +361,7 @@ def follow(checked: CheckedCluster, choices: list[Choice], loosely: bool = False
         found.rejection = rejection
     except OutOfBounds:
         found.choices.pop()
-    found.rejection = found.rejection or whole_run(checked.mapping, (step for _, step in found.steps))
+    found.rejection = found.rejection or checked.whole_run(step for _, step in found.steps)
     return found
 
 

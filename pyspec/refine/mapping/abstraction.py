@@ -54,7 +54,7 @@ class Step:
 
 
 class Mapping:
-    """The refinement mapping proper: abstraction, actions and durability. A subclass defines `view` and `follow`."""
+    """The refinement mapping proper: abstraction, actions and durability. A subclass defines at least `view`."""
 
     protocol: Protocol
     spec: ClassVar[str]
@@ -91,12 +91,17 @@ class Mapping:
         raise NotImplementedError
 
     def says(self, spec: SpecCursor, node: str, to: str, message: Any) -> tuple[Rec, ...]:
-        """The messages of the specification that a message of the implementation represents."""
+        """The messages of the specification that a message of the implementation represents. Needs `follow`."""
         return ()
 
     def follow(self, spec: SpecCursor, step: Step) -> None:
-        """Takes the actions that correspond to a step of the implementation."""
+        """Takes the actions that correspond to a step of the implementation. Without it, they are inferred."""
         raise NotImplementedError
+
+    @property
+    def is_inferred(self) -> bool:
+        """Whether the mapping has no `follow`, so that the actions of each run are inferred from its views."""
+        return getattr(self.follow, "__func__", None) is Mapping.follow
 
     def restarted(self, spec: SpecCursor, step: Step) -> None:
         """Takes any further moves for a restart, after the `crash` action."""

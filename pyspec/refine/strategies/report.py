@@ -38,6 +38,7 @@ KINDS = {
     "recovery": "state lost in a crash",
     "invariant": "a property of the specification is violated",
     "demand": "an implementation invariant is violated",
+    "unknown": "no verdict",
     "stopped": "the core crashed",
     "endless": "infinite loop or message storm",
     "trace": "the trace differs from its replay",

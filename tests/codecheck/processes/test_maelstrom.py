@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.cli.main import guarded
 from pyspec.codecheck.processes import WORKLOADS, MaelstromResult, check_maelstrom
 from pyspec.codecheck.processes.services import Services
 from pyspec.histories.linear import read_history
@@ -74,8 +75,27 @@ def test_verdicts(mode: str, workload: str, verdict: str, tmp_path: Path) -> Non
     assert len(read_history(tmp_path / "history.jsonl").failed) == result.operations["fail"]
 
 
-def test_a_node_that_refuses_everything_does_not_pass() -> None:
-    assert run("refuses", seconds=0.2, nodes=1).verdict == "unknown"
+def command(mode: str, *options: str) -> int:
+    node = [sys.executable, "-S", str(Path(__file__).with_name("node.py")), mode]
+    return guarded(["refine", "maelstrom", "lin-kv", *options, "--", *node])
+
+
+def test_a_node_that_refuses_everything_does_not_pass(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    history = tmp_path / "history.jsonl"
+    assert command("refuses", "--seconds", "0.2", "--nodes", "1", "--json", "--history", str(history)) == 3
+    result = json.loads(capfd.readouterr().out)
+    assert result["verdict"] == "unknown" and len(read_history(history).failed) == result["operations"]["fail"]
+
+
+def test_the_command_reports_a_node_that_exits(capfd: pytest.CaptureFixture[str]) -> None:
+    assert command("exits", "--nodes", "1") == 2
+    assert "exited with status 3" in capfd.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mode", "code"), [("primary", 0), ("alone", 1)])
+def test_exit_codes(mode: str, code: int) -> None:
+    assert command(mode, "--seconds", "3", "--rate", "500", "--partitions", "0") == code
 
 
 @pytest.mark.parametrize(
