@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from importlib import import_module
+from random import Random
 
 import pytest
 
@@ -9,8 +10,9 @@ from pyspec.base.user_modules import LoadError
 from pyspec.cli.commands.refine import told
 from pyspec.conform.inference import Checker, Outcome
 from pyspec.refine import Bounds, ProtocolMapping
+from pyspec.refine.checker import scenario
 from pyspec.refine.checker.walks import CheckedCluster
-from pyspec.refine.strategies import campaign, report
+from pyspec.refine.strategies import campaign, chaos, report
 from pyspec.runtime.core.effects import Persist, Receive, Rewrite
 from tests.test_installed import examples
 
@@ -50,6 +52,11 @@ def failures(mapping, seeds=15):
 
 def test_a_correct_core_passes_though_crashes_undo_writes(mapping):
     assert not list(failures(mapping))
+
+
+def test_a_correct_core_passes_a_simulation(mapping):
+    outcome = scenario.run(mapping, chaos.random_scenario(mapping, Random(1)))
+    assert outcome.rejection is None and outcome.history
 
 
 def test_the_writes_of_the_first_boot_count(mapping):

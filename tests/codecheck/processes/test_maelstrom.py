@@ -84,7 +84,8 @@ def test_a_node_that_refuses_everything_does_not_pass(tmp_path: Path, capfd: pyt
     history = tmp_path / "history.jsonl"
     assert command("refuses", "--seconds", "0.2", "--nodes", "1", "--json", "--history", str(history)) == 3
     result = json.loads(capfd.readouterr().out)
-    assert result["verdict"] == "unknown" and len(read_history(history).failed) == result["operations"]["fail"]
+    kinds = [json.loads(line)["type"] for line in history.read_text().splitlines()]
+    assert result["verdict"] == "unknown" and kinds.count("fail") == result["operations"]["fail"]
 
 
 def test_the_command_reports_a_node_that_exits(capfd: pytest.CaptureFixture[str]) -> None:
