@@ -52,6 +52,7 @@ def measure(title: str, cls: type, runs: int) -> None:
     print(f"  memory                   {', '.join(memory)} MB after each fifth of the runs")
 
 
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # PySyncObj leaves a file open
 def test_checked_steps(publish, monkeypatch) -> None:
     pytest.importorskip("pysyncobj")
     monkeypatch.syspath_prepend(EXAMPLE)
