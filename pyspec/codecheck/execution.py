@@ -8,9 +8,10 @@ import inspect
 import re
 import sys
 import traceback
+import warnings
 from collections import Counter
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import nullcontext
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
@@ -32,6 +33,7 @@ NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, as
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+UNAWAITED = re.compile(r"coroutine .* was never awaited")
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 
 
@@ -64,7 +66,7 @@ class Run:
         self.observations: list[Observation] = []
         self.lines: list[list[SourceLine]] = []  # with a tracer only
         self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
-        self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure
+        self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
         self.failure: Failure | None = None
         self.outcome: Outcome | None = None
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
@@ -74,6 +76,7 @@ class Run:
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
+        self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
         self._step_limit = adapter.steps
@@ -84,7 +87,7 @@ class Run:
         self._instance = self._call("__init__", self.adapter.cls)
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         try:
-            with self.sim, self.tracer or nullcontext():
+            with self._noting_unawaited(), self.sim, self.tracer or nullcontext():
                 for event in self.schedule.events:
                     self._enqueue(event)
                 if attach is not None:
@@ -131,6 +134,22 @@ class Run:
         while time in self._times:
             time += instant
         self._enqueue(Event(time, action, arguments))
+
+    @contextmanager
+    def _noting_unawaited(self) -> Iterator[None]:
+        """Counts Python's warnings about coroutines that were never awaited, since a search discards all output."""
+        show = warnings.showwarning
+
+        def note(message: Warning | str, category: type[Warning], file: str, line: int, *more: Any) -> None:
+            if found := UNAWAITED.match(str(message)):
+                self.tolerated[found[0], Span(file, line, 1) if is_program(file) else self.adapter.place] += 1
+            else:
+                show(message, category, file, line, *more)
+
+        with warnings.catch_warnings():
+            warnings.filterwarnings("always", UNAWAITED.pattern, RuntimeWarning)
+            warnings.showwarning = note  # type: ignore[assignment]
+            yield
 
     def _advance(self, until: float) -> None:
         self.sim.run(until)
@@ -210,7 +229,8 @@ class Run:
         self.changes.append(change)
         self.signatures.append(signature)
         self.observations.append(Observation(node, view, step.kind, step.causes, bool(step.sent_to)))
-        self._check_step(step, program)
+        if self._check is not None or program is None or self._errors_seen < len(self._errors):
+            self._check_step(step, program)
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
             self.sim.stop()
@@ -220,8 +240,7 @@ class Run:
             self.tracer.take()  # the lines of `view` and `check`
 
     def _check_step(self, step: Step, program: Any) -> None:
-        if self._errors_seen < len(self.sim.errors):
-            self._read_errors()
+        self._read_errors()
         if self.failure is not None:
             return
         if step.kind == "start" and program is None:
@@ -282,7 +301,7 @@ class Run:
                 raise
 
     def _read_errors(self) -> None:
-        errors, self._errors_seen = self.sim.errors[self._errors_seen :], len(self.sim.errors)
+        errors, self._errors_seen = self._errors[self._errors_seen :], len(self._errors)
         for raised in errors:
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"

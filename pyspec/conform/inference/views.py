@@ -52,8 +52,10 @@ class Views:
         self._kept = {var.name for var in instance.spec.vars}
         self._decoder = _Decoder(instance)
         self._last: dict[str, dict[str, tuple[object, Shown]]] = {node: {} for node in nodes}
-        #: The variables that any view has shown.
+        #: The variables that any view has shown, and those of them that one has shown with unknown parts.
         self.shown: set[str] = set()
+        self.partly_shown: set[str] = set()
+        self._declared = {var.name: var for var in spec.vars}
         self._whole: dict[str, tuple[dict[str, object], View]] = {}
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
@@ -87,19 +89,24 @@ class Views:
 
     def _shown(self, node: str, name: str, value: object) -> Shown:
         known = self._last[node].get(name)
-        var, keyed = self._variable(node, name) if known is None else self._declared(known[1])
+        if known is None:
+            var, keyed = self._variable(node, name)
+        else:
+            var, keyed = self._declared[known[1].variable], known[1].key is not None
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
         try:
-            pattern = self._decoder.decode(value, of)
+            if known is not None and isinstance(of, ty.Seq) and _extends(value, known[0]):
+                pattern = self._decoder.extended(known[1], value, of)
+            else:
+                pattern = self._decoder.decode(value, of)
         except _Mismatch as problem:
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
         key = self._nodes[node] if keyed else None
-        return Shown(name, var.name, key, pattern, is_exact(pattern), tuple(self._decoder.needs.items()))
-
-    def _declared(self, shown: Shown) -> tuple[core.Var, bool]:
-        return next(var for var in self._spec.vars if var.name == shown.variable), shown.key is not None
+        if not (exact := is_exact(pattern)):
+            self.partly_shown.add(var.name)
+        return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()))
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:
         variables = self.variables(node)
@@ -120,6 +127,10 @@ class Views:
 _IMMUTABLE = frozenset({int, str, bool, float, bytes, type(None), type(...)})
 
 
+def _extends(value: object, old: object) -> bool:
+    return type(value) is list and type(old) is list and value[: len(old)] == old
+
+
 def _copied(value: Any) -> object:
     """Return a copy that later changes of the program's data do not reach."""
     kind = type(value)
@@ -128,7 +139,9 @@ def _copied(value: Any) -> object:
     if kind is list or kind is tuple:
         return kind([item if type(item) in _IMMUTABLE else _copied(item) for item in value])
     if kind is dict:
-        return {key: _copied(item) for key, item in value.items()}
+        return {key: item if type(item) in _IMMUTABLE else _copied(item) for key, item in value.items()}
+    if kind is set and _IMMUTABLE.issuperset(map(type, value)):
+        return set(value)
     try:
         return copy.deepcopy(value)
     except (TypeError, copy.Error):
@@ -147,6 +160,14 @@ class _Decoder:
     def decode(self, value: object, of: ty.Type) -> Pattern:
         """Return the pattern for a value of a type as it is declared."""
         return ... if value is ... else _DECODERS[type(of)](self, value, of)
+
+    def extended(self, known: Shown, value: Any, of: ty.Seq) -> Pattern:
+        """Return the pattern for a list that begins with the items of a known one. Logs usually only grow."""
+        self.needs = dict(known.needs)
+        old: Any = known.pattern if known.exact else known.pattern.parts  # type: ignore[attr-defined]
+        new = [self.decode(item, of.item) for item in value[len(old) :]]
+        self._need(of, len(value))
+        return (*old, *new) if known.exact and all(map(is_exact, new)) else Partial("seq", (*old, *new))
 
     def _need(self, of: ty.Type, size: int) -> None:
         if id(of) not in self._bounds:
@@ -173,6 +194,8 @@ class _Decoder:
         if atoms is None:
             listed = values_of(self._types.get(of.name, of))
             atoms = self._atoms[of.name] = {atom.name: atom for atom in listed if isinstance(atom, Atom)}
+        if type(value) is str and value in atoms:
+            return atoms[value]
         words = (value.name, str(value.value)) if isinstance(value, enum.Enum) else (str(value),)
         for word in (*words, *(word.lower() for word in words if isinstance(of, ty.Enum))):
             if word in atoms:

@@ -68,7 +68,8 @@ class AdapterCheck:
     def _coverage(self) -> Iterator[str]:
         result = self.findings
         if self.seed is not None:
-            yield f"  time scale {result.timescale:g} s; faults: {', '.join(result.faults) or 'none'}"
+            scales = " and ".join(f"{scale:g} s" for scale in result.timescales)
+            yield f"  time scale {scales}; faults: {', '.join(result.faults) or 'none'}"
         for title, names in (
             ("actions that the code never took", result.never_taken),
             ("goals reached", result.goals),
@@ -84,6 +85,8 @@ class AdapterCheck:
             yield f"  {count(self.findings.undecided)} of the runs are undecided; show more variables in `view`"
         for flaw in found.flaws:
             yield f"  the declared flaw {flaw} would explain it; flaws=[{flaw!r}] tolerates it"
+        for setting in found.settings:
+            yield f"  the specification allows it with {setting}; if that is intended, pass it to `implements`"
         if found.code:
             yield from ("", "The code that ran in this step:")
         for (file, function), group in groupby(found.code, lambda line: (line.file, line.function)):
