@@ -42,7 +42,7 @@ class CounterMapping(JoinedMapping):
     )
     keys = (b"c0", b"c1")
     changes = ((b"INCR", b"c0"), (b"DECR", b"c0"), (b"INCRBY", b"c0", b"2"))
-    refused = tuple((b"INCRBY", b"c0", amount) for amount in NO_AMOUNTS)
+    refused = tuple((b"INCRBY", b"c0", amount) for amount in (*NO_AMOUNTS, b"%d" % (1 << 62)))
     stable = frozenset({"Replica.plus", "Replica.minus"})
 
     def replica(self, spec: SpecCursor, key: bytes, actor: str, new: bool = False) -> Atom:
