@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import io
 from contextlib import closing
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -23,6 +24,7 @@ from pyspec.sim import Host, Simulation
 
 SERVERS = ("n1", "n2", "n3")
 CLIENT_PORT, PEER_PORT = 6379, 7379
+PASSWORD = "secret"  # the simulated addresses are not loopback
 
 
 @pytest.fixture(scope="module")
@@ -43,13 +45,16 @@ class Client:
         self._writing = asyncio.create_task(self._write())
 
     async def _ask(self, *words: object) -> bytes:
-        request = f"*{len(words)}\r\n" + "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)
+        request = f"AUTH {PASSWORD}\r\n*{len(words)}\r\n" + "".join(
+            f"${len(str(word))}\r\n{word}\r\n" for word in words
+        )
         while True:
             try:
                 async with asyncio.timeout(1):
                     reader, writer = await asyncio.open_connection(SERVERS[self._server % 3], CLIENT_PORT)
                     with closing(writer):
                         writer.write(request.encode())
+                        await reader.readline()
                         reply = await reader.readline()
                 if reply and not reply.startswith(b"-"):
                     return reply.strip()
@@ -80,7 +85,7 @@ def losses(protocol: str, certificates: Path, seed: int) -> list[object]:
             client.on_acknowledgement = lambda: len(client.acknowledged) % 5 or sim.stop()
             return client
         plan = NodePlan(me.name, SERVERS, clients[me.name], peers[me.name], peers, Path(me.folder), certificates)
-        host = ClusterHost(core, plan, Journal(me.name, io.StringIO()))
+        host = ClusterHost(core, replace(plan, password=PASSWORD), Journal(me.name, io.StringIO()))
         return host, asyncio.create_task(host.run(asyncio.Event()))
 
     with Simulation([*SERVERS, "client"], start, seed) as sim:

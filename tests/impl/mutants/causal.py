@@ -13,5 +13,5 @@ SERVICE = (
     edited("prunes_after_one_peer", Causal, "prune", "if all(", "if any("),
     edited("prunes_one_too_many", Causal, "prune", "min(counts) - 1", "min(counts)"),
     edited("never_prunes", Causal, "on_have", "self.prune(s)", "pass"),
-    edited("snapshot_without_packets", Causal, "compact", "sorted(s.kept)", "()"),
+    edited("snapshot_without_packets", Causal, "snapshot", "sorted(s.kept)", "()"),
 )
