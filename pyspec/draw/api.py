@@ -41,8 +41,8 @@ class NotExact(Exception):
 
 
 def state_machines(model: HasInstance | Instance, *, look: bool = True) -> list[Diagram]:
-    """The state machine of each enum variable. With `look`, the model is explored to decide the transitions that the
-    guards do not."""
+    """The state machine of each enum variable. With `look`, the model is explored to decide which transitions
+    occur."""
     instance = model if isinstance(model, Instance) else model.instance
     return machines_of(instance.spec, instance, look=look, flaws=instance.flaws)
 
@@ -52,10 +52,10 @@ def machines_of(
 ) -> list[Diagram]:
     """Like `state_machines`, for a specification that need not have a model."""
     found = machine.mode_vars(spec)
-    open_ = {var.name: {m.seen for m in machine.moves(spec, var, flaws) if not m.sure} for var in found}
     observed = None
-    if look and instance is not None and any(open_.values()):
-        observed = observe(instance, [name for name, moves in open_.items() if moves], open_)
+    if look and instance is not None and found:
+        possible = {var.name: {move.seen for move in machine.moves_in(instance, var)} for var in found}
+        observed = observe(instance, list(possible), possible)
     return [
         _named(machine.machine(spec, var, observed, instance, flaws), f"machine-{var.name.replace('.', '-')}", spec)
         for var in found

@@ -7,7 +7,9 @@ from pathlib import Path
 import pytest
 
 from pyspec.draw.analysis.observed import Observed, observe
+from pyspec.draw.api import machines_of
 from pyspec.draw.diagrams.machine import machine, mode_vars, moves
+from pyspec.draw.measures.graph import Graph
 from pyspec.lang import core, load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from tests.draw.specs import LIFT, QUEUE
@@ -103,3 +105,66 @@ def test_members_that_are_never_reached_lead_nowhere() -> None:
     assert [node.hue for node in graph.nodes if node.title == ("retired",)] == ["grey"]
     assert not [edge for edge in graph.edges if edge.source == "retired"]
     assert graph.notes[-1] == "Never reached: retired."
+
+
+DOOR = """protocol door
+const REMOTE: bool = false
+const KEYS: int = 0
+enum Stage: shut, open
+role Door:
+    stage: Stage = shut
+    stable jammed: bool = false
+    stable knocks: 0..1 = 0
+    action push:
+        when stage == shut
+        stage = open
+    action click:
+        when REMOTE and stage == open
+        stage = shut
+    action lock:
+        when KEYS > 0 and stage == open
+        stage = shut
+    action force:
+        when jammed and stage == open
+        stage = shut
+    action knock:
+        when jammed and stage == shut
+        stage = shut
+        knocks = 1
+model ci: Door = 2
+"""
+
+
+def door(given: dict[str, str], text: str = DOOR, look: bool = True) -> dict[str, str]:
+    """The line style of each action in the state machine of a door."""
+    spec = load_text(text)
+    graph = machines_of(spec, instantiate(spec, None, given), look=look)[0].content
+    assert isinstance(graph, Graph)
+    return {name: edge.style for edge in graph.edges for name in " ".join(edge.label).split(", ")}
+
+
+@pytest.mark.parametrize(
+    ("given", "allowed"),
+    [
+        ({}, set()),
+        ({"crashes": "0"}, set()),
+        ({"crashes": "1", "Door.crashes": "0"}, set()),
+        ({"crashes": "1"}, {"crash"}),
+        ({"REMOTE": "true"}, {"click"}),
+        ({"KEYS": "1"}, {"lock"}),
+    ],
+)
+def test_budgets_and_constants_exclude_transitions(given: dict[str, str], allowed: set[str]) -> None:
+    assert set(door(given)) == {"push", *allowed}
+    assert set(door(given, look=False)) == {"push", "force", "knock", *allowed}
+
+
+def test_a_guard_on_other_state_decides_a_transition() -> None:
+    jammed = DOOR.replace("jammed: bool = false", "jammed: bool = true")
+    assert door({}, jammed) == {"push": "solid", "force": "solid", "knock": "solid"}
+
+
+def test_what_a_partial_search_did_not_find_is_dashed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 1)
+    monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 1)
+    assert door({"crashes": "0"}) == {"push": "solid", "force": "dashed", "knock": "dashed"}

@@ -55,6 +55,7 @@ class Look:
     consts: Mapping[str, object] = field(default_factory=dict)
     sort: str | None = None  # of the subject
     domains: frozenset[core.Expr] = frozenset()  # sets that the subject is in
+    spent: frozenset[str] = frozenset()  # budgets that are 0 from the start
 
 
 #: With more runs than this the analysis gives up, and any value is considered possible.
@@ -217,6 +218,8 @@ def _lit(of: core.Lit, run: Now, look: Look) -> Values:
 
 
 def _state(of: core.StateVar, run: Now, look: Look) -> Values:
+    if of.name in look.spent:
+        return frozenset({0})
     return frozenset({run.value}) if look.scalar and of.name == look.var else ANY
 
 
@@ -262,6 +265,11 @@ def _differ(of: core.Op, run: Now, look: Look) -> Values:
     return ANY if same is ANY else frozenset(not value for value in same)
 
 
+def _greater(of: core.Op, run: Now, look: Look) -> Values:
+    left, right = (evaluate(part, run, look) for part in of.args)
+    return FALSE if left is not ANY and len(left) == 1 and left == right else ANY
+
+
 def _member(of: core.Op, run: Now, look: Look) -> Values:
     item, holder = evaluate(of.args[0], run, look), of.args[1]
     if item is ANY or SUBJECT in item or not isinstance(holder, core.SetLit):
@@ -279,6 +287,7 @@ _OPS: Final[dict[str, Callable[[core.Op, Now, Look], Values]]] = {
     "implies": _implies,
     "eq": _equal,
     "ne": _differ,
+    "gt": _greater,
     "set.in": _member,
     "some": lambda of, run, look: evaluate(of.args[0], run, look),
     "unwrap": lambda of, run, look: evaluate(of.args[0], run, look),

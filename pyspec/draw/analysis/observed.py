@@ -1,4 +1,4 @@
-"""Records how enum variables change in a model's steps, to decide transitions that static analysis cannot."""
+"""Records how enum variables change in a model's steps, to decide which transitions occur."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ MOST = 60_000
 
 @dataclass
 class Observed:
-    """The observed changes of each variable. If `complete`, all steps were explored, so no other change occurs."""
+    """The observed transitions of each variable; a value that a step leaves as it is counts as a self-loop. If
+    `complete`, all steps were explored, so no other transition occurs."""
 
     met: dict[str, set[Seen]] = field(default_factory=dict)
     complete: bool = False
@@ -31,6 +32,10 @@ class Observed:
     def of(self, var: str) -> set[Seen]:
         """The changes of one variable."""
         return self.met.get(var, set())
+
+    def covers(self, wanted: dict[str, set[Seen]]) -> bool:
+        """Whether all these transitions were observed."""
+        return all(seen <= self.of(var) for var, seen in wanted.items())
 
 
 def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen]]) -> Observed:
@@ -40,13 +45,13 @@ def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen
         small = interpret(instance, SMALL, float("inf"))
     except EvaluationError:
         return found
-    if small.complete:
-        for name in names:
-            values = [state.values()[name] for state in small.states]
-            actions = [runner.name for runner in small.machine.runners]
-            for source, action, target in small.transitions():
-                found.met[name].update((p, q, actions[action]) for p, q in changed(values[source], values[target]))
-        found.complete = True
+    actions = [runner.name for runner in small.machine.runners]
+    states = [state.values() for state in small.states]
+    for name in names:
+        steps = {(states[source][name], states[target][name], action) for source, action, target in small.transitions()}
+        found.met[name].update((p, q, actions[action]) for old, new, action in steps for p, q in _pairs(old, new))
+    found.complete = small.complete
+    if found.complete or found.covers(wanted):
         return found
     try:
         _native(instance, found, wanted)
@@ -65,18 +70,21 @@ def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]]) -
                 return
             for before, edge in steps:
                 for met, old, new in zip(found.met.values(), values(before), values(edge.words)):
-                    if old is not new:
-                        met.update((p, q, edge.action) for p, q in changed(old, new))
-            if number % 512 == 0 and all(wanted.get(name, set()) <= met for name, met in found.met.items()):
+                    met.update((p, q, edge.action) for p, q in _pairs(old, new))
+            if number % 512 == 0 and found.covers(wanted):
                 return
         found.complete = graph.complete
 
 
 def changed(old: object, new: object) -> Iterator[tuple[str, str]]:
     """The (old, new) pairs of enum members by which two values of a variable differ."""
+    return ((p, q) for p, q in _pairs(old, new) if p != q)
+
+
+def _pairs(old: object, new: object) -> Iterator[tuple[str, str]]:
+    """The (old, new) pair of enum members of a variable, or of each of its entries."""
     if isinstance(old, Atom) and isinstance(new, Atom):
-        if old is not new:
-            yield old.name, new.name
+        yield old.name, new.name
     elif isinstance(old, Map) and isinstance(new, Map):
         for key in old:
-            yield from changed(old[key], new[key])
+            yield from _pairs(old[key], new[key])

@@ -1,5 +1,5 @@
-"""Builds a state machine for each enum variable. Transitions come from static analysis of the actions; those that no
-guard decides are checked against the explored steps."""
+"""Builds a state machine for each enum variable. Transitions come from static analysis of the actions, and are
+checked against the explored steps of the model."""
 
 from __future__ import annotations
 
@@ -15,12 +15,13 @@ from pyspec.draw.measures.sizes import LABEL
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.model.instances.concrete import spent_from_the_start
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import nodes
 
 GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels
-MODEL = "Transitions that no guard decides are drawn if they occur in model {}."
+MODEL = "Transitions that do not occur in model {} are omitted."
 DOUBT = "Dashed: no guard forbids the transition, but it did not occur in the explored states."
 
 
@@ -67,6 +68,11 @@ def moves(spec: core.Spec, var: core.Var, flaws: tuple[str, ...] = ()) -> tuple[
     return tuple(found)
 
 
+def moves_in(instance: Instance, var: core.Var) -> tuple[Move, ...]:
+    """Like `moves`, without the transitions that the model's constants and budgets exclude."""
+    return moves(instance.spec, instance.var(var.name), instance.flaws)
+
+
 def _pairs(
     spec: core.Spec, action: core.Action, var: core.Var, enum: ty.Enum, flaws: tuple[str, ...]
 ) -> dict[tuple[str, str], bool]:
@@ -75,7 +81,8 @@ def _pairs(
     consts: dict[str, object] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
     functions = {function.name: function for function in spec.functions}
     sort = var.type.key.name if isinstance(var.type, ty.Map) and isinstance(var.type.key, ty.Sort) else None
-    look = Look(var.name, enum.members, scalar, functions, consts, sort)
+    spent = frozenset(one.name for one in spec.vars if spent_from_the_start(one, one.type))
+    look = Look(var.name, enum.members, scalar, functions, consts, sort, spent=spent)
     found: dict[tuple[str, str], bool] = {}
     for subject in subjects(action, var.name, scalar):
         for before in enum.members:
@@ -116,20 +123,20 @@ def machine(
     instance: Instance | None = None,
     flaws: tuple[str, ...] = (),
 ) -> Graph:
-    """The state machine of a variable. A transition that is not sure and was not observed is omitted if the whole model
-    was explored, and dashed otherwise."""
+    """The state machine of a variable. A transition that was not observed is omitted if the whole model was
+    explored, and dashed otherwise. If nothing was explored, only those that are not sure are dashed."""
     enum = _enum(var)
     assert enum is not None
     who = parties(spec).of_var(var)
     hue = parties(spec).hue(who)
     met = observed.of(var.name) if observed is not None else set()
     complete = observed is not None and observed.complete
-    every = moves(spec, var, flaws)
-    kept = [m for m in every if m.sure or not complete or m.seen in met]
+    every = moves(spec, var, flaws) if instance is None else moves_in(instance, var)
+    kept = [m for m in every if not complete or m.seen in met]
     start = initial_members(var, instance)
     lost = _unreachable(enum.members, start, kept)
     kept = [m for m in kept if m.before not in lost]
-    doubtful = [m for m in kept if not m.sure and m.seen not in met]
+    doubtful = [m for m in kept if m.seen not in met and (observed is not None or not m.sure)]
     title = var.name if who == GLOBAL or var.name.startswith(f"{who}.") else f"{var.name} of a {who}"
     return Graph(
         name=f"{spec.name}-{var.name}",

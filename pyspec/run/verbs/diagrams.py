@@ -255,9 +255,7 @@ class Maker:
         return choose_model(self.spec, self.wanted.model).name
 
     def machines(self, required: bool) -> Iterator[Diagram]:
-        """Yields the state machines. If the text of the actions does not determine a transition and the model has
-        sizes, the model is explored.
-        """
+        """Yields the state machines. If the model has sizes, it is explored to decide which transitions occur."""
         try:
             instance: Instance | None = self.instance()
         except SpecError:
