@@ -91,9 +91,10 @@ def _pairs(
             except TooMany:
                 return {(p, q): p != q for p in enum.members for q in enum.members}
             stays = bool(ends) and all(e.assigned and e.value == before and e.other for e in ends)
-            for end in ends:
-                if end.assigned:
-                    pair = (before, str(end.value))
+            assigned = {str(end.value) for end in ends if end.assigned}
+            for after in enum.members:  # the order of a set differs from run to run
+                if after in assigned:
+                    pair = (before, after)
                     found[pair] = found.get(pair, False) or (stays and action.kind != "fault")
     return found
 
