@@ -66,6 +66,13 @@ def test_suffix_and_standard_output(here: Path, capsys: pytest.CaptureFixture[st
     assert (here / "map.png").read_bytes().startswith(b"\x89PNG")
 
 
+def test_which_names_are_folders(here: Path) -> None:
+    (here / "old.pdf").mkdir()
+    for output in ("v1.2", "new.pdf/", "old.pdf", "map.SVG"):
+        assert diagram("lift.pspec", "--map", "-o", output) == 0
+    assert written(here) == {"v1.2/lift-map.svg", "new.pdf/lift-map.svg", "old.pdf/lift-map.svg", "map.SVG"}
+
+
 def test_charts(here: Path) -> None:
     assert diagram("lift.pspec", "--flaw", "moves_open") == 0
     assert diagram("lift.pspec", "--reach", "second_floor") == 0
@@ -125,6 +132,9 @@ def test_an_error_in_a_projection_shows_its_location(here: Path, capsys: pytest.
         (["--all", "out", "--map"], 2, "--all writes every diagram"),
         (["--witness", "out"], 2, "--witness needs"),
         (["--map", "-o", "x.svg", "-f", "dot"], 2, "omit -f"),
+        (["--map", "-o", "figure.pdf"], 2, "E0806: cannot write figure.pdf"),
+        (["-o", "paper/figure.JPG", "-f", "png"], 2, "E0806: cannot write figure.JPG"),
+        (["--map", "-o", "figure.tikz"], 2, ".svg, .png, .dot, .mmd, .puml"),
         (["--map", "-o", "lift.pspec/sub"], 2, "lift.pspec"),
         (["--by", "floor + true"], 2, "E03"),
         (["--by", "[0, 1][floor]"], 2, "E06"),

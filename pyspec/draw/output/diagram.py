@@ -109,4 +109,4 @@ Picture = Diagram  # its name in 0.2.0
 
 def form_of(path: Path) -> str | None:
     """The format that a file's suffix names, or None."""
-    return next((form for form, suffix in FORMS.items() if path.suffix == suffix), None)
+    return next((form for form, suffix in FORMS.items() if path.suffix.lower() == suffix), None)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -23,6 +24,30 @@ if TYPE_CHECKING:
     from pyspec.run.search.runner import Request
 
 SMALL = 30  # --all includes a state graph of at most this many states
+#: Suffixes of image formats that pyspec cannot write. As the value of -o, they are not meant as a folder's name.
+UNSUPPORTED = frozenset(
+    [
+        ".avif",
+        ".bmp",
+        ".emf",
+        ".eps",
+        ".gif",
+        ".heic",
+        ".ico",
+        ".jpeg",
+        ".jpg",
+        ".pdf",
+        ".pgf",
+        ".ps",
+        ".svgz",
+        ".tex",
+        ".tif",
+        ".tiff",
+        ".tikz",
+        ".webp",
+        ".wmf",
+    ]
+)
 
 
 class BudgetSpent(Exception):
@@ -107,6 +132,7 @@ class Drawn:
 
 def draw(wanted: Wanted) -> Drawn:
     """Makes all diagrams, and writes files only if all succeed. Raises SpecError and BudgetSpent."""
+    _check_suffix(wanted.output or ".")
     maker = Maker(wanted)
     pictures = list(maker.pictures())
     drawn = Drawn(maker.name, notes=maker.notes)
@@ -125,6 +151,13 @@ def draw(wanted: Wanted) -> Drawn:
         write_whole(path, content)
         drawn.files.append((str(path), picture.title))
     return drawn
+
+
+def _check_suffix(output: str) -> None:
+    path = Path(output)
+    if path.suffix.lower() in UNSUPPORTED and not output.endswith(("/", os.sep)) and not path.is_dir():
+        hint = f"use one of the suffixes {', '.join(FORMS.values())}; for a folder, end the name with /"
+        raise error("E0806", f"cannot write {path.name}: the format {path.suffix} is not supported", hint=hint)
 
 
 def _printed(pictures: list[Diagram], wanted: Wanted) -> str:
