@@ -73,6 +73,44 @@ def test_which_names_are_folders(here: Path) -> None:
     assert written(here) == {"v1.2/lift-map.svg", "new.pdf/lift-map.svg", "old.pdf/lift-map.svg", "map.SVG"}
 
 
+def test_check_names_what_is_out_of_date_or_missing(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert diagram("lift.pspec", "-o", "out", "--check") == 1
+    assert "out/lift-map.svg  missing" in capsys.readouterr().out and not (here / "out").exists()
+    assert diagram("lift.pspec", "-o", "out") == 0
+    assert diagram("lift.pspec", "-o", "out", "--check") == 0
+    (here / "lift.pspec").write_text(LIFT.replace("close_door", "shut_door"))
+    (here / "out" / "lift-map.svg").unlink()
+    before = {name: (here / name).read_bytes() for name in written(here)}
+    capsys.readouterr()
+    assert diagram("lift.pspec", "-o", "out", "--check") == 1
+    assert capsys.readouterr().out.splitlines()[:3] == [
+        "out/lift-machine-motion.svg  up to date",
+        "out/lift-machine-door.svg  out of date",
+        "out/lift-map.svg  missing",
+    ]
+    assert diagram("lift.pspec", "-o", "out", "--check", "--json") == 1
+    made = json.loads(capsys.readouterr().out)
+    assert made["exit_code"] == 1 and [f["status"] for f in made["files"]] == ["up to date", "out of date", "missing"]
+    assert {name: (here / name).read_bytes() for name in written(here)} == before
+
+
+def test_check_accepts_windows_line_ends(here: Path) -> None:
+    for name in ("map.svg", "map.png"):
+        assert diagram("lift.pspec", "--map", "-o", name) == 0
+    (here / "map.svg").write_bytes((here / "map.svg").read_bytes().replace(b"\n", b"\r\n"))
+    for name in ("map.svg", "map.png"):
+        assert diagram("lift.pspec", "--map", "-o", name, "--check") == 0
+
+
+def test_check_finds_a_diagram_that_is_no_longer_drawn(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert diagram("lift.pspec", "--all", "out") == 0
+    (here / "out" / "logo.svg").write_text("<svg/>")
+    assert diagram("lift.pspec", "--all", "out", "--check") == 0
+    (here / "lift.pspec").write_text(LIFT.replace("reachable second_floor", "# reachable second_floor"))
+    assert diagram("lift.pspec", "--all", "out", "--check") == 1
+    assert "out/lift-reach-second_floor.svg  no longer drawn" in capsys.readouterr().out
+
+
 def test_charts(here: Path) -> None:
     assert diagram("lift.pspec", "--flaw", "moves_open") == 0
     assert diagram("lift.pspec", "--reach", "second_floor") == 0
@@ -130,6 +168,7 @@ def test_an_error_in_a_projection_shows_its_location(here: Path, capsys: pytest.
         (["-o", "picture.svg"], 2, "3 diagrams do not fit into one file"),
         (["--map", "-o", "-", "-f", "png"], 2, "one text form"),
         (["--all", "out", "--map"], 2, "--all writes every diagram"),
+        (["--map", "--check", "-o", "-"], 2, "--check compares files"),
         (["--witness", "out"], 2, "--witness needs"),
         (["--map", "-o", "x.svg", "-f", "dot"], 2, "omit -f"),
         (["--map", "-o", "figure.pdf"], 2, "E0806: cannot write figure.pdf"),

@@ -38,6 +38,7 @@ FORMS = ("svg", "png", "dot", "mermaid", "plantuml")
 @click.option(
     "--theme", type=click.Choice(["auto", "light", "dark"]), default="auto", help="auto: follow the viewer's theme."
 )
+@click.option("--check", is_flag=True, help="Write nothing; exit 1 if a file is out of date or missing.")
 @click.option("--witness", metavar="DIR", help="With --by or --graph: link each edge to a chart of a run, in DIR.")
 @click.option("--stutter", is_flag=True, help="With --by: also draw stuttering steps.")
 @click.option("--max-nodes", type=click.IntRange(min=1), default=30, show_default=True, help="Draw at most this many.")
@@ -79,8 +80,8 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
         for note in drawn.notes:
             console.out(note, highlight=False)
         for path, title in drawn.files:
-            console.out(f"{path}  {title}", highlight=False)
-    return exits.OK
+            console.out(f"{path}  {drawn.status.get(path, title)}", highlight=False)
+    return drawn.exit_code
 
 
 def suffix_form(path: str) -> str | None:

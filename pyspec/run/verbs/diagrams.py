@@ -15,6 +15,7 @@ from pyspec.base.source import Span
 from pyspec.draw import api, saved
 from pyspec.draw.output.diagram import FORMS, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
+from pyspec.run.reports import exits
 from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
     from pyspec.run.search.runner import Request
 
+CURRENT = "up to date"
 SMALL = 30  # --all includes a state graph of at most this many states
 #: Suffixes of image formats that pyspec cannot write. As the value of -o, they are not meant as a folder's name.
 UNSUPPORTED = frozenset(
@@ -79,6 +81,7 @@ class Wanted:
     max_nodes: int = 30
     max_states: int | None = None
     max_seconds: float | None = None
+    check: bool = False
 
     @classmethod
     def of(cls, spec: str, asked: dict[str, Any]) -> Wanted:
@@ -92,6 +95,8 @@ class Wanted:
             raise UsageError("--stutter needs --by")
         if made.single_file and len(made.forms) > 0:
             raise UsageError("the suffix of -o selects the format; omit -f, or name a folder")
+        if made.check and made.output == "-":
+            raise UsageError("--check compares files; name a file or a folder with -o")
         return made
 
     @property
@@ -117,21 +122,30 @@ class Wanted:
 
 @dataclass
 class Drawn:
-    """The files written, with their titles; notes for the user; the text for standard output, if it goes there."""
+    """The files written, with their titles; notes for the user; the text for standard output, if it goes there.
+    With --check the files are only compared, and `status` has the result for each."""
 
     protocol: str
     files: list[tuple[str, str]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     printed: str | None = None
+    status: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def exit_code(self) -> int:
+        """1 if --check found a file that is not up to date, else 0."""
+        return exits.OK if all(status == CURRENT for status in self.status.values()) else exits.FAILED
 
     def report(self) -> dict[str, object]:
         """The object of `--json`."""
         files = [{"file": path, "title": title} for path, title in self.files]
-        return {"protocol": self.protocol, "files": files, "notes": self.notes, "exit_code": 0}
+        if self.status:
+            files = [{**one, "status": self.status[one["file"]]} for one in files]
+        return {"protocol": self.protocol, "files": files, "notes": self.notes, "exit_code": self.exit_code}
 
 
 def draw(wanted: Wanted) -> Drawn:
-    """Makes all diagrams, and writes files only if all succeed. Raises SpecError and BudgetSpent."""
+    """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
     _check_suffix(wanted.output or ".")
     maker = Maker(wanted)
     pictures = list(maker.pictures())
@@ -148,9 +162,32 @@ def draw(wanted: Wanted) -> Drawn:
         )
     ready = [(path, picture, content) for picture in pictures for path, content in _contents(picture, wanted, drawn)]
     for path, picture, content in ready:
-        write_whole(path, content)
+        if wanted.check:
+            drawn.status[str(path)] = _status(path, content)
+        else:
+            write_whole(path, content)
         drawn.files.append((str(path), picture.title))
+    if wanted.check and wanted.all_to is not None:
+        _add_obsolete(drawn, Path(wanted.all_to))
     return drawn
+
+
+def _status(path: Path, content: bytes) -> str:
+    if not path.is_file():
+        return "missing"
+    found = path.read_bytes()
+    # Git may check text out with Windows line ends.
+    return CURRENT if content in (found, found.replace(b"\r\n", b"\n")) else "out of date"
+
+
+def _add_obsolete(drawn: Drawn, folder: Path) -> None:
+    """Adds the files of variables, flaws and goals that --all does not draw any more."""
+    stems = {Path(path).stem for path in drawn.status}
+    for kind in ("machine", "flaw", "reach"):
+        for path in sorted(folder.glob(f"{drawn.protocol}-{kind}-*")):
+            if path.stem not in stems and form_of(path) is not None:
+                drawn.files.append((str(path), ""))
+                drawn.status[str(path)] = "no longer drawn"
 
 
 def _check_suffix(output: str) -> None:
