@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Protocol
 
@@ -89,9 +89,10 @@ def state_picture(model: HasInstance | Instance, state: State | Step, before: St
     return Diagram(content.name, content)
 
 
-def refinement_chain(path: str | Path) -> Diagram:
-    """The refinement chain around a specification, or all chains of a folder. Raises SpecError."""
-    content = chain.refinement_chain(find(path))
+def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None) -> Diagram:
+    """The refinement chain around a specification, or all chains of a folder. `among` lists the files to read, in the
+    folder or below it; by default, those directly in it. Raises SpecError."""
+    content = chain.refinement_chain(find(path), among)
     return Diagram(content.name, content)
 
 

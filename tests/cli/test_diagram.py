@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
@@ -204,6 +205,23 @@ def test_a_folder_is_drawn_as_a_chain(here: Path, capsys: pytest.CaptureFixture[
     assert "voting" in (here / "chain.svg").read_text()
     assert diagram(str(SPECS), "--map") == 2
     assert "is a folder" in capsys.readouterr().err
+
+
+def test_a_folder_includes_its_subfolders(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Files of the same name stay apart, and the folders that `check` skips are skipped."""
+    for folder in ("a", "b/c", ".hidden", "node_modules"):
+        (here / folder).mkdir(parents=True)
+        (here / folder / "low.pspec").write_text("protocol low\nrefines high\n")
+        (here / folder / "high.pspec").write_text("protocol high\n")
+    (here / "top.pspec").write_text("protocol top\nrefines a.low\n")
+    (here / "b" / "broken.pspec").write_text("protocol (")
+    assert diagram(".", "-o", "-", "-f", "mermaid") == 0
+    text = capsys.readouterr().out
+    names = dict(re.findall(r'(n\d+)\W+"([\w/]+)', text))
+    arrows = {(names[one], names[other]) for one, other in re.findall(r"(n\d+) --> (n\d+)", text)}
+    assert arrows == {("top", "a/low"), ("a/low", "a/high"), ("b/c/low", "b/c/high")}
+    assert diagram(".", "-o", "chain.svg") == 0
+    assert "b/broken.pspec" in (here / "chain.svg").read_text()
 
 
 def test_without_graphviz(here: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:

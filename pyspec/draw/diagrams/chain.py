@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from functools import lru_cache
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -19,20 +20,22 @@ ABOUT_WIDTH = 210.0
 _parsed = lru_cache(maxsize=128)(parse)
 
 
-def refinement_chain(path: str | Path) -> Graph:
-    """The chain around a specification, or all chains of a folder. Files that cannot be read or parsed are named in a
-    note. Raises SpecError if there is none."""
+def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None) -> Graph:
+    """The chain around a specification, or all chains of a folder. `among` lists the files to read, in the folder or
+    below it; by default, those directly in it. Files that cannot be read or parsed are named in a note.
+    Raises SpecError if there is none."""
     start = Path(path)
     folder = start if start.is_dir() else start.parent
     files: dict[str, s.File] = {}
     broken: list[str] = []
-    for file in sorted(folder.glob("*.pspec")):
+    for file in sorted(folder.glob("*.pspec") if among is None else map(Path, among)):
+        relative = file.relative_to(folder)
         try:
-            files[file.stem] = _parsed(read(file))
+            files[relative.with_suffix("").as_posix()] = _parsed(read(file))
         except SpecError:
-            broken.append(file.name)
+            broken.append(relative.as_posix())
     links = [(name, d) for name, f in files.items() for d in f.decls if isinstance(d, s.RefinesDecl)]
-    pairs = [(name, d.other.rpartition(".")[2]) for name, d in links]
+    pairs = [(name, str(PurePosixPath(name).parent.joinpath(*d.other.split(".")))) for name, d in links]
     kept = _around(start.stem, pairs) if not start.is_dir() else {end for pair in pairs for end in pair}
     if not kept:
         raise error(

@@ -16,6 +16,7 @@ from pyspec.draw import api, saved
 from pyspec.draw.output.diagram import FORMS, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
+from pyspec.run.search.discovery import files_in
 from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
@@ -270,7 +271,7 @@ class Maker:
         if self.folder:
             if wanted.picked and not wanted.chain:
                 raise error("E0002", f"{wanted.spec} is a folder", Span(wanted.spec), "name one specification in it")
-            yield api.refinement_chain(wanted.spec)
+            yield api.refinement_chain(wanted.spec, files_in(wanted.spec))
             return
         if wanted.flaw_charts:
             yield from map(self.flaw_chart, wanted.flaws)
