@@ -15,10 +15,10 @@ from tests.explorer.specs import VOTES
 
 
 @pytest.fixture
-def page(browser: Any) -> Iterator[Any]:
+def page(browser: Any, request: pytest.FixtureRequest) -> Iterator[Any]:
     """The page, opened by its link; what it reports as wrong, and requests to elsewhere, fail the test."""
     wrong: list[str] = []
-    with Explorer(Session(Source("votes.pspec", VOTES))) as server:
+    with Explorer(Session(Source("votes.pspec", getattr(request, "param", VOTES)))) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         context = browser.new_context(viewport={"width": 390, "height": 800}, color_scheme="dark")
         made = context.new_page()
@@ -65,3 +65,40 @@ def test_a_node_of_the_graph_unfolds_by_a_click(page: Any) -> None:
     page.wait_for_selector("#graph:has-text('not expanded yet')")
     page.click("#unfold-all")
     page.wait_for_selector("#graph:has-text('Exact')")
+
+
+LONG_NAMES = """protocol long_names
+role Coordinator:
+    steps: 0..2 = 0
+    action become_follower(peer in others):
+        when steps < 2
+        steps += 1
+    action step_down_after_the_election_timeout_has_expired:
+        when steps < 2
+        steps += 1
+model ci: Coordinator = 2
+"""
+#: The words, and the short names, that are on more than one line.
+BROKEN = """root => {
+  const broken = [], texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT), range = new Range();
+  while (texts.nextNode()) {
+    for (const word of texts.currentNode.data.matchAll(/become_follower|[a-z0-9]+/gi)) {
+      range.setStart(texts.currentNode, word.index);
+      range.setEnd(texts.currentNode, word.index + word[0].length);
+      if (new Set([...range.getClientRects()].map((box) => box.top)).size > 1) broken.push(word[0]);
+    }
+  }
+  return broken;
+}"""
+
+
+@pytest.mark.parametrize("page", [LONG_NAMES], ids=["long_names"], indirect=True)
+def test_names_do_not_break_inside_a_word(page: Any) -> None:
+    for number, name in enumerate(("become_follower", "step_down"), 1):
+        page.click(f"#moves button:has-text('{name}')")
+        page.wait_for_selector(f"#position:has-text('Step {number}')")
+    for width in (320, 390, 1000, 1440):
+        page.set_viewport_size({"width": width, "height": 800})
+        assert page.locator("body").evaluate(BROKEN) == []
+        assert page.locator("#path ol").evaluate("e => e.scrollWidth <= e.clientWidth")
+    assert "Coordinator1.become_follower(Coordinator2)" in page.locator("#path").inner_text()

@@ -66,11 +66,26 @@ async function busy() {
 
 // --------------------------------------------------------------------------------------------- rendering
 
+// A browser takes `Server1.become_follower(Server2)` for one word, and breaks it wherever the line ends.
+// This lets it break after punctuation instead, and after the underscores of a name too long for a narrow column.
+const LONG_NAME = /\w{21}/;
+
+function allow_breaks(part) {
+  const walker = document.createTreeWalker(part, NodeFilter.SHOW_TEXT), texts = [];
+  while (walker.nextNode()) texts.push(walker.currentNode);
+  for (const text of texts) {
+    if (text.parentElement.closest("svg, select, textarea, pre, table")) continue;
+    const pieces = text.data.split(/(?<=[.([])/).flatMap((piece) => LONG_NAME.test(piece) ? piece.split(/(?<=_)/) : piece);
+    if (pieces.length > 1) text.replaceWith(...pieces.flatMap((piece) => [document.createElement("wbr"), piece]).slice(1));
+  }
+}
+
 function put(name, html) {
   if (shown[name] === html) return;
   const part = find(name), held = part.contains(document.activeElement) ? document.activeElement : null;
   const same = held?.dataset.do && `[data-do="${held.dataset.do}"]`;
   part.innerHTML = shown[name] = html;   // made by the server, which escapes all user text
+  allow_breaks(part);
   if (name === "graph") part.scrollLeft = (part.scrollWidth - part.clientWidth) / 2;
   if (held) (part.querySelector(same || "button") ?? part.closest("section").querySelector("h2"))?.focus();
 }
