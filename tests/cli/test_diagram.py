@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
@@ -66,6 +67,51 @@ def test_suffix_and_standard_output(here: Path, capsys: pytest.CaptureFixture[st
     assert (here / "map.png").read_bytes().startswith(b"\x89PNG")
 
 
+def test_which_names_are_folders(here: Path) -> None:
+    (here / "old.pdf").mkdir()
+    for output in ("v1.2", "new.pdf/", "old.pdf", "map.SVG"):
+        assert diagram("lift.pspec", "--map", "-o", output) == 0
+    assert written(here) == {"v1.2/lift-map.svg", "new.pdf/lift-map.svg", "old.pdf/lift-map.svg", "map.SVG"}
+
+
+def test_check_names_what_is_out_of_date_or_missing(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert diagram("lift.pspec", "-o", "out", "--check") == 1
+    assert "out/lift-map.svg  missing" in capsys.readouterr().out and not (here / "out").exists()
+    assert diagram("lift.pspec", "-o", "out") == 0
+    assert diagram("lift.pspec", "-o", "out", "--check") == 0
+    (here / "lift.pspec").write_text(LIFT.replace("close_door", "shut_door"))
+    (here / "out" / "lift-map.svg").unlink()
+    before = {name: (here / name).read_bytes() for name in written(here)}
+    capsys.readouterr()
+    assert diagram("lift.pspec", "-o", "out", "--check") == 1
+    assert capsys.readouterr().out.splitlines()[:3] == [
+        "out/lift-machine-motion.svg  up to date",
+        "out/lift-machine-door.svg  out of date",
+        "out/lift-map.svg  missing",
+    ]
+    assert diagram("lift.pspec", "-o", "out", "--check", "--json") == 1
+    made = json.loads(capsys.readouterr().out)
+    assert made["exit_code"] == 1 and [f["status"] for f in made["files"]] == ["up to date", "out of date", "missing"]
+    assert {name: (here / name).read_bytes() for name in written(here)} == before
+
+
+def test_check_accepts_windows_line_ends(here: Path) -> None:
+    for name in ("map.svg", "map.png"):
+        assert diagram("lift.pspec", "--map", "-o", name) == 0
+    (here / "map.svg").write_bytes((here / "map.svg").read_bytes().replace(b"\n", b"\r\n"))
+    for name in ("map.svg", "map.png"):
+        assert diagram("lift.pspec", "--map", "-o", name, "--check") == 0
+
+
+def test_check_finds_a_diagram_that_is_no_longer_drawn(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert diagram("lift.pspec", "--all", "out") == 0
+    (here / "out" / "logo.svg").write_text("<svg/>")
+    assert diagram("lift.pspec", "--all", "out", "--check") == 0
+    (here / "lift.pspec").write_text(LIFT.replace("reachable second_floor", "# reachable second_floor"))
+    assert diagram("lift.pspec", "--all", "out", "--check") == 1
+    assert "out/lift-reach-second_floor.svg  no longer drawn" in capsys.readouterr().out
+
+
 def test_charts(here: Path) -> None:
     assert diagram("lift.pspec", "--flaw", "moves_open") == 0
     assert diagram("lift.pspec", "--reach", "second_floor") == 0
@@ -123,8 +169,12 @@ def test_an_error_in_a_projection_shows_its_location(here: Path, capsys: pytest.
         (["-o", "picture.svg"], 2, "3 diagrams do not fit into one file"),
         (["--map", "-o", "-", "-f", "png"], 2, "one text form"),
         (["--all", "out", "--map"], 2, "--all writes every diagram"),
+        (["--map", "--check", "-o", "-"], 2, "--check compares files"),
         (["--witness", "out"], 2, "--witness needs"),
         (["--map", "-o", "x.svg", "-f", "dot"], 2, "omit -f"),
+        (["--map", "-o", "figure.pdf"], 2, "E0806: cannot write figure.pdf"),
+        (["-o", "paper/figure.JPG", "-f", "png"], 2, "E0806: cannot write figure.JPG"),
+        (["--map", "-o", "figure.tikz"], 2, ".svg, .png, .dot, .mmd, .puml"),
         (["--map", "-o", "lift.pspec/sub"], 2, "lift.pspec"),
         (["--by", "floor + true"], 2, "E03"),
         (["--by", "[0, 1][floor]"], 2, "E06"),
@@ -155,6 +205,23 @@ def test_a_folder_is_drawn_as_a_chain(here: Path, capsys: pytest.CaptureFixture[
     assert "voting" in (here / "chain.svg").read_text()
     assert diagram(str(SPECS), "--map") == 2
     assert "is a folder" in capsys.readouterr().err
+
+
+def test_a_folder_includes_its_subfolders(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Files of the same name stay apart, and the folders that `check` skips are skipped."""
+    for folder in ("a", "b/c", ".hidden", "node_modules"):
+        (here / folder).mkdir(parents=True)
+        (here / folder / "low.pspec").write_text("protocol low\nrefines high\n")
+        (here / folder / "high.pspec").write_text("protocol high\n")
+    (here / "top.pspec").write_text("protocol top\nrefines a.low\n")
+    (here / "b" / "broken.pspec").write_text("protocol (")
+    assert diagram(".", "-o", "-", "-f", "mermaid") == 0
+    text = capsys.readouterr().out
+    names = dict(re.findall(r'(n\d+)\W+"([\w/]+)', text))
+    arrows = {(names[one], names[other]) for one, other in re.findall(r"(n\d+) --> (n\d+)", text)}
+    assert arrows == {("top", "a/low"), ("a/low", "a/high"), ("b/c/low", "b/c/high")}
+    assert diagram(".", "-o", "chain.svg") == 0
+    assert "b/broken.pspec" in (here / "chain.svg").read_text()
 
 
 def test_without_graphviz(here: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
