@@ -2,6 +2,7 @@
 
 import binascii
 import dataclasses
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -73,7 +74,7 @@ def test_damaged_bytes_parse_the_same_in_any_pieces(seed):
             at = random.randrange(len(data))
             data[at : at + random.randrange(3)] = random.choice([b"", b"*", b"$", b"-", b"9", b"\r\n", b'"', b"\0"])
         cuts = [0, *sorted(random.sample(range(len(data)), 4)), len(data)]
-        assert parsed([bytes(data)]) == parsed(bytes(data[a:b]) for a, b in zip(cuts, cuts[1:]))  # noqa: RUF007
+        assert parsed([bytes(data)]) == parsed(bytes(data[a:b]) for a, b in pairwise(cuts))
 
 
 def test_a_long_number_in_a_hash_is_text():
