@@ -42,6 +42,7 @@ LAYERS: dict[str, set[str]] = {
     "codecheck": {"base", "lang", "model", "conform", "histories", "draw", "sim"},
     "refine": {"base", "lang", "model", "conform", "histories", "runtime"},
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
+    "tla": {"base", "lang", "model", "check", "native"},
 }
 LAYERS["run"] = set(LAYERS)
 LAYERS["lsp"] = LAYERS["mcp"] = set(LAYERS)

@@ -1,0 +1,1 @@
+"""Translation between TLA+ and the specification language."""
