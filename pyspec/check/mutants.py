@@ -55,6 +55,11 @@ def mutants(spec: c.Spec) -> Iterator[Mutant]:
     yield from _quorums(spec)
 
 
+def unmutated(spec: c.Spec) -> c.Spec:
+    """The specification in the form that its mutants have, but without a change."""
+    return _apart(spec)[0]
+
+
 def _apart(spec: c.Spec) -> tuple[c.Spec, dict[str, str]]:
     """Give the actions their own copies of the functions they call, so that mutating one does not affect properties.
 

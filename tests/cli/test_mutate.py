@@ -52,10 +52,58 @@ def test_fates_and_score(tmp_path: Path) -> None:
     assert fates[6, "assignment to x removed"]["by"] == "top"
     assert fates[8, "guard dropped"]["explained"] == "to look again changes nothing"
     assert fates[9, "assignment to seen removed"]["fate"] == "survived"
+    assert fates[12, "assignment to seen removed"]["fate"] == "equivalent"
     counted = [m for m in fates.values() if m["fate"] in ("killed", "survived") and not m["explained"]]
     killed = [m for m in counted if m["fate"] == "killed"]
     assert 0 < len(killed) < len(counted)
     assert found["score"] == round(100 * len(killed) / len(counted), 1)
+    assert (found["killed"], found["total"]) == (len(killed), len(found["mutants"]))
+
+
+#: Without its assignment, `repair` fires as often as before, and `spread` still reaches every state.
+SHORTCUT = """protocol shortcut
+var x: 0..2 = 0
+action spread:
+    any next_x in 0..2 where x == 0
+    x = next_x
+action repair:
+    x = 2 if x == 1 else x
+invariant small: x <= 2
+model ci
+"""
+
+
+def fate_of(found: dict[str, Any], owner: str, what: str) -> str:
+    (fate,) = (m["fate"] for m in found["mutants"] if m["owner"] == owner and what in m["what"])
+    return str(fate)
+
+
+def test_equal_counts_do_not_make_a_mutant_equivalent(tmp_path: Path) -> None:
+    found = mutate(tmp_path, text=SHORTCUT)
+    assert fate_of(found, "repair", "removed") == "survived"
+    assert found["score"] == 0
+
+
+def test_a_model_too_large_to_compare_has_no_equivalent_mutant(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pyspec.run.search.mutation.COMPARED", 2)
+    found = mutate(tmp_path, text=SHORTCUT + "reachable moved: x > 0\n")
+    assert fate_of(found, "repair", "removed") == "same counts"
+    assert found["score"] == round(100 * found["killed"] / found["total"], 1)
+
+
+@pytest.mark.parametrize(("fairness", "fate"), [("", "equivalent"), ("fair ", "survived")])
+def test_another_action_can_replace_one_that_is_not_fair(tmp_path: Path, fairness: str, fate: str) -> None:
+    text = f"protocol twice\nvar x: 0..1 = 0\naction one: x = 1\n{fairness}action two: x = 1\nmodel ci\n"
+    assert fate_of(mutate(tmp_path, text=text), "two", "removed") == fate
+
+
+def test_a_mutant_is_equivalent_only_if_it_is_in_every_model(tmp_path: Path) -> None:
+    text = (
+        "protocol sizes\nconst TOP: int\nvar x: 0..3 = 0\ndef low() -> bool: x < 2\n"
+        "action up:\n    when x < TOP\n    when low()\n    x += 1\nmodel ci: TOP = 2\nmodel more: TOP = 3\n"
+    )
+    assert fate_of(mutate(tmp_path, text=text), "low", "became") == "equivalent"
+    assert fate_of(mutate(tmp_path, "--then", "more", text=text), "low", "became") == "survived"
 
 
 def test_what_the_first_model_lets_pass_another_may_notice(tmp_path: Path) -> None:

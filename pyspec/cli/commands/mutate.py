@@ -61,10 +61,12 @@ def command(spec: str, as_json: bool, **given: Any) -> int:
     """Mutation testing: make small changes to a specification and list those that no property detects.
 
     A mutant drops a guard, flips a comparison, removes an assignment or a send, makes a stable field volatile, or
-    weakens a quorum. It is killed if it violates a property. The score is the percentage of killed mutants.
+    weakens a quorum. It is killed if it violates a property. The summary says how many of all mutants are killed.
 
-    Two kinds are left out of the score: survivors with a comment `# survives: why` on their line, and mutants with
-    the same counts of states and steps as the original, which this model cannot distinguish from it.
+    The score, which --threshold tests, leaves out two kinds: survivors with a comment `# survives: why` on their line,
+    and equivalent mutants, which have exactly the original's behaviours in the searched models. Behaviours are compared
+    in models of up to 50,000 states. In a larger one, a mutant with the same counts of states and steps as the original
+    is listed as "same counts", and counts as not killed.
 
     A mutant is unfinished, and counts as not killed, if its search exceeds twenty times the original's states or
     time and random walks find no violation.

@@ -42,16 +42,18 @@ SHORT = 0.5
 #: Mutants compiled together.
 TOGETHER = 24
 WORKERS = processors()
+#: The interpreter compares behaviours in models of up to this many states, counted without symmetry.
+COMPARED = 50_000
 #: The outcomes of a mutant. Over several models, the earliest in this list counts.
-FATES = ("killed", "survived", "unfinished", "same counts")
+FATES = ("killed", "survived", "unfinished", "same counts", "equivalent")
 
 
 @dataclass(frozen=True)
 class MutantResult:
     """The outcome of one mutant. `by` names the property that killed it, or the limit that stopped its search.
 
-    `fate` is "killed", "survived", "unfinished" or "same counts" (as many states, and steps of each action, as the
-    original).
+    `fate` is "killed", "survived", "unfinished", "equivalent" (it has the original's behaviours in every model that was
+    searched) or "same counts" (as many states, and steps of each action, in a model too large to compare behaviours).
     """
 
     file: str
@@ -72,6 +74,14 @@ class Plain:
     distinct: int
     seconds: float
     draft: bool
+
+
+@dataclass(frozen=True)
+class _Searched:
+    """The outcome of a mutant's search, and its number of states if every property holds."""
+
+    result: MutantResult
+    distinct: int | None = None
 
 
 def search_mutants(request: Request, more: tuple[str, ...], shard: Shard) -> list[MutantResult]:
@@ -109,10 +119,26 @@ def _in_model(pool: ProcessPoolExecutor, request: Request, spec: Spec, mutants: 
     )
     parts = max(math.ceil(len(mutants) / TOGETHER), min(WORKERS, len(mutants)))
     jobs = [(each, plain, mutants[i::parts]) for i in range(parts)]
-    found: list[MutantResult | None] = [None] * len(mutants)
+    found: dict[int, _Searched] = {}
     for i, fates in enumerate(pool.map(_try, jobs)):
-        found[i::parts] = fates
-    return [fate for fate in found if fate is not None]
+        found |= dict(zip(range(i, len(mutants), parts), fates, strict=True))
+    alike = {i: mutants[i] for i, one in found.items() if one.distinct == plain.distinct <= COMPARED}
+    compared = _compared(request, spec, alike)
+    return [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
+
+
+def _compared(request: Request, spec: Spec, mutants: dict[int, Mutant]) -> dict[int, str]:
+    """The fates of those mutants whose behaviours can be compared with the original's: "equivalent" or "survived"."""
+    from pyspec.check.equivalence import equivalent
+    from pyspec.check.mutants import unmutated
+    from pyspec.model.instances.instance import instantiate
+
+    if not mutants:
+        return {}
+    specs = (unmutated(spec), *(mutant.spec for mutant in mutants.values()))
+    original, *changed = (instantiate(one, request.model, dict(request.consts), request.flaws) for one in specs)
+    answers = zip(mutants, equivalent(original, changed, COMPARED), strict=True)
+    return {i: "equivalent" if same else "survived" for i, same in answers if same is not None}
 
 
 def _plain(request: Request, spec: Spec) -> Plain:
@@ -126,13 +152,13 @@ def _plain(request: Request, spec: Spec) -> Plain:
     return Plain(_counts(result), result.distinct, result.seconds, draft=time.process_time() - began < SHORT)
 
 
-def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[MutantResult]:
+def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[_Searched]:
     """Searches each mutant of a batch until a property is violated."""
     request, plain, mutants = job
     made = [_instance(request, mutant) for mutant in mutants]
     shared = _together(plain, [one for one in made if not isinstance(one, MutantResult)])
     return [
-        one if isinstance(one, MutantResult) else _fate(request, plain, mutant, one, shared.get(id(one)))
+        _Searched(one) if isinstance(one, MutantResult) else _fate(request, plain, mutant, one, shared.get(id(one)))
         for mutant, one in zip(mutants, made, strict=True)
     ]
 
@@ -162,19 +188,20 @@ def _together(plain: Plain, instances: list[Instance]) -> dict[int, tuple[Compil
 
 def _fate(
     request: Request, plain: Plain, mutant: Mutant, instance: Instance, shared: tuple[Compiled, int] | None
-) -> MutantResult:
+) -> _Searched:
     try:
         result = _search(request, instance, shared)
     except SpecError as wrong:
         code = wrong.diagnostics[0].code  # E09 is an engine's failure, such as a full disk, not the mutant's
-        return _named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code)
+        return _Searched(_named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code))
     if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
         result = _deeper(instance) or result
     if result.verdict == "violated":
-        return _named(request, mutant, "killed", _killer(result))
+        return _Searched(_named(request, mutant, "killed", _killer(result)))
     if result.verdict != "holds":
-        return _named(request, mutant, "unfinished", result.stopped_by or result.verdict)
-    return _named(request, mutant, "same counts" if _counts(result) == plain.counts else "survived")
+        return _Searched(_named(request, mutant, "unfinished", result.stopped_by or result.verdict))
+    fate = "same counts" if _counts(result) == plain.counts else "survived"
+    return _Searched(_named(request, mutant, fate), result.distinct)
 
 
 def _search(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
@@ -213,7 +240,7 @@ def _killer(result: CheckResult) -> str:
 
 def _explain(fate: MutantResult) -> MutantResult:
     """Adds the reason that a `# survives:` comment on the mutant's line gives."""
-    if fate.fate not in ("survived", "unfinished") or not Path(fate.file).is_file():
+    if fate.fate == "killed" or not Path(fate.file).is_file():
         return fate
     lines = lines_of(read_text(fate.file))
     found = EXPLAINED.search(lines[fate.line - 1]) if 0 < fate.line <= len(lines) else None

@@ -28,7 +28,12 @@ class MutateRun(Result):
     """The result of `mutate`."""
 
     mutants: tuple[MutantResult, ...] = ()
-    score: float | None = None  # killed mutants in per cent; None if no mutant counts
+    score: float | None = None  # killed mutants in per cent of those that are neither equivalent nor explained
+
+    @property
+    def killed(self) -> int:
+        """How many of the mutants violate a property."""
+        return _killed(self.mutants)
 
 
 @failing_as(MutateRun)
@@ -67,14 +72,15 @@ def score_mutants(
 ) -> MutateRun:
     """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`)."""
     score, out = _score(fates), Transcript(on_line)
-    survivors = [_line(f) for f in fates if f.fate in ("survived", "unfinished") and not f.explained]
+    survivors = [_line(f) for f in fates if f.fate != "killed" and _is_counted(f)]
     result = RunResult(tuple(outcomes.of_mutants(spec, score, threshold, survivors)))
     if not alone:
         result = RunResult((Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
     _show(out, fates, score)
     for failure in result.failures:
         out.print(f"failed: {failure.problem}")
-    report = {"spec": spec, "score": score, "mutants": [vars(f) for f in fates], **result.to_json()}
+    totals = {"score": score, "killed": _killed(fates), "total": len(fates)}
+    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], **result.to_json()}
     return MutateRun(
         exit_code=result.exit_code,
         text=out.text,
@@ -87,9 +93,20 @@ def score_mutants(
 
 def _score(fates: Iterable[MutantResult]) -> float | None:
     """Returns the percentage of counted mutants that were killed; None if no mutant counts."""
-    counted = [f for f in fates if f.fate != "same counts" and not f.explained]
-    killed = sum(f.fate == "killed" for f in counted)
-    return round(100 * killed / len(counted), 1) if counted else None
+    counted = [f for f in fates if _is_counted(f)]
+    return _percent(_killed(counted), len(counted)) if counted else None
+
+
+def _is_counted(f: MutantResult) -> bool:
+    return f.fate != "equivalent" and not f.explained
+
+
+def _killed(fates: Iterable[MutantResult]) -> int:
+    return sum(f.fate == "killed" for f in fates)
+
+
+def _percent(part: int, whole: int) -> float:
+    return round(100 * part / whole, 1)
 
 
 def _line(f: MutantResult) -> str:
@@ -105,7 +122,10 @@ def _show(out: Printer, fates: list[MutantResult], score: float | None) -> None:
     for f in fates:
         if f.fate != "killed":
             out.print(_line(f))
-    counts = ", ".join(f"{sum(f.fate == name for f in fates)} {name}" for name in FATES)
-    explained = sum(bool(f.explained) for f in fates)
-    verdict = f"score {score} %" if score is not None else "no score: no mutant counts towards it"
-    out.print(f"{len(fates)} mutants: {counts} ({explained} explained); {verdict}")
+    counts = ", ".join(f"{sum(f.fate == name for f in fates)} {name}" for name in FATES if name != "killed")
+    killed, left_out = _killed(fates), sum(not _is_counted(f) for f in fates)
+    out.print(f"killed {killed} of {len(fates)} mutants ({_percent(killed, len(fates))} %); {counts}")
+    if score is None:
+        out.print("no score: every mutant is equivalent or explained")
+    else:
+        out.print(f"score {score} %, without the {left_out} that are equivalent or explained")
