@@ -1,5 +1,6 @@
 """Entry point of `python -m pyspec` and of the command `pyspec`: handles Ctrl-C before anything slow is imported."""
 
+import _thread
 import gc
 import os
 import sys
@@ -15,12 +16,17 @@ BUDGET = 3  # as in pyspec.run.reports.exits, which may not be loaded yet
 def main() -> None:
     """Runs the command line. Ctrl-C gives a message and no traceback, even during imports."""
     gc.set_threshold(50_000, 20, 20)  # syntax trees and states are many objects, and hardly any is in a cycle
+    sys.unraisablehook = repeat_interrupt
     try:
         from pyspec.cli.main import main as run
 
         run()
     except KeyboardInterrupt:
         leave(interrupted("--json" in sys.argv))
+    except RuntimeError as wrong:  # Python 3.11 wraps an interrupt that arrives while a class is created
+        if isinstance(wrong.__cause__, KeyboardInterrupt):
+            leave(interrupted("--json" in sys.argv))
+        raise
     except SystemExit as end:
         if end.code == BUDGET:
             leave(BUDGET)
@@ -28,6 +34,14 @@ def main() -> None:
     finally:
         quietly()
         gc.freeze()  # skip garbage collection at exit
+
+
+def repeat_interrupt(ignored: "sys.UnraisableHookArgs") -> None:
+    """Repeats a Ctrl-C that arrived in a finalizer or a callback, where Python would print it and go on."""
+    if isinstance(ignored.exc_value, KeyboardInterrupt):
+        _thread.start_new_thread(_thread.interrupt_main, ())  # from a thread, so that it arrives after this hook
+    else:
+        sys.__unraisablehook__(ignored)
 
 
 def leave(code: int) -> "NoReturn":

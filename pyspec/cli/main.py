@@ -128,6 +128,8 @@ def guarded(arguments: list[str]) -> int:
     except OSError as wrong:
         return report_system(wrong, as_json)
     except Exception as fault:
+        if isinstance(fault.__cause__, KeyboardInterrupt):  # Python 3.11 wraps it while a class is created
+            return report_problem("interrupted before there was an answer", exits.BUDGET, as_json)
         if os.environ.get("PYSPEC_DEBUG"):
             raise
         return report_fault(fault, as_json)

@@ -64,6 +64,41 @@ def command(*arguments: str) -> list[str]:
     return [sys.executable, "-m", "pyspec", "check", str(SPEC), "--no-symmetry", "-c", "RM=12", *arguments]
 
 
+#: runs the program so that Ctrl-C arrives on entry to the first function of a name in a file, once `main` has begun
+ON_ENTRY = """
+import runpy, sys
+def watch(frame, event, argument):
+    code = frame.f_code
+    if event == "call" and code.co_name == {function!r} and {file!r} in code.co_filename and {after!r} in sys.modules:
+        sys.setprofile(None)
+        raise KeyboardInterrupt
+sys.setprofile(watch)
+sys.argv = {arguments!r}
+runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
+"""
+
+
+@pytest.mark.parametrize(
+    ("file", "function", "after"),
+    [
+        ("dataclasses", "__set_name__", "pyspec.cli"),  # Python 3.11 wraps the interrupt in a RuntimeError
+        ("dataclasses", "__set_name__", "pyspec.lang.desugar.lower"),
+        ("importlib", "cb", "pyspec.cli"),  # a weak reference's callback: Python prints the interrupt and goes on
+        ("lang/text/lexer", "lex", "pyspec.cli"),
+        ("native/search/library", "wait", "pyspec.cli"),
+    ],
+)
+def test_ctrl_c_inside_a_function(file, function, after):
+    text = ON_ENTRY.format(file=file, function=function, after=after, arguments=command("--no-cache", "--max-states", "20000000")[2:])
+    program = [sys.executable, "-c", text]
+    done = subprocess.run(program, capture_output=True, text=True, cwd=ROOT, check=False, preexec_fn=heed_interrupts)
+    said = done.stdout + done.stderr
+    assert done.returncode == exits.BUDGET, said
+    assert "Traceback" not in said
+    assert "interrupted" in said
+
+
+@pytest.mark.slow  # where the signal arrives depends on the machine, so a failure cannot be repeated
 @pytest.mark.parametrize("delay", [0.15, 0.3, 0.5, 0.8, 1.2])
 def test_ctrl_c_at_any_time(delay: float) -> None:
     code, said = interrupted(delay)

@@ -68,7 +68,7 @@ def _of_exception(wrong: BaseException) -> RunResult:
         return RunResult(tuple(outcomes.of_errors(of_errors(wrong.diagnostics, None), "pyspec")))
     if isinstance(wrong, click.ClickException):
         return _without_result(wrong.format_message(), exits.WRONG)
-    if isinstance(wrong, KeyboardInterrupt | click.Abort):
+    if isinstance(wrong, KeyboardInterrupt | click.Abort) or isinstance(wrong.__cause__, KeyboardInterrupt):
         return _without_result("interrupted before there was an answer", exits.BUDGET)
     return _without_result(f"{type(wrong).__name__}: {wrong}", exits.FAULT)
 
