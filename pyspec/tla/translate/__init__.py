@@ -1,0 +1,1 @@
+"""The translator from TLA+ modules and a TLC configuration to specification text."""
