@@ -195,7 +195,7 @@ def settings_in(names: Names, before: str) -> list[Item]:
     if before.rstrip().endswith("capacity"):
         collections = (name for name, v in names.vars.items() if _collects(v.type))
         return [Item(name.rpartition(".")[2], "field") for name in collections] + [
-            Item(name, "keyword") for name in ("bag", "network", "seq", "set")
+            Item(name, "keyword") for name in ("bag", "network", "recursion", "seq", "set")
         ]
     out = [Item(name, "sort", "number of elements, or their names", 0) for name in names.sorts]
     for name, const in names.consts.items():

@@ -32,15 +32,17 @@ def with_properties(spec: core.Spec) -> core.Spec:
     kept = [prop for prop in spec.properties if prop.kind in ("invariant", "step", "reachable") and not prop.params]
     needed = (*spec.init_where, *(prop.body for prop in kept))
     left = sliced(Slice(spec.vars, spec.actions, spec.functions), needed, {var.name for var in spec.vars if var.ghost})
-    functions = (*left.functions, *(_as_function(prop, spec) for prop in kept))
+    known = list(spec.functions)
+    unfolder = Unfolder(known)
+    properties = [_as_function(prop, spec, unfolder) for prop in kept]
+    functions = (*left.functions, *known[len(spec.functions) :], *properties)
     return dataclasses.replace(
         spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=functions
     )
 
 
-def _as_function(prop: core.Property, spec: core.Spec) -> core.Function:
+def _as_function(prop: core.Property, spec: core.Spec, unfolder: Unfolder) -> core.Function:
     """Return a property as a function. The variables that it reads in the next state become parameters."""
-    unfolder = Unfolder(spec.functions)
     following = {var.name: core.Local(var.type, _NEXT + var.name) for var in spec.vars}
     body = rewritten(prop.body, lambda e: unfolder.expr(e.item, following) if isinstance(e, core.Prime) else None)
     used = locals_in(body)

@@ -327,7 +327,8 @@ def _call(of: core.Call, run: Now, look: Look) -> Values:
     inside = replace(run, known=frozenset())
     for (name, _), values in zip(function.params, args):
         inside = inside.named(name, values)
-    return evaluate(function.body, inside, look)
+    others = {name: one for name, one in look.functions.items() if name != of.name}  # a recursive call gives ANY
+    return evaluate(function.body, inside, replace(look, functions=others))
 
 
 _EXPRS: Final[dict[type, Callable[[Any, Now, Look], Values]]] = {

@@ -127,7 +127,11 @@ class Action:
 
 @tree_node
 class Function:
-    """A pure function; its body may read state variables."""
+    """A pure function; its body may read state variables.
+
+    `in_constants` says that a constant expression calls it. In an instance, a recursive function has the names of the
+    functions in its `cycle`, and the most calls of those that may be open at once in `max_depth`.
+    """
 
     name: str
     params: tuple[tuple[str, Type], ...]
@@ -135,6 +139,9 @@ class Function:
     body: Expr
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    in_constants: bool = field(default=False, repr=False)
+    cycle: tuple[str, ...] = field(default=(), repr=False)
+    max_depth: int = field(default=0, repr=False)
 
 
 #: Kinds of safety properties over steps. Their bodies may use Prime.
@@ -181,8 +188,8 @@ class Flaw:
 class Setting:
     """One line of a model block: `kind` is "size" (name: a sort or role; value an Int expression, or `elements` the
     names), "const", "budget" (name: crashes, losses, duplications, disconnects, byzantine, or "Role.crashes"),
-    "capacity" (name: a variable, "network", "network.Msg", or the defaults "seq", "bag", "set"), "int" (value, upper:
-    the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool)."""
+    "capacity" (name: a variable, "network", "network.Msg", the defaults "seq", "bag", "set", or "recursion"), "int"
+    (value, upper: the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool)."""
 
     kind: str
     name: str = ""

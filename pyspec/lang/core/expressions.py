@@ -236,7 +236,7 @@ class MapLit(Expr):
 
 @tree_node
 class Call(Expr):
-    """A call of a `def`; arguments are evaluated first. Not recursive."""
+    """A call of a `def`; arguments are evaluated first. Calls may form cycles (`pyspec.lang.core.calls`)."""
 
     name: str
     args: tuple[Expr, ...]

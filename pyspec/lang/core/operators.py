@@ -74,6 +74,7 @@ OPERATORS: Final[dict[str, Operator]] = {
     "set.min": Operator("set[O] -> O", "min", "rt.least", fails="empty"),
     "set.max": Operator("set[O] -> O", "max", "rt.greatest", fails="empty"),
     "set.only": Operator("set[T] -> T", "only", "rt.only", fails="not exactly one element"),
+    "set.agreed": Operator("set[T] -> T", "", "rt.agreed", fails="not exactly one element"),  # `choose any`
     "set.majority": Operator("set[N] -> bool", "majority"),  # more than half of all elements of the sort
     "range": Operator("int int -> set[int]", "..", "rt.interval"),  # both ends included
     "range.seq": Operator("int int -> seq[int]", ".."),

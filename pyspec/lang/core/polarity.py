@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.calls import call_graph, callees, reachable, recursive
 from pyspec.lang.core.ghosts import children, reads, walk
 from pyspec.lang.core.substitute import reading
 
@@ -40,6 +41,8 @@ class Polarity:
     def __init__(self, functions: Iterable[c.Function], watched: Collection[str]) -> None:
         self._functions = {f.name: f for f in functions}
         self._reading = reading(self._functions.values())
+        self._recursive = recursive(self._functions.values())
+        self._graph = call_graph(self._functions.values())
         self._watched = watched
         self._calls: dict[tuple[str, tuple[Signs, ...]], Signs] = {}
 
@@ -73,11 +76,9 @@ class Polarity:
 
     def through(self, e: c.Expr, prefix: str) -> frozenset[str]:
         """The variables that an expression reads through functions whose names begin with `prefix`."""
-        found: set[str] = set()
-        for call in (node for node in walk(e) if isinstance(node, c.Call)):
-            asks = call.name.startswith(prefix)
-            found |= reads(call, self._reading) if asks else self.through(self._functions[call.name].body, prefix)
-        return frozenset(found)
+        bodies = (e, *(self._functions[name].body for name in reachable(callees(e), self._graph)))
+        calls = (node for body in bodies for node in walk(body) if isinstance(node, c.Call))
+        return frozenset[str]().union(*(reads(call, self._reading) for call in calls if call.name.startswith(prefix)))
 
     def _parts(self, node: object, known: Locals) -> Signs:
         return NONE.union(*(self.of(part, known) for part in children(node)))
@@ -109,8 +110,21 @@ class Polarity:
         if key not in self._calls:
             function = self._functions[e.name]
             params = {name: signs for (name, _), signs in zip(function.params, key[1], strict=True)}
-            self._calls[key] = self.of(function.body, params)
+            if e.name in self._recursive:
+                self._least_fixed_point(key, function.body, params)
+            else:
+                self._calls[key] = self.of(function.body, params)
         return self._calls[key]
+
+    def _least_fixed_point(self, key: tuple[str, tuple[Signs, ...]], body: c.Expr, params: Locals) -> None:
+        """Assume polarities for a recursive call until its body confirms them. Each round starts afresh."""
+        known, assumed = self._calls, NONE
+        while True:
+            self._calls = {**known, key: assumed}
+            found = self.of(body, params)
+            if found <= assumed:
+                return
+            assumed |= found
 
 
 def _truth(e: c.Expr) -> object:

@@ -30,10 +30,10 @@ def sliced(whole: Slice, needed: Sequence[c.Expr], ghosts: Set[str]) -> Slice:
         ghosts = ghosts - read
 
 
-def _used(roots: Iterable[object], functions: Iterable[c.Function]) -> tuple[set[str], set[str]]:
+def _used(roots: Iterable[object], functions: Sequence[c.Function]) -> tuple[set[str], set[str]]:
     """The variables that are read and the functions that are called, directly or not."""
     bodies = {function.name: function.body for function in functions}
-    left = list(roots)
+    left = [*roots, *(c.Call(f.result, f.name, ()) for f in functions if f.in_constants)]
     read: set[str] = set()
     called: set[str] = set()
     while left:

@@ -1,6 +1,7 @@
 """Substitutes expressions for state variables.
 
-Functions that read those variables are inlined, because a call always reads the current state.
+Functions that read those variables are inlined, because a call always reads the current state. A recursive
+function cannot be inlined, so it gets a copy that takes the variables as further parameters.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from pyspec.lang import core as c
+from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.ghosts import reads
 
 Values = Mapping[str, c.Expr]
@@ -36,10 +38,15 @@ def reading(functions: Iterable[c.Function]) -> dict[str, frozenset[str]]:
 
 
 class Unfolder:
-    """Substitutes state variables in expressions. A local `x` of an inlined function becomes `x..1`, `x..2`, ..."""
+    """Substitutes state variables in expressions. A local `x` of an inlined function becomes `x..1`, `x..2`, ...
 
-    def __init__(self, functions: Iterable[c.Function]) -> None:
+    The copies of recursive functions are appended to `functions`, which must therefore be the specification's list.
+    """
+
+    def __init__(self, functions: list[c.Function]) -> None:
+        self._list = functions
         self.functions = {f.name: f for f in functions}
+        self.recursive = set(recursive(functions))
         self.reading = reading(self.functions.values())
         self._count = 0
 
@@ -74,12 +81,33 @@ class Unfolder:
     def _unfold(self, node: c.Call, values: Values, call: int) -> c.Expr:
         function = self.functions[node.name]
         args = [self._walk(a, values, call) for a in node.args]
+        if node.name in self.recursive:
+            return self.with_values(dataclasses.replace(node, args=tuple(args)), values)
         self._count += 1
         number = self._count
         body: c.Expr = self._walk(function.body, values, number)
         for (name, _), value in reversed(list(zip(function.params, args, strict=True))):
             body = c.LetExpr(body.type, f"{name}..{number}", value, body, span=node.span)
         return body
+
+    def with_values(self, call: c.Call, values: Values) -> c.Call:
+        """A call of the copy of a function that takes `values` in place of the variables that it reads."""
+        given = {var: values[var] for var in sorted(self.reading[call.name] & values.keys())}
+        if not given:
+            return call
+        name = f"{call.name}[{', '.join(given)}]"
+        if name not in self.reading:
+            self.reading[name] = self.reading[call.name] - given.keys()
+            self.recursive.add(name)
+            self._copy(self.functions[call.name], name, given)
+        return dataclasses.replace(call, name=name, args=(*call.args, *given.values()))
+
+    def _copy(self, function: c.Function, name: str, given: Values) -> None:
+        passed = {var: c.Local(value.type, f"{var}..given", span=function.span) for var, value in given.items()}
+        params = (*function.params, *((local.name, local.type) for local in passed.values()))
+        copy = dataclasses.replace(function, name=name, params=params, body=self.expr(function.body, passed))
+        self.functions[name] = copy
+        self._list.append(copy)
 
 
 def _at_key(e: Any) -> Any:

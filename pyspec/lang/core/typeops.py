@@ -66,6 +66,8 @@ def show(a: t.Type) -> str:
 
 
 def _bound(b: object) -> str:
+    if hasattr(b, "args"):  # an operator or a call
+        return "..."
     return str(b) if isinstance(b, int) else str(getattr(b, "value", getattr(b, "name", "...")))
 
 

@@ -9,7 +9,9 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
+from pyspec.lang.core.substitute import reading
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
@@ -31,7 +33,7 @@ from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.typing.declare import declare
-from pyspec.lang.typing.functions import recursive
+from pyspec.lang.typing.functions import constant_calls
 from pyspec.lang.typing.names import Names
 
 
@@ -62,6 +64,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     if out.found:
         raise SpecError(out.found[:50])
     models, flaws = models_of(linked, out)
+    out.found.extend(constant_calls(out.functions, names))
     if out.found:
         raise SpecError(out.found[:50])
     spec = with_fairness(_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
@@ -78,7 +81,7 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     for role in names.roles.values():
         out.attempt(lambda role=role: crashes(role, out))  # type: ignore[misc]
     network_faults(out)
-    out.found.extend(recursive(tuple(out.functions)))
+    out.found.extend(constant_calls(out.functions, names))
     return out
 
 
@@ -88,23 +91,34 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     names = declare(linked.decls + a.decls, found)
     names.watch = out.names.watch
     below = Lowered(names)
+    read = reading(out.functions)
+    below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
     if not found:
         _variables(a.decls, below)
         pools(below)
         below.vars = [v for v in below.vars if v.name.startswith((f"{a.alias}.", f"network.{a.alias}."))]
         _behaviour(a.decls, [f for f in names.functions if f not in out.names.functions], below)
         below.attempt(lambda: settle(below))
-    found += below.found
+    found += below.found + constant_calls(below.functions, names)
     if found:
         raise SpecError(found)
+    out.names.constant_calls |= names.constant_calls
     lower_byzantine(below, ())
     prop, refines = refinement(a, below, out)
     out.properties.append(prop)
     out.refines.append(refines)
+    _adopt_functions((prop.body, prop.second), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():
         if not name.startswith("budget."):
             out.names.consts.setdefault(name, const)
+
+
+def _adopt_functions(roots: tuple[c.Expr | None, ...], below: Lowered, out: Lowered) -> None:
+    """Add the abstract protocol's functions that were not inlined: recursive ones, and those that constants call."""
+    called = callees(roots) | {f.name for f in below.functions if f.in_constants}
+    needed = reachable(called, call_graph(below.functions)) - {f.name for f in out.functions}
+    out.functions += [f for f in below.functions if f.name in needed]
 
 
 def _variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:

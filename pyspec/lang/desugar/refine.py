@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Container, Iterable, Mapping
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
@@ -19,6 +19,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
 from pyspec.lang.desugar.faults import crashes, network_faults
@@ -50,12 +51,10 @@ class _Rewrite:
     it calls get distinct names.
     """
 
-    def __init__(
-        self, alias: str, functions: Mapping[str, c.Function], taken: Iterable[str], budgets: Container[str]
-    ) -> None:
+    def __init__(self, alias: str, functions: list[c.Function], taken: Iterable[str], budgets: Container[str]) -> None:
         self.alias = alias
         self.budgets = budgets
-        self.functions = functions
+        self.unfolder = Unfolder(functions)
         self.taken = frozenset(taken)
         self._used = set(self.taken)
 
@@ -105,8 +104,10 @@ class _Rewrite:
         return dataclasses.replace(node, name=name) if name in self.budgets else c.Lit(node.type, -1, span=node.span)
 
     def _unfold(self, call: c.Call, state: State, known: Locals) -> c.Expr:
-        function = self.functions[call.name]
-        args = [self._walk(a, state, known) for a in call.args]
+        function = self.unfolder.functions[call.name]
+        args: list[Any] = [self._walk(a, state, known) for a in call.args]
+        if call.name in self.unfolder.recursive:
+            return self.unfolder.with_values(dataclasses.replace(call, args=tuple(args)), state)
         params = {name: self.fresh(name) for name, _ in function.params}
         body = self.expr(function.body, state, params)
         for (name, _), value in reversed(list(zip(function.params, args, strict=True))):
@@ -348,7 +349,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[c.Property, c
     after = {n: c.Local(m.type, f"{_plain(n)}_after", span=span) for n, m in mapping.items()}
     taken = {name for m in mapping.values() for node in walk(m) for name in _bound(node).values()}
     taken |= {x.name for x in (*before.values(), *after.values())}
-    rewrite = _Rewrite(a.alias, {f.name: f for f in below.functions}, taken, out.names.consts)
+    rewrite = _Rewrite(a.alias, below.functions, taken, out.names.consts)
     _faults(below, out)
     left = {v.name: c.Lit(INT, 1, span=span) for v in below.vars if v.kind == "budget"}
     steps = _Steps(rewrite, {**before, **left}, dict(after))

@@ -143,7 +143,7 @@ def _capacity(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     fields = [f for r in names.roles.values() for f in r.fields]
     pools = [v for v in names.vars if v.startswith("network.")]
-    known = ["network", "seq", "bag", "set", *names.vars, *fields, *pools]
+    known = ["network", "seq", "bag", "set", "recursion", *names.vars, *fields, *pools]
     if d.name not in known:
         raise error("E0506", f"there is no collection `{d.name}` to set a capacity for", d.span, closest(d.name, known))
     value = check(d.value, constant_env(names, "a capacity"), INT, "the capacity")

@@ -8,6 +8,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.calls import callees, cycles, declared_name
 from pyspec.lang.core.ghosts import children, function_reads, walk
 
 _STATED = (
@@ -164,7 +165,13 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
     roots += [x for kind in _types_in(spec) for x in _exprs_of(kind)]
     nodes = [n for root in roots for n in walk(root)]
     consts = {n.name for n in nodes if isinstance(n, c.Const)}
-    return consts, {n.name for n in nodes if isinstance(n, c.Call)}
+    bodies = {id(f.body) for f in spec.functions}
+    calls = callees(tuple(root for root in roots if id(root) not in bodies))
+    together = cycles(spec.functions)
+    for f in spec.functions:  # a call from its own cycle does not make a function used
+        calls |= callees(f.body) - {*together.get(f.name, ())} | ({f.name} if f.in_constants else set())
+    calls |= {member for name in calls for member in together.get(name, ())}
+    return consts, calls | set(map(declared_name, calls))
 
 
 def _unused(spec: c.Spec) -> Iterator[Diagnostic]:
@@ -175,7 +182,7 @@ def _unused(spec: c.Spec) -> Iterator[Diagnostic]:
     for flaw in spec.flaws:
         if flaw.name not in consts:
             yield _warn("W0704", f"flaw `{flaw.name}` changes nothing: no action uses it", flaw.span)
-    for f in (f for f in spec.functions if "(" not in f.name):  # skip the generated `enabled` functions
+    for f in (f for f in spec.functions if not {"(", "["} & {*f.name}):  # skip generated functions
         if f.name not in calls:
             yield _warn("W0704", f"nothing calls function `{f.name.rpartition('.')[2]}`", f.span)
         used = {n.name for n in walk(f.body) if isinstance(n, c.Local)}

@@ -78,6 +78,13 @@ def _op(of: c.Op) -> tuple[int, str]:
     return _SPECIAL[of.op](of.args) if of.op in _SPECIAL else (ATOM, f"{sign}({_list(of.args)})")
 
 
+def _choose_any(args: tuple[c.Expr, ...]) -> tuple[int, str]:
+    (values,) = args
+    if not isinstance(values, c.SetComp):
+        return ATOM, f"only({expr_text(values)})"
+    return LOOSE, f"choose any {_gens(values.gens).removeprefix('for ')}{_where(values.cond)}: {expr_text(values.body)}"
+
+
 #: Operators with a notation of their own.
 _SPECIAL: Final[dict[str, Callable[[tuple[c.Expr, ...]], tuple[int, str]]]] = {
     "not": lambda a: (NOT, f"not {expr_text(a[0], NOT)}"),
@@ -87,6 +94,7 @@ _SPECIAL: Final[dict[str, Callable[[tuple[c.Expr, ...]], tuple[int, str]]]] = {
     "seq.slice": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}:{expr_text(a[2])}]"),
     "seq.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
     "map.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
+    "set.agreed": _choose_any,
     "some": lambda a: (ATOM, expr_text(a[0], ATOM)),
     "unwrap": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}!"),
 }

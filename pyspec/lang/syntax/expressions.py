@@ -82,6 +82,8 @@ class Binder(Node):
 
 @tree_node
 class Quantifier(Expr):
+    """`kind`: "all", "exists" or "choose any"."""
+
     kind: str
     binders: tuple[Binder, ...]
     where: Expr | None

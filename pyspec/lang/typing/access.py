@@ -172,11 +172,13 @@ def _slice(e: s.Slice, env: Env, want: Want) -> c.Expr:
 
 
 def _call(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
+    name = qualified(e.func, env)
+    if name in env.names.undeclared and name not in env.names.functions:
+        env.names.undeclared[name]()
     if isinstance(e.func, s.Attr):
         found = _method(e, e.func, env, want)
         if found is not None:
             return found
-    name = qualified(e.func, env)
     if name is None:
         raise error("E0321", "this cannot be called", e.func.span)
     return _call_name(name, e, env, want)
@@ -220,7 +222,10 @@ def call_function(name: str, e: s.CallExpr, env: Env, first: tuple[c.Expr, ...])
     if sig.result is None:
         result_of(sig, env.names, e.span)
     assert sig.result is not None
-    return c.Call(value_type(sig.result), name, (*first, *args), span=e.span)
+    call = c.Call(value_type(sig.result), name, (*first, *args), span=e.span)
+    if env.constant:
+        env.names.constant_calls[e.span, env.why_constant] = call
+    return call
 
 
 def _method(e: s.CallExpr, func: s.Attr, env: Env, want: Want) -> c.Expr | None:

@@ -69,7 +69,32 @@ def bind_all(binders: tuple[s.Binder, ...], env: Env, every: bool = False) -> Bo
     return out
 
 
+def generators(bound: Bound) -> tuple[c.Gen, ...]:
+    """The generators of a comprehension.
+
+    A domain that uses components of an earlier tuple pattern gets them as lets.
+    """
+    gens: list[c.Gen] = []
+    lets: Lets = []
+    for name, over, some in bound:
+        gens.append(c.Gen(name, with_lets(lets, over)))
+        lets += some
+    return tuple(gens)
+
+
+def _choose_any(e: s.Quantifier, env: Env, want: Want) -> c.Expr:
+    inner = env.child()
+    bound = bind_all(e.binders, inner)
+    lets = [let for _, _, some in bound for let in some]
+    cond = with_lets(lets, boolean(e.where, inner)) if e.where is not None else None
+    body = with_lets(lets, infer(e.body, inner, want))
+    values = c.SetComp(t.Set(body.type), generators(bound), cond, body, span=e.span)
+    return op("set.agreed", body.type, e.span, values)
+
+
 def _quantifier(e: s.Quantifier, env: Env, want: Want) -> c.Expr:
+    if e.kind == "choose any":
+        return _choose_any(e, env, want)
     inner = env.child()
     bound = bind_all(e.binders, inner)
     body = boolean(e.body, inner, "the body of a quantifier")
@@ -145,4 +170,4 @@ RULES = {
     s.LetIn: _let,
 }
 
-__all__ = ["Bound", "bind", "bind_all", "bind_value", "with_lets"]
+__all__ = ["Bound", "bind", "bind_all", "bind_value", "generators", "with_lets"]

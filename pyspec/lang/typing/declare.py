@@ -325,7 +325,10 @@ def _known(decls: tuple[s.Decl, ...]) -> tuple[s.Decl, ...]:
 def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic]) -> Names:
     """Build the symbol table. Errors are appended to `found`."""
     names = Names()
+    functions = (d for d in decls if isinstance(d, s.DefDecl) and short(d.name) not in BUILTINS)
+    names.undeclared = {d.name: partial(declare_function, d, names, d.name, None) for d in functions}
     decls = _known(decls)
+    names.variables = {name.name for d in decls if isinstance(d, s.VarDecl) for name in d.names}
     for model in (d for d in decls if isinstance(d, s.ModelDecl)):
         for setting in model.settings:
             if isinstance(setting.value, s.SetDisplay):

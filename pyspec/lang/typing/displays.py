@@ -8,7 +8,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import INT, article, join, same, value_type
-from pyspec.lang.typing.binders import Bound, bind, bind_all, with_lets
+from pyspec.lang.typing.binders import Bound, bind, bind_all, generators, with_lets
 from pyspec.lang.typing.copies import bag_of
 from pyspec.lang.typing.infer import NeedsContext, Want, boolean, check, coerce, infer, no_empty, op
 from pyspec.lang.typing.names import Env
@@ -101,7 +101,7 @@ def _comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:
     lets = [let for _, _, some in bound for let in some]
     cond = with_lets(lets, boolean(e.cond, inner)) if e.cond is not None else None
     body = with_lets(lets, _item(e.body, inner, want))
-    gens = _tuple_lets(bound)
+    gens = generators(bound)
     return c.SetComp(t.Set(body.type), gens, cond, body, span=e.span)
 
 
@@ -118,19 +118,6 @@ def bag_comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:
     bound = bind_all(e.binders, inner, every=True)
     cond = boolean(e.cond, inner) if e.cond is not None else None
     return bag_of(bound, cond, _item(e.body, inner, want), env, e.span)
-
-
-def _tuple_lets(bound: Bound) -> tuple[c.Gen, ...]:
-    """The generators of a comprehension.
-
-    A domain that uses components of an earlier tuple pattern gets them as lets.
-    """
-    gens: list[c.Gen] = []
-    lets: list[tuple[str, c.Expr]] = []
-    for name, over, some in bound:
-        gens.append(c.Gen(name, with_lets(lets, over)))
-        lets += some
-    return tuple(gens)
 
 
 def _map_comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:

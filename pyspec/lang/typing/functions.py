@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.calls import cycles
+from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.typeops import BOOL, article, join, value_type
 from pyspec.lang.typing.binders import bind_value, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, boolean, check, coerce, infer
@@ -136,7 +139,8 @@ _RUNNING = "being inferred"
 def result_of(sig: FunctionSig, names: Names, span: Span) -> None:
     """Infer the result type of a function that does not declare one, when it is first called."""
     if sig.name in names.inferring:
-        raise error("E0327", f"`{sig.decl.name}` calls itself; functions are not recursive", span, "use fold")
+        hint = f"write `def {sig.decl.name}(...) -> T:`"
+        raise error("E0327", f"`{sig.decl.name}` is recursive, so it must declare its result type", span, hint)
     names.inferring.add(sig.name)
     try:
         sig.result = function_body(sig, names).type
@@ -145,24 +149,23 @@ def result_of(sig: FunctionSig, names: Names, span: Span) -> None:
 
 
 def recursive(functions: tuple[c.Function, ...]) -> list[Diagnostic]:
-    """An error for each function that calls itself, directly or indirectly."""
-    calls = {f.name: [n for n in walk(f.body) if isinstance(n, c.Call)] for f in functions}
-    reached = {name: {n.name for n in nodes} for name, nodes in calls.items()}
-    changed = True
-    while changed:
-        changed = False
-        for found in reached.values():
-            more = set().union(*(reached.get(name, set()) for name in found)) - found
-            found |= more
-            changed |= bool(more)
-    out = []
-    for f in functions:
-        if f.name in reached[f.name]:
-            back = next(n for n in calls[f.name] if n.name == f.name or f.name in reached.get(n.name, ()))
-            through = "" if back.name == f.name else f" through `{back.name}`"
-            message = f"`{f.name}` calls itself{through}; functions are not recursive"
-            out.append(Diagnostic("E0327", message, back.span, "use fold"))
-    return out
+    """A diagnostic for each recursive function, for callers that cannot handle recursion."""
+    found = cycles(functions)
+    return [Diagnostic("E0327", f"`{f.name}` calls itself", f.span) for f in functions if f.name in found]
+
+
+def constant_calls(functions: list[c.Function], names: Names) -> list[Diagnostic]:
+    """Mark the functions that constant expressions call. Returns an error for each such call that reads the state."""
+    if not names.constant_calls:
+        return []
+    read = reading(functions)
+    called = {call.name for call in names.constant_calls.values()}
+    functions[:] = [replace(f, in_constants=True) if f.name in called else f for f in functions]
+    return [
+        Diagnostic("E0207", f"`{call.name}` reads the state variable `{min(variables)}`; {why} must be constant", span)
+        for (span, why), call in names.constant_calls.items()
+        if (variables := read.get(call.name))
+    ]
 
 
 def property_body(body: s.Suite, env: Env, span: Span) -> tuple[str | None, c.Expr]:
@@ -171,4 +174,13 @@ def property_body(body: s.Suite, env: Env, span: Span) -> tuple[str | None, c.Ex
     return doc, block_value(rest, env, BOOL, span)
 
 
-__all__ = ["block_value", "function_body", "property_body", "recursive", "result_of", "suite_doc", "t"]
+__all__ = [
+    "block_value",
+    "constant_calls",
+    "function_body",
+    "property_body",
+    "recursive",
+    "result_of",
+    "suite_doc",
+    "t",
+]

@@ -75,7 +75,9 @@ def value_of(want: Want) -> Want:
 
 
 #: Node classes whose rule gets an expected option type as it is. All others get the type inside the option.
-_MAY_BE_NONE = frozenset({s.Name, s.Literal, s.Ternary, s.PrimeExpr, s.LetIn, s.FoldExpr, s.Attr, s.CallExpr})
+_MAY_BE_NONE = frozenset(
+    {s.Name, s.Literal, s.Ternary, s.PrimeExpr, s.LetIn, s.FoldExpr, s.Attr, s.CallExpr, s.Quantifier}
+)
 
 
 def check(e: s.Expr, env: Env, want: t.Type, what: str = "") -> c.Expr:

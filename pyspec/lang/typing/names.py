@@ -100,6 +100,9 @@ class Names:
     pending: dict[str, Callable[[Span], t.Type]] = field(default_factory=dict)  # types not resolved yet
     network: tuple[str, bool, bool] = ("set", False, False)
     inferring: set[str] = field(default_factory=set)  # functions whose result type is being inferred
+    undeclared: dict[str, Callable[[], None]] = field(default_factory=dict)  # enters a function before its turn
+    variables: set[str] = field(default_factory=set)  # the names of state variables, known before their types
+    constant_calls: dict[tuple[Span, str], c.Call] = field(default_factory=dict)  # by place and `why_constant`
     watch: Callable[[s.Expr, Env, t.Type | None], c.Expr] | None = (
         None  # a hook that types expressions in place of `infer`; the editor uses it
     )

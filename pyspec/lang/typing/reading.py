@@ -47,6 +47,8 @@ def _unknown_name(e: s.Name, env: Env) -> c.Expr:
         raise error(
             "E0205", "`network` is read one message type at a time", e.span, "write network.Name or `M(...) in network`"
         )
+    if e.name in env.names.variables:
+        raise error("E0207", f"`{e.name}` is a state variable; types and constants cannot depend on the state", e.span)
     fields = {f for r in env.names.roles.values() for f in r.fields}
     if e.name in fields and env.role is None:
         raise error("E0206", f"`{e.name}` is a field of a role", e.span, f"write node.{e.name}")

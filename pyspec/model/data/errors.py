@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from pyspec.base.source import NOWHERE, Span
 
-#: kind -> (code, what it means). Native code reports the kind by its position in this table.
+#: kind -> (code, what it means). Native code numbers the kinds in this order.
 EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "range": ("E0601", "a stored value is out of range"),
     "overflow": ("E0602", "integer arithmetic overflowed 64 bits"),
@@ -17,6 +17,8 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "case": ("E0609", "a field of a union case was read from a value of another case"),
     "order": ("E0610", "the last element has no successor, the first no predecessor"),
     "assertion": ("E0611", "an assert statement does not hold"),
+    "recursion": ("E0612", "a recursion is deeper than its bound"),
+    "choice": ("E0613", "the value of `choose any` depends on the element chosen"),
 }
 
 

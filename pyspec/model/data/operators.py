@@ -14,6 +14,7 @@ from pyspec.model.data.domains import LISTABLE, values_of
 from pyspec.model.data.domains import domain as domain
 from pyspec.model.data.domains import fits as fits
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.recursion import recursive as recursive
 from pyspec.model.data.state import State as State
 from pyspec.model.data.values import Atom, Map, Rec, Value, ordered, show
 
@@ -125,6 +126,18 @@ def only(items: Set) -> Value:
         raise EvaluationError("empty", f"{show(items)} has {len(items)} elements, not one")
     (item,) = items
     return item
+
+
+def agreed(items: Set) -> Value:
+    """The one value that `choose any` has for all elements."""
+    if not items:
+        raise EvaluationError("empty", "`choose any` found no element to choose")
+    first, *others = ordered(items)
+    if others:
+        raise EvaluationError(
+            "choice", f"the choice matters: one element gives {show(first)}, another {show(others[0])}"
+        )
+    return first
 
 
 def each(low: int, high: int) -> range:

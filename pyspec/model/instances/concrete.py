@@ -16,6 +16,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.calls import cycles
 from pyspec.model.data.domains import bound, cardinality, describe, member, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.membership import belongs
@@ -45,6 +46,7 @@ class Concretizer:
         self._types: dict[tuple[ty.Type, bool], ty.Type] = {}
         self._busy: list[str] = []
         self._functions = {function.name: function for function in spec.functions}
+        self._cycles = cycles(spec.functions)
         self._folded: dict[str, core.Function] = {}
         self._vars: dict[str, ty.Type] = {}
         self._same_types: dict[tuple[int, bool], tuple[ty.Type, ty.Type]] = {}  # by identity: hashing a type is slow
@@ -109,7 +111,8 @@ class Concretizer:
         except EvaluationError as problem:
             code = EVALUATION_ERRORS[problem.kind][0]
             place = problem.span if problem.span != NOWHERE else expr.span
-            raise error(code, f"in a constant: {problem.message}", place) from None
+            hint = f"set a larger `{problem.knob} = ...` in the model" if problem.knob else None
+            raise error(code, f"in a constant: {problem.message}", place, hint) from None
 
     def functions(self) -> Mapping[str, core.Function]:
         """Functions, folded when they are looked up."""
@@ -118,7 +121,11 @@ class Concretizer:
     def function(self, name: str) -> core.Function:
         """A function with its constants folded."""
         if name not in self._folded:
-            self._folded[name] = self.node(self._functions[name])
+            folded = self.node(self._functions[name])
+            if name in self._cycles:
+                depth = self._once("capacity recursion", folded.span, lambda: self.given.recursion(self))
+                folded = dataclasses.replace(folded, cycle=self._cycles[name], max_depth=depth)
+            self._folded[name] = folded
         return self._folded[name]
 
     # ----------------------------------------------------------------------------------------------- sorts

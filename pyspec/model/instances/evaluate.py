@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import builtins
 import operator
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from pyspec.base.source import NOWHERE
@@ -17,17 +17,29 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data import operators
 from pyspec.model.data.domains import domain, fits, values_of
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.recursion import at_depth
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
 
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The environment of an evaluation: the current and next state, local names and functions."""
+    """The environment of an evaluation: the current and next state, local names and functions.
+
+    Inside a recursive function, `cycle` names the functions of its cycle and `depth` counts their open calls.
+    """
 
     state: Mapping[str, Value] = field(default_factory=dict)
     next: Mapping[str, Value] | None = None
     functions: Mapping[str, core.Function] = field(default_factory=dict)
     locals: dict[str, Value] = field(default_factory=dict)
+    cycle: tuple[str, ...] = ()
+    depth: int = 0
+
+    def inside(self, function: core.Function, values: Iterable[Value]) -> Scope:
+        """The scope of a function's body when it is called from this scope."""
+        given = {name: value for (name, _), value in zip(function.params, values, strict=True)}
+        depth = self.depth + 1 if function.name in self.cycle else 1
+        return Scope(self.state, self.next, self.functions, given, function.cycle, depth)
 
     def bind(self, /, **names: Value) -> Scope:
         """This scope with more local names."""
@@ -139,9 +151,10 @@ def _fold(expr: core.Fold, scope: Scope) -> Value:
 
 def _call(expr: core.Call, scope: Scope) -> Value:
     function = scope.functions[expr.name]
-    values = [evaluate(argument, scope) for argument in expr.args]
-    names = (name for name, _ in function.params)
-    return evaluate(function.body, replace(scope, locals=dict(zip(names, values, strict=True))))
+    inner = scope.inside(function, [evaluate(argument, scope) for argument in expr.args])
+    if not function.cycle:
+        return evaluate(function.body, inner)
+    return at_depth(function.name, inner.depth, function.max_depth, lambda: evaluate(function.body, inner))
 
 
 # --------------------------------------------------------------------------------------------- structures

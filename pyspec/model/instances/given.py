@@ -11,6 +11,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import LISTABLE, cardinality, describe, member, values_of
+from pyspec.model.data.recursion import DEFAULT_DEPTH, MOST_DEPTH
 from pyspec.model.data.values import Value, show
 
 Override = Value
@@ -60,6 +61,13 @@ class Given:
             names = (*names, "network")
         return self._capacity(names, concretizer)
 
+    def recursion(self, concretizer: Constants) -> int:
+        """The depth bound of recursive functions."""
+        found = self._capacity(("recursion",), concretizer)
+        if found is not None and not 1 <= found <= MOST_DEPTH:
+            raise error("E0705", f"capacity recursion cannot be {found}, only 1 to {MOST_DEPTH}", self.model.span)
+        return found or DEFAULT_DEPTH
+
     def _capacity(self, names: tuple[str, ...], concretizer: Constants) -> int | None:
         for name in names:
             value: Value = None
@@ -91,7 +99,7 @@ class Given:
         budgets = {name.removeprefix("budget.") for name in consts if name.startswith("budget.")}
         variables = {var.name for var in self.spec.vars}
         short = {name.rsplit(".", 1)[-1] for name in variables}
-        capacities = variables | short | {"network", "seq", "bag", "set"}
+        capacities = variables | short | {"network", "seq", "bag", "set", "recursion"}
         return {
             "size": set(self.spec.sorts),
             "const": {name for name in consts if not name.startswith("budget.")},

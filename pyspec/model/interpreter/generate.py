@@ -13,7 +13,7 @@ from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, printable, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import ActionWriter, headed
-from pyspec.model.interpreter.pyexpr import Writer
+from pyspec.model.interpreter.pyexpr import DEPTH, Writer
 from pyspec.model.interpreter.pynames import Naming, constructed_types
 from pyspec.model.interpreter.pytypes import TypeTable
 
@@ -155,23 +155,26 @@ class ModuleWriter:
         parts: list[Code | str] = [quoted(of.name), names, values, *([str(position)] if position else [])]
         self.module.line(1, text("return ", listed("Rec(", parts, ")")))
 
-    def def_(self, name: str, parameters: Iterable[str]) -> None:
-        """Write the first line of a function."""
+    def def_(self, name: str, parameters: Iterable[str], decorator: str = "") -> None:
+        """Write the head of a function."""
         self.line()
         self.line()
+        if decorator:
+            self.line(0, f"@{decorator}")
         self.line(0, f"def {name}({', '.join(parameters)}):")
 
     # ------------------------------------------------------------------------------------ functions, initial
 
     def _function(self, function: core.Function) -> None:
         first = ["state"] if function.name in self.writer.stateful else []
-        self.def_(
-            self.names.of("function", function.name),
-            [*first, *self.names.parameters([name for name, _ in function.params])],
-        )
+        names = [*(name for name, _ in function.params), *([DEPTH] if function.cycle else [])]
+        decorator = f"rt.recursive({quoted(function.name)}, {function.max_depth})" if function.cycle else ""
+        self.def_(self.names.of("function", function.name), [*first, *self.names.parameters(names)], decorator)
         if function.doc:
             self.doc(1, function.doc)
+        self.writer.cycle = function.cycle
         self.return_(function.body)
+        self.writer.cycle = ()
 
     def return_(self, expr: core.Expr, indent: int = 1) -> None:
         """Write a `return` statement."""

@@ -19,12 +19,15 @@ from pyspec.model.interpreter.pytypes import TypeTable, literal
 # How tightly a fragment binds: Python's precedence.
 TERNARY, OR, AND, NOT, COMPARE, UNION, INTERSECT, SUM, PRODUCT, UNARY, ATOM = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20
 
+DEPTH = "call depth"  # the last parameter of a recursive function
+
 
 class Writer:
     """Writes expressions; `state` is the name of the state that variables are read from (None in constants)."""
 
     def __init__(self, names: Naming, types: TypeTable, stateful: frozenset[str], state: str = "state") -> None:
         self.names, self.types, self.stateful, self.state = names, types, stateful, state
+        self.cycle: tuple[str, ...] = ()  # of the function that is being written
 
     def at(self, state: str) -> Writer:
         """A writer that reads another state."""
@@ -163,7 +166,8 @@ def _domain(self: Writer, expr: core.Domain) -> Code:
 
 def _call(self: Writer, expr: core.Call) -> Code:
     first = [self.state] if expr.name in self.stateful else []
-    return call(self.names.of("function", expr.name), *first, *self.all(expr.args))
+    depth = [f"depth={self.local(DEPTH)} + 1"] if expr.name in self.cycle else []
+    return call(self.names.of("function", expr.name), *first, *self.all(expr.args), *depth)
 
 
 # -------------------------------------------------------------------------------------------- structures

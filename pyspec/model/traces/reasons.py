@@ -13,6 +13,7 @@ from pyspec.model.instances.walk import locals_in, parts
 from pyspec.model.traces.printing import binds, with_values
 
 Lines = list[str]
+MOST_DEPTH = 4  # how many nested calls of a recursive function are explained
 
 
 def because(expr: core.Expr, scope: Scope) -> Lines:
@@ -93,14 +94,15 @@ def _if(expr: core.IfExpr, scope: Scope) -> Lines:
 
 def _call(expr: core.Call, scope: Scope) -> Lines:
     function = scope.functions[expr.name]
-    names = [name for name, _ in function.params]
     values = [evaluate(argument, scope) for argument in expr.args]
     truth = "true" if _truth(expr, scope) else "false"
-    inner = Scope(scope.state, scope.next, scope.functions, dict(zip(names, values, strict=True)))
+    inner = scope.inside(function, values)
     bound = [f"{n} = {show(v, kind)}" for (n, kind), v in zip(function.params, values, strict=True)]
     where = f", with {', '.join(bound)}" if bound else ""
-    head = f"{with_values(expr, scope.locals)} is {truth}{where}:"
-    return [head, *(f"  {line}" for line in because(function.body, inner))]
+    head = f"{with_values(expr, scope.locals)} is {truth}{where}"
+    if inner.depth > MOST_DEPTH:
+        return [head]
+    return [f"{head}:", *(f"  {line}" for line in because(function.body, inner))]
 
 
 def _plain(expr: core.Expr, scope: Scope) -> Lines:

@@ -8,7 +8,8 @@ import math
 
 from pyspec.lang import core
 from pyspec.native.codegen.emitter import Em, V, VarCell, emit
-from pyspec.native.codegen.memos import look_up, part_of, read_mask
+from pyspec.native.codegen.memos import look_up, part_of, read_mask, reads
+from pyspec.native.codegen.recursion import arguments, enter, parameters
 from pyspec.native.data.ctypes import stream_bits
 from pyspec.native.data.domains import Dom, held
 
@@ -20,33 +21,29 @@ MOST_MEMO_BITS = 512  # of a result in a memo
 def call(em: Em, e: core.Call) -> V:
     """Emits a call. The function itself is emitted on its first call with arguments of these domains."""
     args = [em.named(emit(em, a)) for a in e.args]
+    if e.name in em.recursing:
+        return em.recursing[e.name](e, args)
     key = ("call", e.name, tuple(a.dom for a in args))
     if key not in em.made:
         em.made[key] = _function(em, em.functions[e.name], [a.dom for a in args])
     made = em.made[key]
-    texts = ["cx", em.state, *(f"&{a.text}" if a.dom.rep == "struct" else a.text for a in args)]
     em.fallible += made.text in em.can_fail
-    return em.temp(made.dom, f"{made.text}({', '.join(texts)})")
+    return em.temp(made.dom, f"{made.text}({', '.join(arguments(em, args))})")
 
 
 def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     """Emits the C function for a `def` with these argument domains. Returns its name with the result's domain."""
     name, before = em.fresh("f"), em.fallible
-    params = ["Cx *cx UNUSED", "const S *s UNUSED"]
     with em.body("s") as lines:
-        for (param, _), dom in zip(f.params, doms, strict=True):
-            c = em.fresh("a")
-            struct = dom.rep == "struct"
-            params.append(f"{'const ' if struct else ''}{em.types.of(dom)} {'*' if struct else ''}{c} UNUSED")
-            em.env[param] = V(f"(*{c})" if struct else c, dom)
+        params = parameters(em, f, doms)
         args = [em.env[param] for param, _ in f.params]
-        value = emit(em, f.body)
+        value = enter(em, f, args) if f.cycle else emit(em, f.body)
     head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{{em.mark(f.name)}"
     if em.fallible != before:
         em.can_fail.add(name)
     loops, calls = (sum(word in line for line in lines) for word in ("for (", "(cx, s"))
     costly = not args and (loops > 1 or calls)
-    if em.once and (loops or costly) and (cases := _cases(doms, value.dom)):
+    if em.once and (loops or costly or f.cycle) and (cases := _cases(doms, value.dom)):
         em.calls[name] = (em.types.of(value.dom), cases, read_mask(em, f.body))
         first, last = _memo(em, f, value.dom) if costly else ([], [])
         lines = [
@@ -121,6 +118,7 @@ def as_call(em: Em, value: core.Expr) -> core.Call:
     """Wraps an expression without free local names in a function, so that its result is cached."""
     name = em.fresh("expression ")
     em.functions[name] = core.Function(name, (), value.type, value)
+    em.read_by[name] = frozenset(reads(em, value))
     return core.Call(value.type, name, (), span=value.span)
 
 

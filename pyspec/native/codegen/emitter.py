@@ -18,6 +18,7 @@ from typing import Any
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 from pyspec.lang import core
+from pyspec.lang.core.substitute import reading
 from pyspec.model.data.errors import EVALUATION_ERRORS
 from pyspec.model.traces.vacuity import Antecedent, antecedents
 from pyspec.native.data import domains as d
@@ -25,8 +26,8 @@ from pyspec.native.data.ctypes import Types
 from pyspec.native.data.domains import Dom
 from pyspec.native.data.values import encode, initializer, number, signed, tight
 
-KINDS = {kind: i for i, kind in enumerate(EVALUATION_ERRORS)}
-E_ROOM = len(KINDS)
+E_ROOM = 11  # as in runtime/base.h; the kinds of errors that only generated code raises are numbered after it
+KINDS = {kind: i if i < E_ROOM else i + 1 for i, kind in enumerate(EVALUATION_ERRORS)}
 PLAIN = re.compile(r"(\(\([UI]\))*-?\w+\)*")  # a name or a number, with casts
 
 
@@ -90,7 +91,8 @@ class Em:
         self.calls: dict[str, tuple[str, int, int]] = {}  # cached functions: C type, cache size, variables read
         self.fallible = 0  # how many places that can fail have been emitted
         self.can_fail: set[object] = set()  # expressions with such a place, by identity, and C functions, by name
-        self.read_by: dict[str, set[str]] = {}  # the variables that each function reads
+        self.read_by = reading(spec.functions)  # the variables that each function reads
+        self.recursing: dict[str, Callable[[core.Call, list[V]], V]] = {}  # emits calls within the cycles being written
         self.bits: dict[
             str, dict[int, int]
         ] = {}  # for each fixed-size variable, its mask in each word of a packed state

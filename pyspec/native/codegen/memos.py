@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core import ghosts
 from pyspec.native.codegen.emitter import Em
 
 MOST_WORDS = 6  # of a key
@@ -65,12 +65,4 @@ def read_mask(em: Em, expr: core.Expr) -> int:
 
 def reads(em: Em, expr: core.Expr) -> set[str]:
     """The state variables an expression reads, directly or through functions."""
-    found: set[str] = set()
-    for node in nodes(expr):
-        if isinstance(node, core.StateVar):
-            found.add(node.name)
-        elif isinstance(node, core.Call):
-            if node.name not in em.read_by:
-                em.read_by[node.name] = reads(em, em.functions[node.name].body)
-            found |= em.read_by[node.name]
-    return found
+    return set(ghosts.reads(expr, em.read_by))

@@ -185,6 +185,7 @@ OPERATORS: dict[str, Emit] = {
     "set.min": sets.end_of_set("first"),
     "set.max": sets.end_of_set("last"),
     "set.only": sets.only,
+    "set.agreed": sets.agreed,
     "set.majority": sets.majority,
     "range": sets.gather,
     "range.seq": seqs.range_seq,

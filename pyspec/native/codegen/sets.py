@@ -175,6 +175,14 @@ def only(em: Em, e: core.Op) -> V:
     return _end("first", e.span, em, a)
 
 
+def agreed(em: Em, e: core.Op) -> V:
+    """The one value of `choose any`."""
+    (a,) = args_of(em, e)
+    em.fail_if(f"{set_size(a)} == 0", "empty", e.span)
+    em.fail_if(f"{set_size(a)} > 1", "choice", e.span)
+    return _end("first", e.span, em, a)
+
+
 def majority(em: Em, e: core.Op) -> V:
     """More than half of a sort."""
     (a,) = args_of(em, e)

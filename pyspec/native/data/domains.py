@@ -488,3 +488,19 @@ def widen(a: Dom) -> Dom:
     if isinstance(a, DMap):
         return DMap(a.key, widen(a.item))
     return a
+
+
+def widen_growth(before: Dom, after: Dom) -> Dom:
+    """Like `widen(after)`, but keeps the parts of the domain that have not grown since `before`."""
+    if before == after:
+        return after
+    if isinstance(before, DProd) and isinstance(after, DProd):
+        return DProd(after.type, tuple(map(widen_growth, before.items, after.items)))
+    if isinstance(before, DOpt) and isinstance(after, DOpt):
+        return DOpt(widen_growth(before.item, after.item))
+    if isinstance(before, DMap) and isinstance(after, DMap):
+        return DMap(after.key, widen_growth(before.item, after.item))
+    if isinstance(before, (DSet, DBag, DSeq)) and isinstance(after, (DSet, DBag, DSeq)):
+        item, cap = widen_growth(before.item, after.item), after.cap if after.cap == before.cap else LOOSE
+        return sized_set(item, cap) if isinstance(after, DSet) else after.__class__(item, cap)
+    return widen(after)

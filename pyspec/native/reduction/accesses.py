@@ -167,10 +167,20 @@ class Accesses:
                 yield from self.reads(part, names)
 
     def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
+        if function.cycle:
+            return self._in_cycle(function.cycle)
         key = (function.name, frozenset(self.fronts), *[frozenset(one.items()) for one in args])
         if key not in self._calls:
             given = {name: facts for (name, _), facts in zip(function.params, args)}
             self._calls[key] = frozenset(self.reads(function.body, given))
+        return self._calls[key]
+
+    def _in_cycle(self, cycle: tuple[str, ...]) -> frozenset[Access]:
+        """What the functions of a cycle read, for any arguments."""
+        key = (cycle, frozenset(self.fronts))
+        if key not in self._calls:
+            self._calls[key] = frozenset()  # a call within the cycle adds nothing
+            self._calls[key] = frozenset(one for name in cycle for one in self.reads(self.functions[name].body, {}))
         return self._calls[key]
 
     def block(self, block: core.Block, names: Names) -> Iterator[Access]:

@@ -39,7 +39,7 @@ def _partial(e: Encoder, node: object) -> bool:
     if isinstance(node, core.Op):
         return node.op in PARTIAL and (node.op != "map.at" or not _any_key(node.args[0].type))
     if isinstance(node, core.Call):
-        return not is_total(e, e.functions[node.name].body)
+        return node.name in e.recursive or not is_total(e, e.functions[node.name].body)
     if isinstance(node, core.RecordExpr | core.With):
         of = node.type
         assert isinstance(of, ty.Record)
@@ -268,6 +268,7 @@ PARTIAL: dict[str, Callable[..., Truth]] = {
     "set.min": _not_empty,
     "set.max": _not_empty,
     "set.only": _only,
+    "set.agreed": _only,
     "seq.at": _inside,
     "seq.slice": lambda e, expr, a, low, high: conj((low >= 0, high <= a.length)),
     "seq.first": _has_length,

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.calls import declared_name, recursive
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
@@ -30,7 +31,7 @@ from pyspec.prove.encoding.structure import (
     over_items,
 )
 from pyspec.prove.encoding.universe import Universe, kind_name
-from pyspec.prove.encoding.unsupported import too_large, unsupported
+from pyspec.prove.encoding.unsupported import too_large, unsupported, unsupported_recursion
 from pyspec.prove.encoding.values import MapVal, Opt, Row, SeqVal, SetVal, Val
 
 #: The maximum number of values of a type that a count, fold or choice enumerates.
@@ -63,6 +64,7 @@ class Encoder:
         self.u.configurations = set() if finite else halves.configurations(operations)
         self.u.counted = {kind_name(one.args[0].type) for one in operations if one.op in ("succ", "pred", "index_of")}
         self.functions = {function.name: function for function in spec.functions}
+        self.recursive = recursive(spec.functions)
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # `is_total` by id; keeps the expression alive
         self.infinite = not finite and has_infinite_sets(spec)
@@ -306,6 +308,8 @@ def _call(e: Encoder, expr: core.Call, env: Env) -> Val:
 
 def called(e: Encoder, function: core.Function, args: tuple[core.Expr, ...], env: Env) -> Env:
     """The environment of a function's body when it is called with these arguments."""
+    if function.name in e.recursive:
+        raise unsupported_recursion(declared_name(function.name), function.span)
     given = list(zip(function.params, args, strict=True))
     values = {name: e.value(part, env) for (name, _), part in given}
     return replace(env, locals=values, types={name: narrowed(part, env.types) for (name, _), part in given})

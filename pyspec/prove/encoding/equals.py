@@ -39,10 +39,10 @@ def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
 
 
 def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:
-    """Inlines function calls, except where that would capture a name."""
+    """Inlines function calls, except recursive ones and where that would capture a name."""
 
     def body(part: core.Expr) -> core.Expr | None:
-        if not isinstance(part, core.Call):
+        if not isinstance(part, core.Call) or part.name not in functions:
             return None
         function = functions[part.name]
         given = dict(zip((name for name, _ in function.params), part.args, strict=True))
@@ -50,7 +50,8 @@ def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Exp
         if own & taken:
             return None
         inside = rewritten(function.body, lambda one: given.get(one.name) if isinstance(one, core.Local) else None)
-        return _inlined(inside, functions, taken | own)
+        others = {name: one for name, one in functions.items() if name != part.name}
+        return _inlined(inside, others, taken | own)
 
     return rewritten(expr, body)
 

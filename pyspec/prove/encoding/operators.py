@@ -359,6 +359,7 @@ LAZY: dict[str, Callable[[Encoder, core.Op, Env], Val]] = {
     "set.min": _extreme(False),
     "set.max": _extreme(True),
     "set.only": _extreme(False),
+    "set.agreed": _extreme(False),
     "bag.size": _bag_size,
     "range": _interval,
     "range.seq": _range_seq,

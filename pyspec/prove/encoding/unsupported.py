@@ -14,3 +14,9 @@ def unsupported(construct: str, span: Span, instead: str) -> SpecError:
 def too_large(construct: str, span: Span, instead: str) -> SpecError:
     """The error for a construct that is too large to encode in a finite model."""
     return error("E0882", f"no proof for this model: {construct} is too large to encode", span, instead)
+
+
+def unsupported_recursion(name: str, span: Span) -> SpecError:
+    """The error for a recursive function, which has no encoding at any size."""
+    hint = "keep its result in a variable that the actions update, or state it with quantifiers"
+    return error("E0881", f"no proof: the recursive function `{name}` cannot be encoded", span, hint)
