@@ -39,6 +39,7 @@ def worker_pool(size: int) -> Iterator[ProcessPoolExecutor]:
         pool.shutdown(wait=False, cancel_futures=True)
         for process in set(multiprocessing.active_children()) - others:
             process.terminate()
+            process.join()  # only then does its CPU time count as that of a finished child
         raise
     pool.shutdown()
 

@@ -8,7 +8,6 @@ counterexample get the full time limit.
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass, replace
 
@@ -19,6 +18,7 @@ from pyspec.prove import consistency
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.coverage import assumed, not_covered
 from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
@@ -132,7 +132,7 @@ class _Proof:
         self.writer = Writer(self.problem.encoder.u)
         self.items: list[_Item] = []
         self.ctis: dict[str, Cti] = {}
-        self.until = time.monotonic() + self.options.max_seconds
+        self.until = cpu_time() + self.options.max_seconds
         self.complete = True  # whether all obligations were generated
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
         if self.problem.encoder.u.configurations:
@@ -146,13 +146,13 @@ class _Proof:
 
     def run(self) -> ProofResult:
         """Runs all phases of the proof."""
-        started = time.monotonic()
+        started = cpu_time()
         self.problem.leave_out_unsupported()
         satisfiable = consistency.check(self.spec, self.flaws, self.instance, self.problem.about_states)
         if self.flaws and (found := self._first()) is not None:
-            return untried(self.spec, self.setting, self.flaws, found, time.monotonic() - started)
+            return untried(self.spec, self.setting, self.flaws, found, cpu_time() - started)
         tasks = list(self._tasks())
-        built = time.monotonic() - started
+        built = cpu_time() - started
         self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
         following = self._following(self.quick[:4], self._unknown(tasks))
         follow = {item.result.part for item in following}
@@ -163,7 +163,7 @@ class _Proof:
             self._in_turns()
         if not self._enough():
             self._decide()
-        return self._result(satisfiable, time.monotonic() - started, built)
+        return self._result(satisfiable, cpu_time() - started, built)
 
     def _in_turns(self) -> None:
         """Alternates proof attempts and counterexample searches, with increasing limits."""
@@ -203,10 +203,10 @@ class _Proof:
         actions = [action.name for action in self.spec.actions]
         targets = [Target(None, part.label, part.prop.name, "initial") for part in self.problem.parts]
         targets += [Target(name, part.label, part.prop.name, "step") for part in parts for name in actions]
-        until = min(time.monotonic() + FLAWED * self.options.cti_seconds, self.until)
+        until = min(cpu_time() + FLAWED * self.options.cti_seconds, self.until)
         if self.instance is None:
             return first_of(self.spec, targets, self.flaws, until, self.places)
-        found = (self._found(target, until, quick=True) for target in targets if time.monotonic() < until)
+        found = (self._found(target, until, quick=True) for target in targets if cpu_time() < until)
         return next(filter(None, found), None)
 
     def _result(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
@@ -229,7 +229,7 @@ class _Proof:
             tuple(name for name in lemmas if name in used),
             self.flaws,
             not_covered(self.spec),
-            time.monotonic() > self.until,
+            cpu_time() > self.until,
             satisfiable,
         )
 
@@ -237,9 +237,9 @@ class _Proof:
 
     def _tasks(self) -> Iterator[tuple[Obligation, Task]]:
         """Generates the obligations, stopping early once that has taken half of the remaining time."""
-        latest = time.monotonic() + self._left() / 2
+        latest = cpu_time() + self._left() / 2
         for one in self.problem.all():
-            if time.monotonic() > latest:
+            if cpu_time() > latest:
                 self.complete = False
                 return
             yield one, self._task(one, self.quick)
@@ -253,7 +253,7 @@ class _Proof:
         return store.load(task) if self.options.use_cache else None
 
     def _left(self) -> float:
-        return max(0.0, self.until - time.monotonic())
+        return max(0.0, self.until - cpu_time())
 
     def _task(self, one: Obligation, attempts: tuple[Attempt, ...], until: float = math.inf) -> Task:
         text, labels = self.writer.text(one)
@@ -300,7 +300,7 @@ class _Proof:
 
     def _derivable(self, item: _Item) -> bool:
         """Whether an obligation is worth deriving. One whose property has a counterexample is not."""
-        late = time.monotonic() > self.until
+        late = cpu_time() > self.until
         return item.open and item.result.kind == "step" and item.result.prop not in self.ctis and not late
 
     def _retry_without_errors(self) -> None:
@@ -385,7 +385,7 @@ class _Proof:
     def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
         """Finds the conjuncts of invariants that follow from the lemmas and earlier invariants. Uses a quarter of the
         remaining time, since the others can still be proved by induction."""
-        until = time.monotonic() + self._left() / 4
+        until = cpu_time() + self._left() / 4
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         needed = {label for item in self.items if _of_a_conjunct(item.obligation) for label in item.result.core}
         wanted = (one for one in self.problem.following() if one.part and one.part.label in only)
@@ -409,7 +409,7 @@ class _Proof:
     def _refute(self, quick: bool = False, seconds: float = math.inf) -> None:
         """Searches for a counterexample to induction for each property with open obligations. With `quick`, only the
         first few instances are tried, which is quick."""
-        until = min(time.monotonic() + seconds, self.until)
+        until = min(cpu_time() + seconds, self.until)
         for name in dict.fromkeys(item.result.prop for item in self.items if item.open):
             if self._enough():
                 return
@@ -428,7 +428,7 @@ class _Proof:
         if names and self.nearby is None:
             self.nearby = self._near()
         if names and self.nearby is not None:
-            self.ctis |= self.nearby.find(names, min(time.monotonic() + self.options.cti_seconds, self.until))
+            self.ctis |= self.nearby.find(names, min(cpu_time() + self.options.cti_seconds, self.until))
 
     def _near(self) -> Nearby | None:
         if self.instance is not None:
@@ -440,13 +440,13 @@ class _Proof:
     def _counterexample(self, failed: list[_Item], quick: bool, latest: float) -> Cti | None:
         """A counterexample for the first of the failed obligations that has one in a small instance."""
         failed = sorted(failed, key=lambda item: item.result.status != "refuted")
-        until = min(time.monotonic() + self.options.cti_seconds, latest)
+        until = min(cpu_time() + self.options.cti_seconds, latest)
         if any(item.obligation.subject for item in failed) and self.options.cti_seconds > 0:
             if (found := failing_start(self.spec, self.flaws, self.instance)) is not None:
                 return found
             failed = [item for item in failed if not item.obligation.subject]
         for target in dict.fromkeys(Target.of(item.obligation) for item in failed):
-            if time.monotonic() > until:
+            if cpu_time() > until:
                 break
             if (found := self._found(target, until, quick)) is not None:
                 return found

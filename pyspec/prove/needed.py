@@ -7,11 +7,11 @@ that the lemma is needed for any size, even where the solver would not terminate
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from pyspec.lang import core
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.engine import Options
 from pyspec.prove.result import ProofResult
 
@@ -38,7 +38,7 @@ def needs(
     spec: core.Spec, prove: Prover, options: Options, told: Callable[[str], None], small: Prover | None = None
 ) -> list[Need]:
     """Removes each lemma of a proved specification in turn. `small` proves in a finite model; `told` gets progress."""
-    until = time.monotonic() + options.max_seconds
+    until = cpu_time() + options.max_seconds
     found = []
     for lemma in [prop.name for prop in spec.properties if prop.kind == "lemma"]:
         told(f"without lemma {lemma}")
@@ -47,7 +47,7 @@ def needs(
 
 
 def _without(lemma: str, spec: core.Spec, prove: Prover, small: Prover | None, options: Options, until: float) -> Need:
-    started = time.monotonic()
+    started = cpu_time()
     less = replace(spec, properties=tuple(prop for prop in spec.properties if prop.name != lemma))
     limits = replace(options, first_only=True, use_cache=True)
     if small is not None and started < until:
@@ -56,11 +56,11 @@ def _without(lemma: str, spec: core.Spec, prove: Prover, small: Prover | None, o
             name for name in _with_outcome(result, ("refuted",)) if name != "evaluation"
         ):  # range errors are specific to the model
             return Need(lemma, True, refuted[:1], seconds=result.seconds)
-    left = until - time.monotonic()
+    left = until - cpu_time()
     if left <= 0:
         return Need(lemma, None)
     result = prove(less, replace(limits, max_seconds=min(EACH, left), cti_seconds=SEARCH))
-    spent = time.monotonic() - started
+    spent = cpu_time() - started
     if result.verdict in ("proved", "inductive"):
         return Need(lemma, False, seconds=spent)
     refuted, undecided = _with_outcome(result, ("refuted",)), _with_outcome(result, ("undecided", "depends"))

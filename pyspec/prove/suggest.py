@@ -15,7 +15,6 @@ Inference for Distributed Protocols in TLA+, FMCAD 2022.
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -26,6 +25,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
 from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting, varied
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
@@ -87,7 +87,7 @@ class _Search:
 
     def __init__(self, spec: core.Spec, explore: Explore, options: Options, report: Told) -> None:
         self.spec, self.explore, self.options, self.report = spec, explore, options, report
-        self.began = time.monotonic()
+        self.began = cpu_time()
         self.until = self.began + options.seconds - min(LAST_SECONDS, LAST_SHARE * options.seconds)
         self.knowledge = Knowledge(spec, self.until, report)
         self.inductions: list[Induction] = []
@@ -111,13 +111,13 @@ class _Search:
         stages = list(STAGES if has_hints(self.spec) else WITHOUT_HINTS)
         self._widen(*stages.pop(0))
         found: list[Cti] = []
-        while time.monotonic() < self.until:
+        while cpu_time() < self.until:
             self.rounds += 1
             found = self._counterexamples()
             left: Sequence[Cti] = ()
             if found:
                 left = self._round(found)
-            elif time.monotonic() < self.until and (end := self._prove()) is not None:
+            elif cpu_time() < self.until and (end := self._prove()) is not None:
                 return self._end(*end)
             if left and not stages:
                 return self._end("partial", left, "no predicate separates them")
@@ -154,7 +154,7 @@ class _Search:
         if status == "partial":
             self._leave_out_false()
             status = "partial" if self.lemmas else "nothing"
-        seconds = time.monotonic() - self.began
+        seconds = cpu_time() - self.began
         return Suggestions(
             status, (*self.steps, *self.lemmas.values()), self.proof, tuple(left), self.rounds, seconds, reason
         )
@@ -164,7 +164,7 @@ class _Search:
         claims = tuple(replace(prop, kind="invariant") for prop in self.lemmas.values())
         sizes = starting(self.spec, (), 2)
         made = None if sizes is None else instance(replace(self.spec, properties=claims, refines=()), sizes, ())
-        left = self.began + self.options.seconds - time.monotonic()
+        left = self.began + self.options.seconds - cpu_time()
         if made is not None and claims and left > 0:
             false = {result.name for result in self.explore(made, left).properties if result.verdict == "violated"}
             self.lemmas = {candidate: prop for candidate, prop in self.lemmas.items() if prop.name not in false}
@@ -272,7 +272,7 @@ class _Search:
                 self._keep(self._without_unused(kept))
                 return "inductive", (), ""
         self.report(f"not proved for any size: {', '.join(unproved)}")
-        if time.monotonic() >= self.until:
+        if cpu_time() >= self.until:
             return None
         while self.larger:
             if self._induce(self.larger.pop(0)):
@@ -307,7 +307,7 @@ class _Search:
             left = [prop for prop in kept if prop.name not in unproved]
             fewer = [prop for prop in kept if prop.kind != "step" or prop in left]
             suffers = len(left) + len(unproved) != len(kept)
-            if not unproved or time.monotonic() > self.until or (suffers and len(fewer) == len(kept)):
+            if not unproved or cpu_time() > self.until or (suffers and len(fewer) == len(kept)):
                 return kept, unproved
             kept = fewer if suffers else left
 
@@ -317,7 +317,7 @@ class _Search:
         needed = {prop.name for prop in given if prop.kind == "lemma" and self._is_needed(prop, given)}
         for prop in sorted(given, key=lambda prop: -self._price(prop, by_name)):
             fewer = [other for other in given if other is not prop]
-            if prop.name not in needed and time.monotonic() < self.until and not self._unproved(fewer):
+            if prop.name not in needed and cpu_time() < self.until and not self._unproved(fewer):
                 given, proof = fewer, self.proof
         self.proof = proof
         return given
@@ -350,7 +350,7 @@ class _Search:
         time. Each obligation gets `share` of its usual time. Refinement and laws are skipped."""
         asked = [prop for prop in self.spec.properties if prop.kind not in ("refines", "law")]
         whole = replace(self.spec, properties=(*asked, *given))
-        left, proof = max(0.0, self.until - time.monotonic()), self.options.proof
+        left, proof = max(0.0, self.until - cpu_time()), self.options.proof
         if self.larger:
             left = min(left, EASY_SHARE * len(self.inductions) ** 2 * self.options.seconds)
         limits = replace(

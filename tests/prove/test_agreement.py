@@ -22,6 +22,7 @@ from pyspec.model.data.state import State
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.encoding.defined import defined
 from pyspec.prove.encoding.encode import Env
@@ -55,9 +56,8 @@ class Pinned:
 
     def satisfiable(self, *formulas: Truth) -> bool:
         solver = z3.Solver(ctx=self.u.ctx)
-        solver.set("timeout", 20_000)
         solver.add(*(self.u.term(formula) for formula in formulas))
-        found = solver.check()
+        found = limits.check(solver, seconds=20)
         assert found != z3.unknown, solver.reason_unknown()
         return bool(found == z3.sat)
 

@@ -24,6 +24,7 @@ from pyspec.model.data.state import State
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Env
@@ -71,10 +72,9 @@ class Closed:
 
     def possible(self, *formulas: Truth) -> bool | None:
         solver = z3.Solver(ctx=self.u.ctx)
-        solver.set("timeout", 3000)
         axioms = [axiom.formula for axiom in self.u.axioms.values()]
         solver.add(*(self.u.term(formula) for formula in (*axioms, self.given, *formulas)))
-        found = solver.check()
+        found = limits.check(solver, until=limits.cpu_time() + 3)
         return None if found == z3.unknown else bool(found == z3.sat)
 
     def note(self, what: str, found: bool | None, where: str) -> None:

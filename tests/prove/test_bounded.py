@@ -25,6 +25,7 @@ from pyspec.model.data.state import State
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.encoding.defined import defined
 from pyspec.prove.encoding.encode import Env
@@ -142,9 +143,8 @@ class Symbolic:
     def _possible(self, *formulas: Truth) -> bool | None:
         """Whether some path has it; None if the solver does not say in time."""
         solver = z3.Solver(ctx=self.u.ctx)
-        solver.set("timeout", SECONDS * 1000)
         solver.add(*(self.u.term(formula) for formula in (*self.path, *formulas)))
-        found = solver.check()
+        found = limits.check(solver, seconds=SECONDS)
         return None if found == z3.unknown else bool(found == z3.sat)
 
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import pytest
 
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.along import first_break
 from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.engine import Options, prove_instance
@@ -42,13 +42,13 @@ lemma one_sent: all a, b in sent: a == b
 
 def test_what_is_not_inductive_has_a_counterexample_that_the_interpreter_confirms() -> None:
     instance = instantiate(load_text(TOKENS))
-    found = Nearby(instance).find(["one"], time.monotonic() + 20)
+    found = Nearby(instance).find(["one"], cpu_time() + 20)
     broken = first_break(found["one"].trace)
     assert broken is not None and (broken.step, broken.action, broken.conjuncts) == (1, "get", ("one",))
 
 
 def test_it_is_made_plain() -> None:
-    cti = Nearby(instantiate(load_text(TOKENS))).find(["one"], time.monotonic() + 20)["one"]
+    cti = Nearby(instantiate(load_text(TOKENS))).find(["one"], cpu_time() + 20)["one"]
     state = cti.trace.steps[0].state
     assert state is not None
     rows = dict(state.rows())
@@ -58,13 +58,13 @@ def test_it_is_made_plain() -> None:
 def test_what_is_inductive_has_none() -> None:
     instance = instantiate(load_text(TOKENS + LEMMAS))
     names = ["one", "none_beside", "one_sent"]
-    assert Nearby(instance).find(names, time.monotonic() + 1.5) == {}
+    assert Nearby(instance).find(names, cpu_time() + 1.5) == {}
 
 
 @pytest.mark.parametrize(("name", "broken"), [("raft_snapshots", "election_safety"), ("xdcr", "strong_convergence")])
 def test_large_states(name: str, broken: str) -> None:
     instance = instantiate(load_spec(SPECS / f"{name}.pspec"), "ci")
-    found = Nearby(instance).find([broken], time.monotonic() + 60)
+    found = Nearby(instance).find([broken], cpu_time() + 60)
     step = first_break(found[broken].trace)
     assert step is not None and step.step == 1
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-import time
 
 import pytest
 
 from pyspec.lang import load_text
 from pyspec.prove.conditions import cvc5_solver, solve
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Outcome, Task
@@ -83,6 +83,6 @@ def test_with_some_hypotheses_a_model_refutes_nothing(monkeypatch: pytest.Monkey
 
 def test_after_the_time_allowed_nothing_is_tried() -> None:
     (first, *_) = tasks(*solve.QUICK)
-    late = Task(**{**vars(first), "until": time.monotonic() - 1})
+    late = Task(**{**vars(first), "until": cpu_time() - 1})
     assert solve.solve(late) == Outcome("unknown", 0.0)
     assert first.until == math.inf

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import pytest
 
 from pyspec.lang import core, load_text
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.induction import Target, find
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import ProofResult
@@ -96,7 +96,7 @@ def test_flaws_have_counterexamples(flaw: str) -> None:
 
 
 def test_a_counterexample_is_smallest_and_plain() -> None:
-    found = find(spec({}), Target("learn_abort", "consistent", "consistent", "step"), (), time.monotonic() + 10)
+    found = find(spec({}), Target("learn_abort", "consistent", "consistent", "step"), (), cpu_time() + 10)
     assert found is not None and found.sizes.text() == "RM = 2"
     text = found.trace.text()
     assert "a state that satisfies every invariant" in text and "learn_abort" in text
@@ -117,5 +117,5 @@ def test_counterexamples_are_looked_for_with_the_other_value_of_a_boolean_consta
         "invariant low: n <= 2\nmodel ci: Node = 1\n"
     )
     target = Target("up", "low", "low", "step")
-    found = find(load_text(text), target, (), time.monotonic() + 30)
+    found = find(load_text(text), target, (), cpu_time() + 30)
     assert found is not None and found.sizes.text() == "Node = 1, LOOSE = true"

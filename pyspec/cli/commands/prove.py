@@ -24,7 +24,7 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option("--any-size", is_flag=True, help="Prove for any number of nodes (the default without -m).")
 @options.model_options()
 @click.option(
-    "--seconds", type=click.FloatRange(min=0.1), default=20.0, show_default=True, help="Limit per obligation."
+    "--seconds", type=click.FloatRange(min=0.1), default=20.0, show_default=True, help="Solver work per obligation."
 )
 @click.option("--threads", type=click.IntRange(1, 256), help="Obligations solved at once (default: processors).")
 @click.option("--no-search", is_flag=True, help="Do not model-check for violations before the proof.")
@@ -33,7 +33,9 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option("--no-cache", is_flag=True, help="Ignore cached results.")
 @click.option("--suggest", is_flag=True, help="Search for lemmas that make the invariants inductive.")
 @click.option(
-    "--max-seconds", type=click.FloatRange(min=1), help="Limit per file (default: 600, --suggest: 120, --needed: 1800)."
+    "--max-seconds",
+    type=click.FloatRange(min=1),
+    help="CPU time per file (default: 600, --suggest: 120, --needed: 1800).",
 )
 @click.option("--needed", is_flag=True, help="Find the lemmas that the proof needs, by removing each in turn.")
 @click.option(

@@ -6,9 +6,19 @@ import functools
 import importlib
 import importlib.util
 import re
+import signal
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from multiprocessing.connection import Connection
 from types import ModuleType
 
+from pyspec.base.processes import context, start_worker
+from pyspec.prove.conditions.limits import SLACK
+
+#: About one second of work, in cvc5's resource units.
+WORK = 200_000
+#: The CPU seconds for starting cvc5 and reading a script.
+START = 1.0
 #: Solver options by attempt name: enumerative instantiation, or finite model finding.
 WAYS: Mapping[str, tuple[str, ...]] = {
     "cvc5": ("enum-inst",),
@@ -30,22 +40,41 @@ def version() -> str | None:
 def solve(head: str, asserts: Sequence[tuple[str, str]], way: str, seconds: float) -> tuple[str, tuple[str, ...]]:
     """Checks named assertions under the declarations in `head`. Returns "unsat", "sat" or "unknown", and the names in
     the unsatisfiable core. A script that cvc5 rejects gives "unknown"."""
-    module = _module()
-    if module is None:
-        return "unknown", ()
     named = (f"(assert (! {text} :named {name}))" for name, text in asserts)
-    options = {"tlimit-per": f"{max(1, int(1000 * seconds))}", "produce-unsat-cores": "true"}
-    options |= dict.fromkeys(WAYS[way], "true")
-    settings = (f"(set-option :{name} {value})" for name, value in options.items())
-    script = ["(set-logic ALL)", *settings, head, *named, "(check-sat)"]
-    try:
-        run = _Session(module, "\n".join(script))
-        status = run.text.strip()
-        if status != "unsat":
-            return (status if status == "sat" else "unknown"), ()
-        return status, tuple(re.findall(r"[^\s()]+", run.more("(get-unsat-core)")))
-    except RuntimeError:  # cvc5 rejected the script, an option or the logic
+    script = "\n".join(["(set-logic ALL)", head, *named, "(check-sat)"])
+    return run(script, (*WAYS[way], "produce-unsat-cores"), seconds)
+
+
+def run(script: str, options: Sequence[str], seconds: float) -> tuple[str, tuple[str, ...]]:
+    """Runs a script with one `check-sat`, for the work of `seconds`, with these options switched on. Returns what
+    `solve` does. cvc5 cannot be interrupted, so it runs in a process that ends at its limit of CPU time."""
+    if _module() is None or seconds <= 0:
         return "unknown", ()
+    here, there = context().Pipe(duplex=False)
+    child = start_worker(_answer, script, options, seconds, there)
+    there.close()
+    try:
+        answer: tuple[str, tuple[str, ...]] = here.recv()
+        return answer
+    except EOFError:
+        return "unknown", ()
+    finally:
+        child.terminate()
+        child.join()
+        here.close()
+
+
+def _answer(script: str, options: Sequence[str], seconds: float, there: Connection) -> None:
+    module = _module()
+    assert module is not None
+    signal.signal(signal.SIGPROF, signal.SIG_DFL)
+    signal.setitimer(signal.ITIMER_PROF, min(START + SLACK * seconds, 1e8))
+    settings = {"rlimit-per": f"{max(1, int(min(WORK * seconds, 1e15)))}"} | dict.fromkeys(options, "true")
+    with suppress(RuntimeError):  # cvc5 rejected the script, an option or the logic
+        session = _Session(module, "".join(f"(set-option :{name} {to})" for name, to in settings.items()) + script)
+        status = session.text.strip()
+        core = session.more("(get-unsat-core)") if status == "unsat" and "produce-unsat-cores" in options else ""
+        there.send((status if status in ("sat", "unsat") else "unknown", tuple(re.findall(r"[^\s()]+", core))))
 
 
 class _Session:
@@ -66,4 +95,4 @@ class _Session:
         return "".join(answers)
 
 
-__all__ = ["WAYS", "solve", "version"]
+__all__ = ["WAYS", "run", "solve", "version"]

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 import math
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from concurrent.futures.process import BrokenProcessPool
-from dataclasses import dataclass
+from contextlib import closing
+from dataclasses import dataclass, replace
 
 import z3
 
 from pyspec.base.processes import worker_pool
-from pyspec.prove.conditions import cvc5_solver
+from pyspec.prove.conditions import cvc5_solver, limits
 from pyspec.prove.conditions.hypotheses import Hypotheses, Selection, flattened
+from pyspec.prove.conditions.limits import SLACK as SLACK
+from pyspec.prove.conditions.limits import WORK as WORK
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.encoding.ground import grounded
 from pyspec.prove.encoding.symbols import tracker
 
-#: About one second of work, in z3's resource units (`rlimit`). Limiting work makes proofs less dependent on load.
-WORK = 4_000_000
-#: z3 does not count all its work, so an attempt also has a wall-clock limit of this many times its nominal time.
-SLACK = 6
 #: All hypotheses.
 EVERYTHING = Selection()
 
@@ -123,7 +122,7 @@ class Task:
     seconds: float
     attempts: tuple[Attempt, ...] = QUICK
     near: tuple[str, ...] = ()
-    until: float = math.inf  # on the monotonic clock, which all processes share
+    until: float = math.inf  # a deadline in `cpu_time`
     digests: tuple[str, ...] = ()
 
 
@@ -148,39 +147,22 @@ def configured(parts: int) -> tuple[Attempt, ...]:
 
 def solve(task: Task) -> Outcome:
     """Runs the task's attempts in order until one decides it."""
-    started = time.monotonic()
+    started = cpu_time()
     if started > task.until:
         return Outcome("unknown", 0.0)
     context = z3.Context()
     given = Hypotheses(task.labels, list(z3.parse_smt2_string(task.text, ctx=context)), task.near, task.text)
     for attempt in task.attempts:
-        for clock in _clocks(SLACK * attempt.share * task.seconds, task.until):
-            if attempt.second:
-                status, used = _ask_second(given, attempt, task.text, clock)
-            else:
-                status, used = _try(given, attempt, task.seconds, clock, context)
-            if status != "unknown":
-                return Outcome(status, time.monotonic() - started, attempt.name, used)
-    return Outcome("unknown", time.monotonic() - started)
+        if cpu_time() > task.until:
+            break
+        status, used = _ask_second(given, attempt, task) if attempt.second else _try(given, attempt, task, context)
+        if status != "unknown":
+            return Outcome(status, cpu_time() - started, attempt.name, used)
+    return Outcome("unknown", cpu_time() - started)
 
 
-def _clocks(seconds: float, until: float) -> Iterator[float]:
-    """Yields an attempt's wall-clock limit, then a longer one if the attempt timed out with little CPU time."""
-    began, worked = time.monotonic(), time.process_time()
-    if began < until:
-        yield min(seconds, until - began)
-    now = time.monotonic()
-    share = (time.process_time() - worked) / max(now - began, seconds)
-    if began + seconds <= now < until and share < 0.7:
-        yield min(seconds / max(share, 0.02), until - now)
-
-
-def _try(
-    given: Hypotheses, attempt: Attempt, seconds: float, clock: float, context: z3.Context
-) -> tuple[str, tuple[str, ...]]:
+def _try(given: Hypotheses, attempt: Attempt, task: Task, context: z3.Context) -> tuple[str, tuple[str, ...]]:
     solver = z3.SimpleSolver(ctx=context)
-    solver.set("rlimit", max(1, int(WORK * attempt.share * seconds)))
-    solver.set("timeout", max(1, int(1000 * clock)))
     for name, value in attempt.params:
         solver.set(name, value)
     numbers = attempt.uses.choose(given)
@@ -189,17 +171,18 @@ def _try(
         numbers, grounded(formulas, context, attempt.members) if attempt.ground else formulas, strict=True
     ):
         solver.assert_and_track(formula, tracker(number))
-    found = solver.check()
+    found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
     if found == z3.unsat:
         return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
     whole = attempt.uses.everything and not attempt.ground
     return ("refuted" if found == z3.sat and whole else "unknown"), ()
 
 
-def _ask_second(given: Hypotheses, attempt: Attempt, text: str, clock: float) -> tuple[str, tuple[str, ...]]:
-    head = text[: text.index("(assert ")]
+def _ask_second(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+    head = task.text[: task.text.index("(assert ")]
     asserts = [(tracker(number), given.formulas[number].sexpr()) for number in attempt.uses.choose(given)]
-    found, names = cvc5_solver.solve(head, asserts, attempt.name, clock)
+    seconds = min(attempt.share * task.seconds, (task.until - cpu_time()) / limits.SLACK)
+    found, names = cvc5_solver.solve(head, asserts, attempt.name, seconds)
     if found == "unsat":
         return "proved", _labels(given, set(names))
     return ("refuted" if found == "sat" and attempt.uses.everything else "unknown"), ()
@@ -221,15 +204,28 @@ def solve_all(
     return outcomes
 
 
-def _outcomes(tasks: Sequence[Task], threads: int) -> Iterator[Outcome]:
+def _outcomes(tasks: Sequence[Task], threads: int) -> Generator[Outcome]:
     if threads <= 1 or len(tasks) <= 1:
         yield from map(solve, tasks)
         return
+    # Workers have their own clocks. Adding up their times in order ends the tasks where one process would.
+    now, latest, done = cpu_time(), max(task.until for task in tasks), 0
+    with closing(_in_workers([replace(task, until=task.until - now) for task in tasks], threads)) as outcomes:
+        while done < len(tasks) and now <= latest:
+            outcome = next(outcomes)
+            now, done = now + outcome.seconds, done + 1
+            yield outcome
+        if done == len(tasks):
+            next(outcomes, None)  # waits for the workers, so that `cpu_time` includes them
+    yield from [Outcome("unknown", 0.0)] * (len(tasks) - done)
+
+
+def _in_workers(tasks: Sequence[Task], threads: int) -> Generator[Outcome]:
     done = 0
     while done < len(tasks):
         try:
             with worker_pool(min(threads, len(tasks) - done)) as pool:
-                for outcome in pool.map(solve, tasks[done:]):
+                for outcome in pool.map(_from_now, tasks[done:]):
                     done += 1
                     yield outcome
         except BrokenProcessPool:  # a solver crashed, possibly on the first unfinished task
@@ -238,11 +234,16 @@ def _outcomes(tasks: Sequence[Task], threads: int) -> Iterator[Outcome]:
             yield outcome
 
 
+def _from_now(task: Task) -> Outcome:
+    """Solves a task whose deadline is relative to its start."""
+    return solve(replace(task, until=cpu_time() + task.until))
+
+
 def _alone(task: Task) -> Outcome:
     """Solves a task in its own process. If that crashes, the outcome is unknown."""
     with worker_pool(1) as pool:
         try:
-            return pool.submit(solve, task).result()
+            return pool.submit(_from_now, task).result()
         except BrokenProcessPool:
             return Outcome("unknown", 0.0, "crashed")
 

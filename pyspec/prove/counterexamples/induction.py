@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -20,9 +20,10 @@ from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.trace import Trace
+from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.free import names, settled
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import NAMED, STEP, Given, Obligation, Obligations
-from pyspec.prove.conditions.solve import SLACK
 from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
 from pyspec.prove.counterexamples.sizes import (
     Sizes,
@@ -144,9 +145,9 @@ def find(
     )
     for candidate in (*fewest(sizes, spec), sizes, *more):
         found = at_sizes(spec, target, candidate, flaws, until, places)
-        if found is not None or time.monotonic() > until:
+        if found is not None or cpu_time() > until:
             break
-    return None if found is None else _shrink(spec, found, flaws, max(until, time.monotonic() + SHRINKING), places)
+    return None if found is None else _shrink(spec, found, flaws, max(until, cpu_time() + SHRINKING), places)
 
 
 def first_of(
@@ -159,7 +160,7 @@ def first_of(
     more = (*flipped(sizes), *larger(sizes, spec, flaws), *with_constants(sizes, spec))
     for candidate in dict.fromkeys((*fewest(own, spec), own, sizes, *more)):
         for target in targets:
-            if time.monotonic() > until:
+            if cpu_time() > until:
                 return None
             if (found := at_sizes(spec, target, candidate, flaws, until, places)) is not None:
                 return _shrink(spec, found, flaws, until, places)
@@ -170,10 +171,10 @@ def _shrink(spec: core.Spec, found: Cti, flaws: tuple[str, ...], until: float, p
     """Reduces one sort or constant at a time while a counterexample remains."""
     tried: set[Sizes] = set()
     going = True
-    while going and time.monotonic() < until:
+    while going and cpu_time() < until:
         going = False
         for sizes in smaller(found.sizes, spec):
-            if sizes not in tried and time.monotonic() < until:
+            if sizes not in tried and cpu_time() < until:
                 tried.add(sizes)
                 better = at_sizes(spec, found.target, sizes, flaws, until, places)
                 if better is not None:
@@ -256,20 +257,18 @@ class Search:
     def _add(self, formula: Truth) -> None:
         self.solver.add(problem_term(self.problem, formula))
 
-    def _check(self, until: float, *more: Truth) -> Any:
-        self.solver.set("timeout", max(1, int(1000 * (until - time.monotonic()))))
-        terms = [problem_term(self.problem, formula) for formula in more]
-        return self.solver.model() if self.solver.check(*terms) == z3.sat else None
+    def _check(self, until: float, seconds: float = math.inf) -> Any:
+        return self.solver.model() if limits.check(self.solver, seconds=seconds, until=until) == z3.sat else None
 
     def _simplest(self, best: Any, until: float, polish: float) -> Any:
         """A model whose state differs from the initial one in as few places as possible."""
-        worked, until, self._best = time.process_time() + polish, min(until, time.monotonic() + SLACK * polish), best
+        until, self._best = min(until, cpu_time() + polish), best
         for wanted in self._preferences():
-            if time.monotonic() > until or time.process_time() > worked:
+            if cpu_time() > until:
                 break
             self.solver.push()
             self._add(wanted)
-            simpler = self._check(min(until, time.monotonic() + SLACK * 0.5))
+            simpler = self._check(until, seconds=1.0)
             if simpler is None:
                 self.solver.pop()
             else:

@@ -7,7 +7,6 @@ and step, so the results need no confirmation.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from random import Random
@@ -24,6 +23,7 @@ from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Failing, Step, Trace
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, parts_of
 from pyspec.prove.counterexamples.confirm import SOME_STATE, Target
 from pyspec.prove.counterexamples.induction import Cti
@@ -55,10 +55,10 @@ class Nearby:
         """Searches for a counterexample to induction for each named property; "" stands for evaluation errors."""
         found: dict[str, Cti] = {}
         if not self.pool:
-            self.pool = list(self._reached(min(until, time.monotonic() + (until - time.monotonic()) / 4)))
+            self.pool = list(self._reached(min(until, cpu_time() + (until - cpu_time()) / 4)))
             self.reached = len(self.pool)
         cells, names = 1, set(names) & {"", *(prop.name for prop in self.checked)}
-        while names - found.keys() and self.pool and self.changing and time.monotonic() < until:
+        while names - found.keys() and self.pool and self.changing and cpu_time() < until:
             state = self._changed(self.chance.choice(self.pool), self.chance.randint(1, cells))
             cells = min(CELLS, cells + (self.chance.random() < 0.001))
             if state is not None and self._possible(state):
@@ -85,11 +85,11 @@ class Nearby:
             state = self.chance.choice(initial)
             for _ in range(STEPS):
                 after = self._random_step(state)
-                if after is None or time.monotonic() > until:
+                if after is None or cpu_time() > until:
                     break
                 kept[after] = None
                 state = after
-            if time.monotonic() > until or len(kept) > KEPT:
+            if cpu_time() > until or len(kept) > KEPT:
                 break
         return iter(kept)
 
@@ -157,7 +157,7 @@ class Nearby:
     def _simplest(self, name: str, cti: Cti, until: float) -> Cti:
         """Simplifies a counterexample by resetting as much of its state as possible to the initial values."""
         going = True
-        while going and time.monotonic() < until + PLAINER:
+        while going and cpu_time() < until + PLAINER:
             state = cti.trace.steps[0].state
             assert state is not None
             several = (dict(self._broken(one, {name})) for one in self._simpler(state) if self._possible(one))

@@ -21,9 +21,9 @@ from pyspec.model.data.values import Value
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance, choose_model
 from pyspec.model.traces.trace import Trace
+from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.parts import Given
-from pyspec.prove.conditions.solve import WORK
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import LARGEST, Sizes, resized
@@ -82,7 +82,7 @@ def with_values(spec: core.Spec, flaws: tuple[str, ...], values: dict[str, int])
 
 
 class Question:
-    """Asks z3 whether hypotheses are satisfiable. Only its work is limited, so the answer does not depend on load."""
+    """Asks z3 whether hypotheses are satisfiable."""
 
     def __init__(self, problem: Obligations, given: Given) -> None:
         self.problem, u = problem, problem.encoder.u
@@ -93,11 +93,10 @@ class Question:
         axioms = [(f"axiom {name}", axiom.formula) for name, axiom in u.axioms.items()]
         self._given = [*problem.encoder.opaque.definitions(), *axioms, *given]
         self._solver = z3.SimpleSolver(ctx=u.ctx)
-        self._solver.set("rlimit", 2 * WORK)
         self._solver.set("core.minimize", True)
         for number, (_, formula) in enumerate(self._given):
             self._solver.assert_and_track(u.term(formula), tracker(number))
-        self.answer = str(self._solver.check())
+        self.answer = str(limits.check(self._solver, seconds=2))
 
     def conflict(self) -> list[str]:
         """After "unsat": the labels of hypotheses that contradict each other."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import itertools
 import random
-import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -18,6 +17,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions import free
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import rows
@@ -100,10 +100,10 @@ class Knowledge:
         self._visited.clear()
         self.report(f"{len(self.templates)} templates with up to {variables} variables: {depth.value}")
         for sizes, states in self._samples.items():
-            until = min(self.until, time.monotonic() + self.seconds * min(1, 3 / len(self._samples)))
+            until = min(self.until, cpu_time() + self.seconds * min(1, 3 / len(self._samples)))
             for values in states:
                 self._learn_sample(sizes, values)
-                if time.monotonic() > until:
+                if cpu_time() > until:
                     break
 
     def _learn_sample(self, sizes: Sizes, values: dict[str, Value]) -> None:
@@ -148,7 +148,7 @@ class Knowledge:
     ) -> dict[Candidate, int]:
         found: dict[Candidate, int] = {}
         for at, several in enumerate(fresh):
-            if time.monotonic() > self.until:
+            if cpu_time() > self.until:
                 return {}
             for candidate in self._separators(at, several, most):
                 if candidate not in found and wanted(candidate):

@@ -8,7 +8,6 @@ that were needed. Only those must be inductive in turn, and the check is not rep
 from __future__ import annotations
 
 import itertools
-import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -22,7 +21,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
-from pyspec.prove.conditions import free
+from pyspec.prove.conditions import free, limits
 from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
 from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
 from pyspec.prove.counterexamples.induction import Cti
@@ -35,7 +34,7 @@ from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import lift
 from pyspec.prove.encoding.values import Val
 
-#: The time limit of one solver call, in seconds.
+#: The limit of one solver call, in seconds of work.
 PATIENCE = 10.0
 START = "the start"
 Literal = tuple[core.Expr, tuple[int, ...], bool]
@@ -228,8 +227,8 @@ class Induction:
                     todo += sorted(one for one in goal.core or () if one in active and one not in todo)
 
     def _check(self, step: _Step, active: Set[str], goal: _Goal, until: float) -> Any:
-        step.solver.set("timeout", max(1, int(1000 * min(PATIENCE, until - time.monotonic()))))
-        return step.solver.check(goal.fails, *(self.literals[name] for name in sorted(active)))
+        lemmas = (self.literals[name] for name in sorted(active))
+        return limits.check(step.solver, goal.fails, *lemmas, seconds=PATIENCE, until=until)
 
     def _decoded(self, step: _Step, goal: _Goal) -> Cti | None:
         """Decodes the solver's model as a counterexample; None if it cannot be decoded or confirmed."""

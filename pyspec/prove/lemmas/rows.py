@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import itertools
 import random
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -25,6 +24,7 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import walks
 from pyspec.native.search.build import CannotBuild
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.lemmas.vocabulary import BOOL, Template, substituted
 
 #: The length of the random walks that continue from the explored states.
@@ -135,18 +135,18 @@ def name(number: int) -> str:
 def reach(of: Instance, seconds: float, most: int, seed: int = 0) -> Reach:
     """Samples reachable states: breadth first for a tenth of `most` or a fifth of the time, then by random walks."""
     machine = Machine(of)
-    until = time.monotonic() + seconds
+    until = cpu_time() + seconds
     level = list(dict.fromkeys(state for state in machine.initial() if machine.within_limits(state)))
     seen = dict.fromkeys(level)
-    while level and len(seen) < most // 10 and time.monotonic() < until - 0.8 * seconds:
+    while level and len(seen) < most // 10 and cpu_time() < until - 0.8 * seconds:
         level = _following(machine, level, seen, until - 0.8 * seconds)
     if level and seconds >= COMPILING and (walked := _walked_natively(machine, most, seed)):
         seen |= dict.fromkeys(walked)
     elif level:
         chance = random.Random(seed)
-        while time.monotonic() < until and len(seen) < most:
+        while cpu_time() < until and len(seen) < most:
             walk = _walk(machine, chance, chance.choice(level))
-            seen |= dict.fromkeys(itertools.takewhile(lambda _: time.monotonic() < until, walk))
+            seen |= dict.fromkeys(itertools.takewhile(lambda _: cpu_time() < until, walk))
     return Reach(machine, tuple(seen), not level)
 
 
@@ -161,7 +161,7 @@ def _walked_natively(machine: Machine, most: int, seed: int) -> list[State]:
 def _following(machine: Machine, level: list[State], seen: dict[State, None], until: float) -> list[State]:
     found: list[State] = []
     for state in level:
-        if time.monotonic() > until:
+        if cpu_time() > until:
             return [*found, state]
         for after in successors(machine, state):
             if after not in seen:

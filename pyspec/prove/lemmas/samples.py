@@ -12,7 +12,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value
-from pyspec.prove.conditions import free
+from pyspec.prove.conditions import free, limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.encoding.decode import Decoder, TooLarge
@@ -66,12 +66,11 @@ def _constants(spec: core.Spec, sizes: Sizes) -> list[Values]:
         {name: (made.var(name).type, problem.before[name]) for name in sorted(free.names(spec))},
     )
     solver = z3.SimpleSolver(ctx=u.ctx)
-    solver.set("timeout", 1000)
     types = [one for one in problem.types() if one[0].startswith("type of")]
     solver.add(*(u.term(formula) for _, formula in (*types, *problem.induction())))
     for _ in range(CHOICES):
         preferences = [u.term(one) for of, value in cells.values() for one in _preferences(u, of, value, random)]
-        while (answer := solver.check(*preferences)) == z3.unsat and (blamed := solver.unsat_core()):
+        while (answer := limits.check(solver, *preferences, seconds=1)) == z3.unsat and (blamed := solver.unsat_core()):
             dropped = random.choice(list(blamed))
             preferences = [one for one in preferences if not one.eq(dropped)]
         if answer != z3.sat:

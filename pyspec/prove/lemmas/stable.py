@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import itertools
 import random
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -19,6 +18,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import rows
 from pyspec.prove.lemmas.vocabulary import BOOL, Variables, op, predicates, quantified
@@ -74,7 +74,7 @@ def _follow(
     made = instance(replace(spec, functions=(*spec.functions, *functions)), sizes, ())
     if made is None:
         return
-    machine, until = Machine(made), time.monotonic() + SECONDS
+    machine, until = Machine(made), cpu_time() + SECONDS
     params = {f.name: [values_of(kind) for _, kind in f.params] for f in machine.instance.spec.functions}
     choices = [list(itertools.product(*params[_name(at)])) for at in range(len(several))]
     for values in random.Random(0).sample(list(states), min(MOST_STATES, len(states))):
@@ -83,7 +83,7 @@ def _follow(
             for at, one in enumerate(several):
                 if len(one.seen) < 2:
                     one.seen |= {new for old, new in _changes(machine, _name(at), (before, after), choices[at])}
-            if time.monotonic() > until:
+            if cpu_time() > until:
                 return
 
 

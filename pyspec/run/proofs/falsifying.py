@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports.report import Report, of_trace
-from pyspec.run.search.runner import Request, bounds, execute
+from pyspec.run.search.runner import Request, bounds
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
     from pyspec.run.proofs.request import Asked
 
-#: The time limit of the search that precedes a proof.
+#: The CPU seconds of the search that precedes a proof.
 SEARCH_SECONDS = 30.0
 
 
@@ -30,8 +31,8 @@ def search_model(spec: core.Spec, asked: Asked) -> CheckResult | None:
     names = tuple(prop.name for prop in provable(spec))
     if not spec.models or not names:
         return None
-    limits = Request("", only=names, max_seconds=SEARCH_SECONDS, threads=asked.threads, use_cache=False)
-    return execute(limits, _searched(spec, asked), None)
+    limits = Request("", only=names, threads=asked.threads, use_cache=False)
+    return search_for(SEARCH_SECONDS, limits, _searched(spec, asked))
 
 
 def _searched(spec: core.Spec, asked: Asked) -> Instance:

@@ -10,11 +10,12 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.run.proofs import needed
 from pyspec.run.proofs.falsifying import break_line, mark_false, search_model, violated
 from pyspec.run.proofs.request import Asked as Asked
+from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import Report, of_trace, place
 from pyspec.run.reports.text import Line, Printer, duration, plain, plural
 from pyspec.run.search import cache
-from pyspec.run.search.runner import Request, execute, load
+from pyspec.run.search.runner import Request, load
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -150,8 +151,8 @@ def _reached(ctis: list[Cti]) -> list[str]:
     made = ctis[0].instance
     spec = replace(made.spec, properties=tuple(watched), refines=())
     instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
-    limits = Request("", max_states=REACH_STATES, max_seconds=REACH_SECONDS, symmetry=False, keep_going=True)
-    result = execute(limits, instance, None)
+    limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
+    result = search_for(REACH_SECONDS, limits, instance)
     complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
     return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]
 

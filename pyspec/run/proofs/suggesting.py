@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.run.proofs.falsifying import search_model, violated
 from pyspec.run.proofs.proving import Asked
+from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import Report, of_trace
 from pyspec.run.reports.text import Printer, duration, plain, plural
-from pyspec.run.search.runner import Request, execute, load
+from pyspec.run.search.runner import Request, load
 
 if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
@@ -33,12 +33,13 @@ ENDS = {
 def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> Report:
     """Searches for lemmas and returns the report."""
     from pyspec.lang.modules.link import read
+    from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import Options as ProofOptions
     from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.pasted import confirmed
     from pyspec.prove.suggest import Options, suggest
 
-    spec, began = load(path), time.monotonic()
+    spec, began = load(path), cpu_time()
     kinds = {prop.name: prop.kind for prop in spec.properties}
     false = [name for name in violated(search_model(spec, asked)) if kinds[name] in ("invariant", "lemma")]
     report: Report = {"file": path, "protocol": spec.name, "status": "false", "lemmas": [], "left": [], "errors": []}
@@ -46,7 +47,7 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
         reason = f"{false[0]} is violated"
         return report | {"reason": reason, "exit_code": exits.FAILED, "seconds": 0.0, "rounds": 0}
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
-    left = max(1.0, max_seconds - (time.monotonic() - began))
+    left = max(1.0, max_seconds - (cpu_time() - began))
     found = confirmed(read(Path(path)), spec, suggest(spec, _explore, Options(left, proof), on_progress), proof)
     return report | {
         "status": found.status,
@@ -61,9 +62,8 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
 
 
 def _explore(instance: Instance, seconds: float) -> CheckResult:
-    most = min(seconds, EXPLORE_SECONDS)
-    limits = Request("", max_states=EXPLORE_STATES, max_seconds=most, keep_going=True, use_cache=False, symmetry=False)
-    return execute(limits, instance, None)
+    limits = Request("", max_states=EXPLORE_STATES, keep_going=True, use_cache=False, symmetry=False)
+    return search_for(min(seconds, EXPLORE_SECONDS), limits, instance)
 
 
 def _left(cti: Cti) -> Report:

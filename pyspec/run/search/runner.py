@@ -20,6 +20,7 @@ from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
 
 if TYPE_CHECKING:
+    from pyspec.check.options import Progress
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
@@ -302,7 +303,7 @@ def execute_on(
 
 
 def execute(
-    request: Request, instance: Instance, progress: ProgressLine | None, together: Together | None = None
+    request: Request, instance: Instance, progress: Progress | None, together: Together | None = None
 ) -> CheckResult:
     """Runs the engine that was asked for; `auto` is the native one unless it cannot run this model on this machine."""
     if request.engine == "python":
@@ -340,7 +341,7 @@ def execute(
 def execute_native(
     request: Request,
     instance: Instance,
-    progress: ProgressLine | None,
+    progress: Progress | None,
     shared: tuple[Compiled, int] | None = None,
 ) -> CheckResult:
     """Runs the native engine. `shared` is a compiled library and the number of this instance's variant in it."""
@@ -349,7 +350,7 @@ def execute_native(
     return check(instance, request, progress=progress, fallback=False, shared=shared)
 
 
-def execute_python(request: Request, instance: Instance, progress: ProgressLine | None) -> CheckResult:
+def execute_python(request: Request, instance: Instance, progress: Progress | None) -> CheckResult:
     """Runs the Python engine."""
     from pyspec.check.search import check
 

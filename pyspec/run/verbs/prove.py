@@ -91,7 +91,8 @@ def prove(
 ) -> ProveRun:
     """Proves invariants, lemmas and step properties, as `pyspec prove` does: for any size, unless a `model` is named.
 
-    `seconds` limits each obligation, `max_seconds` each file. The solver runs in a child process.
+    `seconds` limits the solver's work on each obligation, `max_seconds` the CPU time for each file. The solver runs in
+    a child process.
     """
     positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
     limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)

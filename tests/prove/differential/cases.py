@@ -7,12 +7,10 @@ from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from unittest.mock import patch
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core, load_spec
 from pyspec.model.instances.instance import instantiate
-from pyspec.prove.conditions import solve
 from pyspec.prove.engine import Options, prove, prove_instance
 from tests.prove.differential.names import renamed, renaming
 from tests.prove.differential.oracle import Findings, search
@@ -48,8 +46,7 @@ def run(seed: int, folder: Path, options: Options = OPTIONS) -> Case:
     whole = _loaded(case.text, folder)
     asked = replace(whole, properties=tuple(p for p in whole.properties if p.name in chosen or p.kind == "assume"))
     try:
-        with patch.object(solve, "SLACK", 100):  # attempts end by the work done, however busy the machine is
-            result = prove_instance(instantiate(asked), options) if in_model else prove(asked, options=options)
+        result = prove_instance(instantiate(asked), options) if in_model else prove(asked, options=options)
     except SpecError as refusal:
         code = refusal.diagnostics[0].code
         case.counts[f"refused with {code}"] += 1
