@@ -10,7 +10,7 @@ REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 SHARDED      := $(if $(SHARD),--shard $(SHARD))
 RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000
 
-.PHONY: help setup check test prove refine bench docs nightly nightly-flaws nightly-tests lint fmt clean
+.PHONY: help setup check test prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
@@ -39,10 +39,18 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 
 nightly: setup   ## all flaws, proofs and tests, with the slow ones; SHARD=2/8 runs the second of eight parts
 	@sh .ci/redis-tools
-	@$(MAKE) --no-print-directory --keep-going nightly-flaws prove nightly-tests
+	@$(MAKE) --no-print-directory --keep-going nightly-flaws nightly-proofs nightly-tests
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
+
+# cvc5 confirms every obligation of `make prove`, and of the long proofs in specs/proofs.
+nightly-proofs: setup
+	@$(PYTHON_BIN) -c 'import cvc5' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock cvc5
+	@$(MAKE) --no-print-directory prove PROVE_FLAGS=--recheck
+ifeq ($(filter-out 1/%,$(SHARD)),)
+	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 specs/proofs
+endif
 
 nightly-tests: setup
 	@$(RANDOM_CASES) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
@@ -52,11 +60,11 @@ PROVED := fenced_lock pbft_certificates two_phase_commit voting paxos raft_core
 LOGS   := raft_membership_core multi_voting replica_set zab_core redis_lock redlock galera crdt_set crdt_map multi_value_register
 
 prove: setup     ## prove what is claimed for any number of nodes (docs/decisions/proofs.md)
-	@$(PYTHON_BIN) -m pyspec prove --no-search $(SHARDED) $(PROVED:%=specs/%.pspec)
-	@$(PYTHON_BIN) -m pyspec prove --no-search --no-refinement $(SHARDED) $(LOGS:%=specs/%.pspec)
+	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(PROVED:%=specs/%.pspec)
+	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --no-refinement $(SHARDED) $(LOGS:%=specs/%.pspec)
 # Few specifications state laws, and a shard without one would be an error, so the first shard proves them all.
 ifeq ($(filter-out 1/%,$(SHARD)),)
-	@$(PYTHON_BIN) -m pyspec prove --no-search --laws $(SPECS)
+	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --laws $(SPECS)
 endif
 
 refine: setup    ## check the implementations against their specifications (a few minutes)

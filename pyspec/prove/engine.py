@@ -62,6 +62,7 @@ class Options:
     threads: int | None = None
     use_cache: bool = True
     first_only: bool = False  # stop at the first counterexample to induction
+    scripts: bool = False  # keep a standalone SMT-LIB script with the result of each obligation
 
     @property
     def processes(self) -> int:
@@ -276,7 +277,11 @@ class _Proof:
 
         fresh = iter(solve_all(todo, self.options.processes, record))
         outcomes = [old if old is not None else next(fresh) for old in known]
-        return [_Item(one, result_of(one, outcome)) for (one, _), outcome in zip(tasks, outcomes, strict=True)]
+        return [self._item(one, outcome) for (one, _), outcome in zip(tasks, outcomes, strict=True)]
+
+    def _item(self, one: Obligation, outcome: Outcome) -> _Item:
+        used = outcome.core if outcome.status == "proved" else None
+        return _Item(one, result_of(one, outcome, self.writer.script(one, used) if self.options.scripts else ""))
 
     def _derive(self) -> None:
         """Tries to derive each conjunct that is not preserved directly from the others, in the pre- or post-state.

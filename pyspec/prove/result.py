@@ -34,6 +34,7 @@ class ObligationResult:
     by: str = ""
     core: tuple[str, ...] = ()
     cached: bool = False
+    script: str = field(default="", compare=False, repr=False)  # as SMT-LIB, with `Options.scripts`
 
     @property
     def uses(self) -> tuple[str, ...]:
@@ -81,8 +82,8 @@ def folded(prop: str) -> ObligationResult:
     return ObligationResult(f"{prop}, folded", "folded", None, "", prop, "proved", 0.0, "folding")
 
 
-def result_of(one: Obligation, outcome: Outcome) -> ObligationResult:
+def result_of(one: Obligation, outcome: Outcome, script: str = "") -> ObligationResult:
     """Combines an obligation and the solver's outcome."""
     label, name = (one.part.label, one.part.prop.name) if one.part else ("", "")
     said = (outcome.status, outcome.seconds, outcome.by, outcome.core, outcome.cached)
-    return ObligationResult(one.name, one.kind, one.action, label, name, *said)
+    return ObligationResult(one.name, one.kind, one.action, label, name, *said, script)

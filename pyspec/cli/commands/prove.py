@@ -41,6 +41,8 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option(
     "--explain", is_flag=True, help="Do not prove; report whether the obligations are decidable, and why not."
 )
+@click.option("--export", metavar="FOLDER", help="Write each obligation as an SMT-LIB file, with an index.")
+@click.option("--recheck", is_flag=True, help="Have cvc5 confirm every proved obligation.")
 @shards.option()
 @options.output_options()
 def command(specs: tuple[str, ...], any_size: bool, as_json: bool, **given: Any) -> int:

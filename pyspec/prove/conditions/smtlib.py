@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -40,6 +40,16 @@ class Writer:
             used |= names
         head = self._declarations(used)
         return "\n".join([*head, *asserts, ""]), tuple(labels)
+
+    def script(self, obligation: Obligation, used: Container[str] | None = None) -> str:
+        """A standalone script with comments. It has the `used` hypotheses, or all, and the negated goal."""
+        kept = [one for one in _assertions(obligation) if used is None or one[0] in used or one[0] == GOAL]
+        names = set[str]().union(*(self._formula(formula)[1] for _, formula in kept))
+        lines = [f"; {_comment(obligation.name)}: holds if this script is unsat"]
+        lines += ["(set-info :smt-lib-version 2.6)", "(set-logic ALL)", *self._declarations(names)]
+        for label, formula in kept:
+            lines += [f"; {_comment(label or 'evaluation')}", f"(assert {self._formula(formula)[0]})"]
+        return "\n".join([*lines, "(check-sat)", ""])
 
     def digests(self, obligation: Obligation) -> tuple[str, ...]:
         """A digest of each assertion together with the declarations of its symbols."""
@@ -88,6 +98,11 @@ def _assertions(obligation: Obligation) -> Iterator[tuple[str, Truth]]:
     """The labelled assertions: the hypotheses, then the negated goal."""
     yield from obligation.hypotheses
     yield GOAL, neg(obligation.goal)
+
+
+def _comment(text: str) -> str:
+    """Text in printable ASCII, so that it cannot end a comment."""
+    return text.encode("unicode_escape").decode()
 
 
 def _sort(sort: Any) -> tuple[str, frozenset[str]]:

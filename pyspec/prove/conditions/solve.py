@@ -7,6 +7,7 @@ from collections.abc import Callable, Generator, Sequence
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import closing
 from dataclasses import dataclass, replace
+from functools import partial
 
 import z3
 
@@ -138,6 +139,9 @@ class Outcome:
     cached: bool = False
 
 
+Solver = Callable[[Task], Outcome]
+
+
 def configured(parts: int) -> tuple[Attempt, ...]:
     """The quick attempts for majorities of configurations, given the number of conjuncts in the invariants."""
     early = 1 if parts <= FEW_PARTS else len(CONFIGURED) + len(QUICK)
@@ -193,24 +197,28 @@ def _labels(given: Hypotheses, core: set[str]) -> tuple[str, ...]:
 
 
 def solve_all(
-    tasks: Sequence[Task], threads: int, told: Callable[[Task, Outcome], None] | None = None
+    tasks: Sequence[Task],
+    threads: int,
+    told: Callable[[Task, Outcome], None] | None = None,
+    solver: Solver | None = None,
 ) -> list[Outcome]:
-    """Solves the tasks and returns their outcomes in order. `told` is called after each."""
+    """Solves the tasks and returns their outcomes in order. `told` is called after each. `solver` replaces `solve`."""
     outcomes = []
-    for task, outcome in zip(tasks, _outcomes(tasks, threads), strict=True):
+    for task, outcome in zip(tasks, _outcomes(tasks, threads, solver or solve), strict=True):
         if told is not None:
             told(task, outcome)
         outcomes.append(outcome)
     return outcomes
 
 
-def _outcomes(tasks: Sequence[Task], threads: int) -> Generator[Outcome]:
+def _outcomes(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
     if threads <= 1 or len(tasks) <= 1:
-        yield from map(solve, tasks)
+        yield from map(solver, tasks)
         return
     # Workers have their own clocks. Adding up their times in order ends the tasks where one process would.
     now, latest, done = cpu_time(), max(task.until for task in tasks), 0
-    with closing(_in_workers([replace(task, until=task.until - now) for task in tasks], threads)) as outcomes:
+    relative = [replace(task, until=task.until - now) for task in tasks]
+    with closing(_in_workers(relative, threads, partial(_from_now, solver))) as outcomes:
         while done < len(tasks) and now <= latest:
             outcome = next(outcomes)
             now, done = now + outcome.seconds, done + 1
@@ -220,30 +228,30 @@ def _outcomes(tasks: Sequence[Task], threads: int) -> Generator[Outcome]:
     yield from [Outcome("unknown", 0.0)] * (len(tasks) - done)
 
 
-def _in_workers(tasks: Sequence[Task], threads: int) -> Generator[Outcome]:
+def _in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
     done = 0
     while done < len(tasks):
         try:
             with worker_pool(min(threads, len(tasks) - done)) as pool:
-                for outcome in pool.map(_from_now, tasks[done:]):
+                for outcome in pool.map(solver, tasks[done:]):
                     done += 1
                     yield outcome
         except BrokenProcessPool:  # a solver crashed, possibly on the first unfinished task
-            outcome = _alone(tasks[done])
+            outcome = _alone(tasks[done], solver)
             done += 1
             yield outcome
 
 
-def _from_now(task: Task) -> Outcome:
+def _from_now(solver: Solver, task: Task) -> Outcome:
     """Solves a task whose deadline is relative to its start."""
-    return solve(replace(task, until=cpu_time() + task.until))
+    return solver(replace(task, until=cpu_time() + task.until))
 
 
-def _alone(task: Task) -> Outcome:
+def _alone(task: Task, solver: Solver) -> Outcome:
     """Solves a task in its own process. If that crashes, the outcome is unknown."""
     with worker_pool(1) as pool:
         try:
-            return pool.submit(_from_now, task).result()
+            return pool.submit(solver, task).result()
         except BrokenProcessPool:
             return Outcome("unknown", 0.0, "crashed")
 

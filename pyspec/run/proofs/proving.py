@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.proofs import needed
+from pyspec.run.proofs import exporting, needed
 from pyspec.run.proofs.falsifying import break_line, mark_false, search_model, violated
 from pyspec.run.proofs.request import Asked as Asked
 from pyspec.run.proofs.searching import search_for
@@ -29,16 +29,18 @@ REACH_STATES, REACH_SECONDS = 2_000_000, 10.0
 
 def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
     """Proves one file and returns its report, from the cache if possible."""
-    name = None if asked.no_cache else cache.key(path, asked.decides())
+    name = None if asked.no_cache or asked.scripts else cache.key(path, asked.decides())
     if name and (known := cache.load(name)):
         return {**known, "cached": True}
     before = {path: cache.digest(path)}
     whole = load(path)
     spec = _asked_for(whole, asked)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
-    report = _prove(spec, path, asked, progress)
+    report, results = _prove(spec, path, asked, progress)
     if asked.no_refinement and (skipped := [prop.name for prop in whole.properties if prop.kind == "refines"]):
         report["not_covered"].append(f"{', '.join(skipped)} (--no-refinement)")
+    if asked.export is not None:
+        exporting.export(report, results, exporting.folder_of(asked.export, path))
     if name and report["verdict"] != "undecided" and not needed.is_open(report):
         cache.store(name, report, files)
     return report
@@ -62,10 +64,15 @@ def _asked_for(spec: core.Spec, asked: Asked) -> core.Spec:
     return spec
 
 
-def _prove(spec: core.Spec, path: str, asked: Asked, progress: Progress | None) -> Report:
+def _prove(
+    spec: core.Spec, path: str, asked: Asked, progress: Progress | None
+) -> tuple[Report, list[ObligationResult]]:
+    from pyspec.prove.recheck import recheck
+
     searched = None if asked.no_search else search_model(spec, asked)
     false = violated(searched)
-    result = _untried(spec, asked) if false else _proof(asked, spec, _limits(asked), progress)
+    options = replace(_limits(asked), scripts=asked.scripts)
+    result = _untried(spec, asked) if false else _proof(asked, spec, options, progress)
     report = _report(result, path)
     report["searched"] = searched and {
         "model": searched.model,
@@ -77,8 +84,11 @@ def _prove(spec: core.Spec, path: str, asked: Asked, progress: Progress | None) 
     if asked.needed and report["verdict"] in ("proved", "inductive"):
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
         needed.add(report, spec, partial(_proof, asked), small, _limits(asked), progress)
+    results = [one for prop in result.properties for one in prop.obligations]
+    if asked.recheck:
+        exporting.add_recheck(report, results, recheck(results, options, progress))
     report["exit_code"] = exit_code(report)
-    return report
+    return report, results
 
 
 def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
@@ -237,6 +247,7 @@ STYLES = {
     "proved": "green",
     "undecided": "yellow",
     "depends": "yellow",
+    "unconfirmed": "yellow",
     "unsupported": "yellow",
     "not tried": "yellow",
 }
@@ -343,6 +354,7 @@ def _write_rest(out: Printer, report: Report) -> None:
             out.print(Line(f"  assumptions and initial state are satisfiable: {plain(report['satisfiable'])}"))
         for what in report["not_covered"]:
             out.print(Line(f"  not covered: {plain(what)}"))
+    exporting.write(out, report)
     if report["out_of_time"]:
         out.print(Line("  the time limit (--max-seconds) was reached", "yellow"))
 

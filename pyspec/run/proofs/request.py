@@ -20,6 +20,13 @@ class Asked:
     laws: bool = False
     no_cache: bool = False
     needed: bool = False
+    export: str | None = None
+    recheck: bool = False
+
+    @property
+    def scripts(self) -> bool:
+        """Whether the obligations are wanted as SMT-LIB. A cached report does not have them."""
+        return self.export is not None or self.recheck
 
     def decides(self) -> dict[str, object]:
         """The options on which the result depends; with the specification they make the cache key."""
@@ -32,4 +39,5 @@ class Asked:
             "refinement": not self.no_refinement,
             "laws": self.laws,
             "needed": self.needed,
+            **({"recheck": True} if self.recheck else {}),
         }

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
+from pyspec.run.proofs import exporting
 from pyspec.run.proofs.explaining import explain_file
 from pyspec.run.proofs.explaining import write as write_fragment
 from pyspec.run.proofs.proving import Asked, has_laws, prove_file, write
@@ -85,6 +86,8 @@ def prove(
     suggest: bool = False,
     needed: bool = False,
     explain: bool = False,
+    export: str | Path | None = None,
+    recheck: bool = False,
     shard: Shard | None = None,
     progress: bool = False,
     on_line: OnLine | None = None,
@@ -92,12 +95,15 @@ def prove(
     """Proves invariants, lemmas and step properties, as `pyspec prove` does: for any size, unless a `model` is named.
 
     `seconds` limits the solver's work on each obligation, `max_seconds` the CPU time for each file. The solver runs in
-    a child process.
+    a child process. `export` is a folder for the obligations as SMT-LIB; with `recheck`, cvc5 must confirm each.
     """
     positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
     limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)
     asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
+    asked = replace(asked, export=None if export is None else str(export), recheck=recheck)
+    if asked.scripts and (suggest or explain):
+        raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
     if needed and (suggest or explain or laws):
         raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
     if explain and (suggest or model is not None or asked.consts):
@@ -107,6 +113,7 @@ def prove(
     paths = [path for path in spec_files(names) if not laws or has_laws(path)]
     if not paths:
         raise UsageError("none of these specifications has a law")
+    exporting.prepare(paths, asked.export, recheck)
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])

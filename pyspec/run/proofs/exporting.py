@@ -1,0 +1,103 @@
+"""`pyspec prove --export` and `--recheck`: writes the obligations as SMT-LIB files, and reports what cvc5 confirms."""
+
+from __future__ import annotations
+
+import importlib.util
+import json
+import re
+import tempfile
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import Line, Printer, plain, plural
+from pyspec.run.verbs.arguments import UsageError
+
+if TYPE_CHECKING:
+    from pyspec.prove.conditions.solve import Outcome
+    from pyspec.prove.result import ObligationResult
+
+#: The version of the index.
+FORM = 1
+INDEX = "index.json"
+#: The names of exported files.
+SCRIPT = re.compile(r"\d{4,}-[\w-]*\.smt2")
+#: The fields of a report that the index repeats.
+SUMMARY = ("file", "protocol", "setting", "flaws", "verdict", "solver", "axioms", "not_covered")
+#: cvc5's status -> the word for it in reports.
+RECHECKED = {"proved": "confirmed", "refuted": "contradicted", "unknown": "unconfirmed"}
+
+
+def prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
+    """Raises UsageError, before any proof, if cvc5 is missing or the folders cannot be written."""
+    if recheck and importlib.util.find_spec("cvc5") is None:
+        raise UsageError("--recheck needs cvc5: pip install cvc5")
+    if folder is None:
+        return
+    owners: dict[str, str] = {}
+    for path in paths:
+        target = folder_of(folder, path)
+        if Path(other := owners.setdefault(target.name.casefold(), path)).resolve() != Path(path).resolve():
+            raise UsageError(f"{other} and {path} would both be exported to {target}: export them separately")
+    try:
+        for path in paths:
+            folder_of(folder, path).mkdir(parents=True, exist_ok=True)
+            tempfile.TemporaryFile(dir=folder_of(folder, path)).close()
+    except OSError as wrong:
+        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
+
+
+def folder_of(folder: str, path: str) -> Path:
+    """The folder for the obligations of one specification."""
+    return Path(folder) / (Path(path).stem.strip(".") or "spec")
+
+
+def add_recheck(report: Report, results: Sequence[ObligationResult], outcomes: Mapping[str, Outcome]) -> None:
+    """Records cvc5's answers. A property with an obligation that cvc5 does not confirm is no longer proved."""
+    for entry, one in zip(report["obligations"], results, strict=True):
+        if (outcome := outcomes.get(one.script)) is not None:
+            entry |= {"recheck": RECHECKED[outcome.status], "recheck_options": outcome.by}
+    doubted = {one["property"] for one in report["obligations"] if one.get("recheck", "confirmed") != "confirmed"}
+    for prop in report["properties"]:
+        if prop["name"] in doubted and prop["verdict"] == "proved":
+            prop["verdict"] = "unconfirmed"
+    if doubted and report["verdict"] in ("proved", "inductive"):
+        report["verdict"] = "undecided"
+    report["rechecked"] = True
+
+
+def export(report: Report, results: Sequence[ObligationResult], folder: Path) -> None:
+    """Writes the scripts and their index, in place of those of an earlier export."""
+    entries = []
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        for old in folder.iterdir():
+            if old.name == INDEX or SCRIPT.fullmatch(old.name):
+                old.unlink()
+        for number, (entry, one) in enumerate(zip(report["obligations"], results, strict=True), 1):
+            name = f"{number:04}-{re.sub('[^A-Za-z0-9_]+', '-', one.name)[:80]}.smt2" if one.script else None
+            if name:
+                (folder / name).write_text(one.script, encoding="utf-8")
+            kept = {key: value for key, value in entry.items() if key not in ("seconds", "cached")}
+            entries.append({"file": name, "conjunct": one.part, **kept})
+        properties = [{key: prop[key] for key in ("name", "kind", "verdict")} for prop in report["properties"]]
+        index = {"form": FORM, **{key: report[key] for key in SUMMARY}, "properties": properties}
+        (folder / INDEX).write_text(json.dumps(index | {"obligations": entries}, indent=1) + "\n", encoding="utf-8")
+    except OSError as wrong:
+        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
+    report["exported"] = {"folder": str(folder), "files": sum(entry["file"] is not None for entry in entries)}
+
+
+def write(out: Printer, report: Report) -> None:
+    """Writes what was exported and what cvc5 confirmed."""
+    if exported := report.get("exported"):
+        out.print(Line(f"  exported {plural(exported['files'], 'obligation')} to {plain(exported['folder'])}"))
+    if not report.get("rechecked"):
+        return
+    asked = [one for one in report["obligations"] if "recheck" in one]
+    doubted = [one for one in asked if one["recheck"] != "confirmed"]
+    out.print(Line(f"  cvc5 confirmed {len(asked) - len(doubted)} of {plural(len(asked), 'proved obligation')}"))
+    for one in doubted:
+        why = "no answer within --seconds" if one["recheck"] == "unconfirmed" else "cvc5 finds a model: report this bug"
+        out.print(Line(f"  {one['recheck']}: {plain(one['name'])} ({why})", "yellow"))
