@@ -20,6 +20,7 @@ from pyspec.draw import saved as traces
 from pyspec.explorer import places
 from pyspec.native.search import levels
 from pyspec.native.search import saved as searches
+from pyspec.run.proofs import exporting
 from pyspec.run.reports import snapshot
 from refinement.harness import saving
 from refinement.raft import MAPPING
@@ -37,6 +38,7 @@ VERSIONS = {
     "`check --snapshot`": snapshot.FORM,
     "`--at`": places.FORM,
     "`--shard`": shards.FORM,
+    "`prove --export`": exporting.FORM,
     "`refine --replay`": schedule.FORM,
 }
 """What stands in a row of the table -> the version of the format."""
