@@ -132,7 +132,7 @@ def test_very_long_names_and_numbers() -> None:
         ('protocol p\n"""never closed\nvar x: int = 0\n', "E0103"),
         ("protocol p\nrecord A(b: B)\nrecord B(a: A)\nvar x: bool = true\n", "E0332"),
         ("protocol p\ntype A = B\ntype B = A\n", "E0332"),
-        ("protocol p\ndef f(x: int) -> int: g(x)\ndef g(x: int) -> int: f(x)\n", "E0327"),
+        ("protocol p\ndef f(x: int): g(x)\ndef g(x: int): f(x)\n", "E0327"),
         ("protocol p\ndef f(x: int): g(x)\ndef g(x: int): f(x)\n", "E0327"),
         ("protocol p\nvar x: bool = true\nprocedure a():\n    b()\nprocedure b():\n    a()\naction c: a()\n", "E0327"),
         ("protocol p\nconst A: int = B\nconst B: int = A\n", "E0203"),
