@@ -6,7 +6,8 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.search import check
-from pyspec.lang import load_spec
+from pyspec.check.statemodel import StateModel
+from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.native.search import engine
@@ -84,3 +85,59 @@ def test_a_mapping_without_a_value_at_the_start_is_an_error_of_the_specification
     error = run(tmp_path, concrete, native=native).error
     assert error is not None
     assert error.code == "E0607"
+
+
+LOOPS = {
+    "every key": "for n in Node: seen[n] = min(2, seen[n] + 1)",
+    "a guard": "for n in Node:\n        when seen[n] < 2\n        seen[n] += 1",
+    "some keys": "for n in {n in Node where seen[n] < 2}:\n        if n == first(Node): seen[n] += 1",
+    "a choice": "for n in Node:\n        any k in seen[n]..2\n        seen[n] = k",
+    "a running total": "for n in Node:\n        total = min(3, total + seen[n] + 1)\n        seen[n] = total % 3",
+    "nested": "for n in Node:\n        for m in Node - {n}: seen[n] = low(m)\n    when total < 3\n    total += 1",
+}
+STATE = """ordered sort Node
+var seen: map[Node, 0..2] = {n: 0 for n in Node}
+var total: 0..3 = 0
+def low(n: Node) -> int: min(2, seen[n] + 1)
+"""
+
+
+def steps_of(text: str) -> set[tuple[object, object]]:
+    """Every step that changes a reachable state, as the interpreter executes it."""
+    model = StateModel(instantiate(load_text(text)))
+    found, todo = set(), list(model.initial())
+    seen = set(todo)
+    while todo:
+        state = todo.pop()
+        for _, after in model.successors(state):
+            found |= {(repr(state), repr(after))} if after != state else set()
+            if after not in seen:
+                seen.add(after)
+                todo.append(after)
+    return found
+
+
+@pytest.mark.parametrize("abstract", LOOPS)
+def test_an_abstract_action_with_a_loop_allows_the_steps_that_it_takes(tmp_path: Path, abstract: str) -> None:
+    def text(name: str, loop: str) -> str:
+        return f"protocol {name}\n{STATE}action go:\n    {LOOPS[loop]}\nmodel ci: Node = 2\n"
+
+    (tmp_path / "counter.pspec").write_text(text("counter", abstract))
+    for concrete in LOOPS:
+        (tmp_path / "own.pspec").write_text(text("own", concrete) + "refines counter\n")
+        instance = instantiate(load_spec(tmp_path / "own.pspec"))
+        included = steps_of(text("own", concrete)) <= steps_of(text("own", abstract))
+        assert the(check(instance)).verdict == ("holds" if included else "violated"), concrete
+        if concrete == "every key":
+            assert the(engine.check(instance, draft=True)).verdict == ("holds" if included else "violated")
+
+
+def test_a_loop_over_nodes_keeps_symmetry_and_is_explained_by_its_result(tmp_path: Path) -> None:
+    state = STATE.replace("ordered ", "")
+    loop = "action go:\n    for n in Node: seen[n] = {}\nmodel ci: Node = 1\n"
+    (tmp_path / "counter.pspec").write_text(f"protocol counter\n{state}{loop.format('min(2, seen[n] + 1)')}")
+    (tmp_path / "own.pspec").write_text(f"protocol own\n{state}{loop.format(2)}refines counter\n")
+    instance = instantiate(load_spec(tmp_path / "own.pspec"), None, {"Node": 2})
+    assert [sort.name for sort in instance.symmetric] == ["Node"]
+    assert "go(), which gives\n" in (text := the(check(instance)).trace.text())
+    assert text.rstrip().endswith("seen = {Node1: 1, Node2: 1}")

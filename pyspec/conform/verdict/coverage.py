@@ -19,7 +19,6 @@ from pyspec.conform.following.plan import Slots, WayPlan
 from pyspec.conform.following.search import Search
 from pyspec.conform.verdict.context import Context
 from pyspec.lang import core
-from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.instances.runs import runs, scope_of
@@ -27,6 +26,7 @@ from pyspec.model.instances.walk import nodes
 from pyspec.model.persistent.operators import State
 from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import plain
+from pyspec.model.traces.printing import with_values
 
 #: All actions are tried once in this many events.
 SAMPLE = 20
@@ -170,7 +170,7 @@ class Coverage:
 
 
 def _site(action: core.Action, cond: core.Expr) -> Site:
-    return (action.name, cond.span.line, expr_text(cond))
+    return (action.name, cond.span.line, with_values(cond, {}))
 
 
 Taken = list[tuple[State, core.Action, tuple[Any, ...]]]

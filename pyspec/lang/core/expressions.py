@@ -13,10 +13,11 @@ Value = object  # a value of the language: see pyspec.model.data.values
 
 @tree_node
 class Expr:
-    """Any expression; `type` is never None after typing."""
+    """Any expression; `type` is never None after typing. `written` is the syntax tree that it came from, if any."""
 
     type: Type
     span: Span = field(default=NOWHERE, compare=False, repr=False, kw_only=True)
+    written: object = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

@@ -43,7 +43,7 @@ def _flatten(items: tuple[object, ...], found: list[object]) -> None:
 def _fields(kind: type[Any]) -> tuple[str, ...]:
     """The fields of a node class that may hold child nodes; empty for other classes."""
     fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
-    return tuple(f.name for f in fields if f.name not in ("span", "type") and f.type != "str")
+    return tuple(f.name for f in fields if f.name not in ("span", "type", "written") and f.type != "str")
 
 
 def walk(node: object) -> Iterator[object]:

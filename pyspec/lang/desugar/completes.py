@@ -83,6 +83,15 @@ class Completion:
 
         return self._block(self._relevant(stmts, set(written)), {}, Goal(differs, FALSE, frozenset(written)))
 
+    def leads_to(self, stmts: c.Block, after: Values, span: Span) -> c.Expr:
+        """The condition under which some run reaches the end with the variables equal to `after`."""
+
+        def arrived(values: Values) -> c.Expr:
+            tests = [c.Op(BOOL, "eq", (new, self._value(v, values, span)), span=span) for v, new in after.items()]
+            return TRUE if not tests else tests[0] if len(tests) == 1 else c.Op(BOOL, "and", tuple(tests), span=span)
+
+        return self._block(self._relevant(stmts, set(after)), {}, Goal(arrived, FALSE, frozenset(after)))
+
     # ------------------------------------------------------------------------------------------------- slicing
 
     def _relevant(self, stmts: c.Block, needed: set[str]) -> c.Block:
@@ -184,16 +193,46 @@ class Completion:
     def _for(self, stmt: c.For, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         domain, span = self._now(stmt.domain, values), stmt.span
         merged = self._merge(stmt, _written(stmt.body), values)
-        if not merged.old:
-            each = self._block(stmt.body, values, REACHES_END)
-            every = c.Quant(BOOL, "all", stmt.var, domain, each, span=span)
-            return goal.guard(every, self._block(rest, values, goal), span)
+        if not merged.old or (not merged.several and self._is_pointwise(stmt)):
+            each = self._block(self._relevant(stmt.body, set()), values, REACHES_END)
+            every = TRUE if each is TRUE else c.Quant(BOOL, "all", stmt.var, domain, each, span=span)
+            names = {v: c.Local(old.type, self.unfolder.fresh(v), span=span) for v, old in merged.old.items()}
+            after = self._block(rest, {**values, **names}, goal)
+            for var, name in names.items():
+                after = _named(name.name, self._pointwise(stmt, domain, var, values), after, span)
+            return goal.guard(every, after, span)
         inner = merged.goal()
         start = inner.end(values)
         acc = c.Local(start.type, self.unfolder.fresh("loop"), span=span)
         iteration = self._after(merged, acc, stmt.body, values, inner)
         whole = c.Fold(start.type, acc.name, start, stmt.var, domain, iteration, span=span)
         return self._after(merged, whole, rest, values, goal)
+
+    def _is_pointwise(self, loop: c.For) -> bool:
+        """Whether each iteration reads and writes only its own key of the maps that the loop writes."""
+        if not isinstance(loop.domain.type, t.Set) or not isinstance(kind := loop.domain.type.item, t.Sort | t.Enum):
+            return False
+        key, written, inside = c.Local(kind, loop.var), set(_written(loop.body)), list(walk(loop.body))
+        uses = sum(isinstance(n, c.StateVar) and n.name in written for n in inside)
+        cells = [n.args[0] for n in inside if isinstance(n, c.Op) and n.op == "map.at" and n.args[1] == key]
+        return (
+            all(n.path[:1] == (c.IndexStep(key),) for n in inside if isinstance(n, c.Assign))
+            and uses == sum(isinstance(n, c.StateVar) and n.name in written for n in cells)
+            and not any(isinstance(n, c.Call) and self.unfolder.reading[n.name] & written for n in inside)
+        )
+
+    def _pointwise(self, loop: c.For, domain: c.Expr, var: str, values: Values) -> c.Expr:
+        """A map after a pointwise loop. Unlike a fold, this form keeps symmetry and can be used in proofs."""
+        span, old = loop.span, self._value(var, values, loop.span)
+        assert isinstance(kind := old.type, t.Map)
+        key = c.Local(kind.key, loop.var, span=span)
+
+        def cell(now: Values) -> c.Expr:
+            return c.Op(value_type(kind.value), "map.at", (self._value(var, now, span), key), span=span)
+
+        new = self._block(self._relevant(loop.body, {var}), values, Goal(cell, cell(values), frozenset({var})))
+        visited = c.Op(BOOL, "set.in", (key, domain), span=span)
+        return c.MapComp(kind, loop.var, c.IfExpr(new.type, visited, new, cell(values), span=span), span=span)
 
     def _merge(self, stmt: c.Stmt, names: Iterable[str], values: Values) -> _Merge:
         inside = {type(node) for node in walk(stmt)}

@@ -19,8 +19,10 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
+from pyspec.lang.desugar.completes import Completion
 from pyspec.lang.desugar.faults import crashes, network_faults
 from pyspec.lang.desugar.forging import forge_action, forgeable
 from pyspec.lang.desugar.lower import Lowered, op
@@ -118,8 +120,8 @@ class _Rewrite:
 class _Steps:
     """Abstract actions as predicates over the abstract variables before (`old`) and after (`new`)."""
 
-    def __init__(self, rewrite: _Rewrite, old: dict[str, c.Expr], new: dict[str, c.Expr]) -> None:
-        self.rewrite, self.old, self.new = rewrite, old, new
+    def __init__(self, rewrite: _Rewrite, old: dict[str, c.Expr], new: dict[str, c.Local], loops: Completion) -> None:
+        self.rewrite, self.old, self.new, self.loops = rewrite, old, new, loops
 
     def action(self, action: c.Action) -> c.Expr:
         self.rewrite.begin()
@@ -129,7 +131,11 @@ class _Steps:
             domain = self.rewrite.expr(p.domain, self.old, known)
             known[p.name] = self.rewrite.fresh(p.name)
             domains.append((known[p.name], domain))
-        found = self._block(action.body, self.old, known)
+        if any(isinstance(node, c.For) for node in walk(action.body)):
+            known |= {local.name: local.name for local in self.new.values()}
+            found = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
+        else:
+            found = self._block(action.body, self.old, known)
         for name, domain in reversed(domains):
             found = c.Quant(BOOL, "exists", name, domain, found, span=action.span)
         return found
@@ -155,14 +161,8 @@ class _Steps:
             return c.IfExpr(BOOL, cond, then, other, span=first.span)
         if isinstance(first, c.Assign):
             return self._block(rest, {**state, first.var: self._assigned(first, state, known)}, known)
-        if isinstance(first, c.Assert):
-            return self._block(rest, state, known)
-        raise error(
-            "E0421",
-            "an action of the abstract protocol cannot contain a loop",
-            first.span,
-            "write it as one assignment",
-        )
+        assert isinstance(first, c.Assert)
+        return self._block(rest, state, known)
 
     def _any(self, stmt: c.Any, rest: c.Block, state: State, known: Locals) -> c.Expr:
         domain = self.rewrite.expr(stmt.domain, state, known)
@@ -351,7 +351,8 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[c.Property, c
     rewrite = _Rewrite(a.alias, {f.name: f for f in below.functions}, taken, out.names.consts)
     _faults(below, out)
     left = {v.name: c.Lit(INT, 1, span=span) for v in below.vars if v.kind == "budget"}
-    steps = _Steps(rewrite, {**before, **left}, dict(after))
+    loops = Completion(Unfolder(below.functions), {v.name: v.type for v in below.vars})
+    steps = _Steps(rewrite, {**before, **left}, after, loops)
     allowed = tuple((x.name.removeprefix(f"{a.alias}."), steps.action(x)) for x in below.actions)
     still = conj(tuple(op("eq", BOOL, span, before[n], after[n]) for n in mapping), span)
     body: c.Expr = c.Op(BOOL, "or", (still, *(p for _, p in allowed)), span=span)

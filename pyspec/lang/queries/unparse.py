@@ -6,12 +6,21 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any, Final
 
+from pyspec.base.nodes import tree_node
 from pyspec.lang import core as c
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS, SIGNS
 from pyspec.lang.desugar.fairness import fairness_of
 
 NOT, ATOM, LOOSE = 4, 10, 0
+
+
+@tree_node
+class Printed(c.Expr):
+    """Stands for an expression whose text is known. `level` is its precedence."""
+
+    level: int
+    text: str
 
 
 def type_text(of: ty.Type) -> str:
@@ -85,8 +94,8 @@ _SPECIAL: Final[dict[str, Callable[[tuple[c.Expr, ...]], tuple[int, str]]]] = {
     "seq.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "map.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "seq.slice": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}:{expr_text(a[2])}]"),
-    "seq.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
-    "map.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
+    "seq.update": lambda a: (ATOM, f"update({_list(a)})"),
+    "map.update": lambda a: (ATOM, f"update({_list(a)})"),
     "some": lambda a: (ATOM, expr_text(a[0], ATOM)),
     "unwrap": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}!"),
 }
@@ -135,6 +144,7 @@ def _case(of: c.CaseExpr) -> tuple[int, str]:
 
 
 EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
+    Printed: lambda of: (of.level, of.text),
     c.Lit: _literal,
     c.Const: lambda of: (ATOM, of.name),
     c.StateVar: lambda of: (ATOM, of.name),
@@ -142,7 +152,7 @@ EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
     c.Prime: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}'"),
     c.Op: _op,
     c.IfExpr: lambda of: (1, f"{expr_text(of.then, 2)} if {expr_text(of.cond, 2)} else {expr_text(of.other, 1)}"),
-    c.LetExpr: lambda of: (LOOSE, f"let {of.name} = {expr_text(of.value)} in {expr_text(of.body)}"),
+    c.LetExpr: lambda of: (LOOSE, f"let {of.name} = {expr_text(of.value, 2)}: {expr_text(of.body)}"),
     c.Quant: _quant,
     c.SetComp: lambda of: (ATOM, f"{{{expr_text(of.body)} {_gens(of.gens)}{_if(of.cond)}}}"),
     c.SeqComp: lambda of: (ATOM, f"[{expr_text(of.body)} {_gens((of.gen,))}{_if(of.cond)}]"),
@@ -155,9 +165,9 @@ EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
     c.IsCase: lambda of: (5, f"{expr_text(of.item, 6)} is {of.case}"),
     c.CaseField: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.name}"),
     c.Field: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.name}"),
-    c.With: lambda of: (9, f"{expr_text(of.item, 9)} with {of.name} = {expr_text(of.value, 6)}"),
+    c.With: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.with({of.name} = {expr_text(of.value)})"),
     c.TupleExpr: lambda of: (ATOM, f"({_list(of.items)})"),
-    c.Proj: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.index}"),
+    c.Proj: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}[{of.index}]"),
     c.SetLit: lambda of: (ATOM, f"{{{_list(of.items)}}}"),
     c.BagLit: lambda of: (ATOM, f"bag({_list(of.items)})"),
     c.SeqLit: lambda of: (ATOM, f"[{_list(of.items)}]"),

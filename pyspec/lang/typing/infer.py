@@ -58,7 +58,11 @@ def infer(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
     """
     if env.names.watch is not None:
         return env.names.watch(e, env, want)
-    return RULES[type(e)](e, env, want if type(e) in _MAY_BE_NONE else value_of(want))
+    found = RULES[type(e)](e, env, want if type(e) in _MAY_BE_NONE else value_of(want))
+    own = found.span == e.span or isinstance(e, s.Compare)  # otherwise it is a part, or other expressions share it
+    if own and found.written is None:
+        object.__setattr__(found, "written", e)
+    return found
 
 
 def typed(e: s.Expr, env: Env, want: Want) -> c.Expr:

@@ -284,7 +284,7 @@ _HELPERS = (core.Gen, core.IndexStep, core.Param, core.Stmt)
 def _fields(kind: Any) -> tuple[list[str], list[tuple[str, bool]]]:
     """The fields of a node class to copy, and those to rewrite, each with whether its type is stored."""
     fields = dataclasses.fields(kind)
-    kept = [one.name for one in fields if one.type in ("str", "Span")]
+    kept = [one.name for one in fields if one.type in ("str", "Span") or one.name == "written"]
     others = (one.name for one in fields if one.name not in kept)
     return kept, [(name, name == "of" or issubclass(kind, core.Property)) for name in others]
 

@@ -36,7 +36,9 @@ def _flatten(values: tuple[object, ...], found: list[object]) -> None:
 
 @functools.cache
 def _fields(kind: type[Any]) -> tuple[str, ...]:
-    return tuple(f.name for f in dataclasses.fields(kind) if f.name not in ("span", "type") and f.type != "str")
+    return tuple(
+        f.name for f in dataclasses.fields(kind) if f.name not in ("span", "type", "written") and f.type != "str"
+    )
 
 
 def nodes(node: object) -> Iterator[object]:

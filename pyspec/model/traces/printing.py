@@ -1,4 +1,4 @@
-"""Prints expressions for traces: bound names are replaced by their values, and fields read `Server1.term`."""
+"""Prints expressions for traces as they were written, with the values of bound names: `Server1.term > 2`."""
 
 from __future__ import annotations
 
@@ -6,18 +6,57 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Any
 
-from pyspec.lang import core
+from pyspec.base.source import Span
+from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
-from pyspec.lang.queries.unparse import expr_text
+from pyspec.lang.queries import written
+from pyspec.lang.queries.unparse import ATOM, Printed, expr_text
 from pyspec.model.data.values import Atom, Value, show
-from pyspec.model.instances.walk import expressions
+from pyspec.model.instances.walk import expressions, rewritten
 
 
 def with_values(expr: core.Expr, known: Mapping[str, Value], around: int = 0) -> str:
     """The text of an expression, in parentheses if the surrounding precedence is higher."""
     inside = set().union(*map(binds, expressions(expr)))
     plain = {n: v for n, v in known.items() if n not in inside and (v is None or isinstance(v, Atom | bool | int))}
-    return expr_text(_replaced(expr, plain), around)
+    return expr_text(_as_written(_replaced(expr, plain), plain), around)
+
+
+def _as_written(whole: core.Expr, known: Mapping[str, Value]) -> core.Expr:
+    """Replaces the largest parts that have a syntax tree by its text, with the values that are known."""
+    texts: dict[Span, set[str | None]] = {}
+    for part in expressions(whole):
+        texts.setdefault(part.span, set()).add(_value_text(part))
+
+    def instead(part: syntax.Expr) -> str | None:
+        found = texts.get(part.span, set())  # desugaring gives several nodes one span
+        if len(found) == 1 and None not in found:
+            return next(iter(found))
+        return show(known[part.name]) if isinstance(part, syntax.Name) and part.name in known else None
+
+    def printed(part: core.Expr) -> core.Expr | None:
+        if not isinstance(part.written, syntax.Expr) or isinstance(part, core.Lit | Printed):
+            return None
+        level, text = written.FORMS[type(part.written)](written.Printer(instead), part.written)
+        return Printed(part.type, _LEVELS.get(level, level), text)
+
+    return rewritten(whole, printed)
+
+
+#: The precedence in `unparse` for those of `written` that differ.
+_LEVELS = {7: 6, 8: 6, 9: 7, 10: 8, written.MINUS: 9, written.ATOM: ATOM}
+
+
+def _value_text(expr: core.Expr) -> str | None:
+    """The text of a plain value or of a node's field. Other values, such as a constant set, are clearer by name."""
+    if isinstance(expr, core.Lit) and (expr.value is None or isinstance(expr.value, Atom | bool | int)):
+        return expr_text(expr)
+    return expr.text if isinstance(expr, Printed) else None
+
+
+def original(name: str) -> str:
+    """A local name without the number that `Unfolder` adds to make it unique."""
+    return name.partition("..")[0]
 
 
 def binds(expr: core.Expr) -> frozenset[str]:
@@ -35,7 +74,9 @@ def binds(expr: core.Expr) -> frozenset[str]:
 
 def _replaced(expr: core.Expr, known: Mapping[str, Value]) -> core.Expr:
     if isinstance(expr, core.Local):
-        return core.Lit(expr.type, known[expr.name]) if expr.name in known else expr
+        if expr.name in known:
+            return core.Lit(expr.type, known[expr.name], span=expr.span)
+        return dataclasses.replace(expr, name=original(expr.name))
     made = _parts_replaced(expr, known)
     return _as_field(made) if isinstance(made, core.Op) and made.op == "map.at" else made
 
@@ -48,7 +89,7 @@ def _as_field(expr: core.Op) -> core.Expr:
     group, dot, name = whole.name.partition(".")
     if not dot or group in ("network", "budget"):
         return expr
-    return core.Local(expr.type, f"{show(key.value)}.{name}")
+    return Printed(expr.type, ATOM, f"{show(key.value)}.{name}", span=expr.span)
 
 
 def _parts_replaced(node: core.Expr, known: Mapping[str, Value]) -> core.Expr:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from pyspec.lang import core
+from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, ordered, show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.walk import locals_in, parts
-from pyspec.model.traces.printing import binds, with_values
+from pyspec.model.traces.printing import binds, original, with_values
 
 Lines = list[str]
 
@@ -18,7 +18,19 @@ Lines = list[str]
 def because(expr: core.Expr, scope: Scope) -> Lines:
     """Why a boolean expression has the value that it has."""
     key = expr.op if isinstance(expr, core.Op) else type(expr)
-    return _REASONS.get(key, _plain)(expr, scope)
+    desugared = expr.written is not None and key in _WRITTEN_AS and not isinstance(expr.written, _WRITTEN_AS[key])
+    return _plain(expr, scope) if desugared else _REASONS.get(key, _plain)(expr, scope)
+
+
+#: A node that was written in another way comes from desugaring, and its parts would mean nothing to the reader.
+_WRITTEN_AS: dict[object, type] = {
+    "and": syntax.Logic,
+    "or": syntax.Logic,
+    "not": syntax.Unary,
+    core.Quant: syntax.Quantifier,
+    core.LetExpr: syntax.LetIn,
+    core.IfExpr: syntax.Ternary,
+}
 
 
 def _truth(expr: core.Expr, scope: Scope) -> bool:
@@ -55,16 +67,31 @@ def _quant(expr: core.Quant, scope: Scope) -> Lines:
         items = ordered(items)
     assert isinstance(items, tuple)
     item_type = expr.domain.type.item if isinstance(expr.domain.type, ty.Set | ty.Seq) else None
+    target, components, inner = _unpacked(expr.var, item_type, expr.body)
     for item in items:
         scope.locals[expr.var] = item
         if _truth(expr.body, scope) == decides:
-            return _with(f"{expr.var} = {show(item, item_type)}", because(expr.body, scope))
-    domain = f"{expr.var} in {with_values(expr.domain, scope.locals, 6)}"
+            scope.locals.update({let.name: evaluate(let.value, scope) for let in components})
+            return _with(f"{target} = {show(item, item_type)}", because(inner, scope))
+    domain = f"{target} in {with_values(expr.domain, scope.locals, 6)}"
     if not items:
         return [f"there is no {domain}: the set is empty"]
     word = "no" if decides else "every"
-    body = with_values(expr.body, {name: value for name, value in scope.locals.items() if name != expr.var})
+    bound = {expr.var, *(let.name for let in components)}
+    body = with_values(inner, {name: value for name, value in scope.locals.items() if name not in bound})
     return [f"{word} {domain}{_set(expr.domain, items, item_type)} has {body}", *_values(expr, scope)]
+
+
+def _unpacked(name: str, of: ty.Type | None, body: core.Expr) -> tuple[str, list[core.LetExpr], core.Expr]:
+    """Undoes the desugaring of a tuple pattern: its text, the lets for its components, and the body without them."""
+    lets: dict[int, core.LetExpr] = {}
+    while isinstance(body, core.LetExpr) and isinstance(part := body.value, core.Proj) and part.written is None:
+        if not isinstance(part.item, core.Local) or part.item.name != name:
+            break
+        lets[part.index], body = body, body.body
+    if lets and isinstance(of, ty.Tuple):
+        name = f"({', '.join(original(lets[i].name) if i in lets else '_' for i in range(len(of.items)))})"
+    return original(name), list(lets.values()), body
 
 
 def _with(binding: str, lines: Lines) -> Lines:
@@ -83,7 +110,9 @@ def _set(domain: core.Expr, items: tuple[Value, ...], item_type: ty.Type | None)
 def _let(expr: core.LetExpr, scope: Scope) -> Lines:
     value = evaluate(expr.value, scope)
     scope.locals[expr.name] = value
-    return _with(f"{expr.name} = {show(value, expr.value.type)}", because(expr.body, scope))
+    target, components, body = _unpacked(expr.name, expr.value.type, expr.body)
+    scope.locals.update({let.name: evaluate(let.value, scope) for let in components})
+    return _with(f"{target} = {show(value, expr.value.type)}", because(body, scope))
 
 
 def _if(expr: core.IfExpr, scope: Scope) -> Lines:
@@ -128,7 +157,7 @@ _REASONS: dict[object, Callable[..., Lines]] = {
 def _values(expr: core.Expr, scope: Scope) -> Lines:
     """The values of what an expression reads: its largest parts that are neither boolean nor plain names."""
     lines: Lines = []
-    for part in _reads(expr, frozenset()):
+    for part in _reads(expr, frozenset(), expr.written is not None):
         try:
             line = f"    {with_values(part, scope.locals)} = {show(evaluate(part, scope), part.type)}"
         except EvaluationError:
@@ -138,17 +167,18 @@ def _values(expr: core.Expr, scope: Scope) -> Lines:
     return lines
 
 
-def _reads(expr: core.Expr, bound: frozenset[str]) -> list[core.Expr]:
+def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[core.Expr]:
     if isinstance(expr, core.Lit | core.Local | core.Domain):
         return []
     open_ = bound & locals_in(expr)
     variable = any(isinstance(node, core.StateVar | core.Call) for node in _all(expr))
-    if variable and not open_ and not isinstance(expr.type, ty.Bool) and not isinstance(expr, core.Quant):
+    readable = expr.written is not None or not only_written
+    if variable and readable and not open_ and not isinstance(expr.type, ty.Bool):
         return [expr]
     if isinstance(expr, core.StateVar) or (isinstance(expr.type, ty.Bool) and _place(expr) and not open_):
         return [expr]
     inside = bound | binds(expr)
-    return [found for part in _expressions(expr) for found in _reads(part, inside)]
+    return [found for part in _expressions(expr) for found in _reads(part, inside, only_written)]
 
 
 def _place(expr: core.Expr) -> bool:

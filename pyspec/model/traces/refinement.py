@@ -38,8 +38,16 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
     if not nearest:
         return [*lines, f"{refines.other} has no actions"]
     _, wrong, inner, bound, action = max(nearest, key=lambda found: found[0])
-    given = ", ".join(f"{name.removeprefix(refines.other + '_')} = {value}" for name, value in bound)
-    lines.append(f"nearest action of {refines.other}: {action}({given}), where this is false:")
+    given = ", ".join(
+        f"{name.removeprefix(refines.other + '_')} = {value}" for name, value in bound if ".." not in name
+    )
+    head = f"nearest action of {refines.other}: {action}({given})"
+    for name, expr in refines.mapping:
+        result = core.Local(expr.type, f"{name.replace('.', '_')}_after")
+        if isinstance(wrong, core.Op) and wrong.op == "eq" and wrong.args[0] == result:
+            value = show(evaluate(wrong.args[1], inner), expr.type)
+            return [*lines, f"{head}, which gives", f"    {_short(refines, name)} = {value}"]
+    lines.append(f"{head}, where this is false:")
     return [*lines, *(f"    {line}" for line in (because(wrong, inner) if wrong is not None else []))]
 
 

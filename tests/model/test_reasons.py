@@ -1,0 +1,91 @@
+"""Counterexamples explain a property in the words of the specification."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from pyspec.check.statemodel import StateModel
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+from pyspec.model.traces.explain import explain
+from pyspec.model.traces.printing import with_values
+
+MANUAL = (Path(__file__).resolve().parents[2] / "docs" / "language.md").read_text(encoding="utf-8")
+PRELUDE = re.search(r"```pspec-prelude\n(.*?)```", MANUAL, re.S)[1]
+EXAMPLES = [
+    line.split("#")[0].strip()
+    for block in re.findall(r"```pspec-expr\n(.*?)```", MANUAL, re.S)
+    for line in block.splitlines()
+]
+
+
+def bodies(texts):
+    spec = load_text(PRELUDE + "".join(f"\ndef probe{i}(): {text}\n" for i, text in enumerate(texts)))
+    found = {f.name: f.body for f in spec.functions}
+    return [found[f"probe{i}"] for i in range(len(texts))]
+
+
+def test_every_example_of_the_manual_is_printed_in_its_own_words():
+    printed = [with_values(body, {}) for body in bodies(EXAMPLES)]
+    for text, again in zip(EXAMPLES, printed, strict=True):
+        assert set(re.findall(r"\w+", again)) <= {*re.findall(r"\w+", text), "where", "if"}
+    assert [with_values(body, {}) for body in bodies(printed)] == printed
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "number - (1 - number) * -(number + 1)",
+        "(clients | clients) & clients",
+        "(number > 1 implies number > 2) implies number > 3",
+        "(1 if number > 1 else 2) + 1",
+        "(number == 1 or number == 2) and not (number == 3 and number == 4)",
+        "(number > 1) == (number in 1..N - 1)",
+    ],
+)
+def test_parentheses_stay_where_they_matter(text):
+    assert with_values(bodies([text])[0], {}) == text
+
+
+SPEC = """protocol p
+union Op: Put(start: 0..3, done: bool) | Get(start: 0..3, done: bool)
+const N: int = 2
+var op: Op = Put(2, false)
+var last: (0..3)? = 1
+var pairs: set[(0..3, 0..3)] = {(1, 2)}
+role Node as self:
+    term: 0..3 = 1
+    def ahead(): term > N
+model ci: Node = 1
+invariant wrong: """
+
+
+@pytest.mark.parametrize(
+    ("claim", "lines"),
+    [
+        ("op.start < N", ["op.start < 2 is false", "op.start = 2"]),
+        ("op.done", ["op.done is false", "op = Put(start=2, done=false)"]),
+        ("last > 2", ["last > 2 is false", "last = 1"]),
+        ("pairs < pairs", ["pairs < pairs is false", "pairs = {(1, 2)}"]),
+        ("all (a, b) in pairs: a > b", ["with (a, b) = (1, 2):", "1 > 2 is false"]),
+        ("exists (a, _) in pairs: a > 1", ["no (a, _) in pairs = {(1, 2)} has a > 1", "pairs = {(1, 2)}"]),
+        (
+            "sum(n.term for n in Node) == 0",
+            ["sum(n.term for n in Node) == 0 is false", "sum(n.term for n in Node) = 1"],
+        ),
+        (
+            "all n in Node: n.ahead()",
+            [
+                "with n = Node1:",
+                "Node1.ahead() is false, with self = Node1:",
+                "Node1.term > 2 is false",
+                "Node1.term = 1",
+            ],
+        ),
+    ],
+)
+def test_no_desugared_form_is_shown(claim, lines):
+    instance = instantiate(load_text(SPEC + claim))
+    (prop,) = instance.spec.properties
+    assert [line.strip() for line in explain(prop, StateModel(instance).initial(), instance)] == lines
