@@ -138,6 +138,7 @@ def test_a_loop_over_nodes_keeps_symmetry_and_is_explained_by_its_result(tmp_pat
     (tmp_path / "counter.pspec").write_text(f"protocol counter\n{state}{loop.format('min(2, seen[n] + 1)')}")
     (tmp_path / "own.pspec").write_text(f"protocol own\n{state}{loop.format(2)}refines counter\n")
     instance = instantiate(load_spec(tmp_path / "own.pspec"), None, {"Node": 2})
-    assert [sort.name for sort in instance.symmetric] == ["Node"]
-    assert "go(), which gives\n" in (text := the(check(instance)).trace.text())
+    assert list(instance.symmetric) == ["Node"]
+    text = the(check(instance)).trace.text()
+    assert "go(), which gives\n" in text
     assert text.rstrip().endswith("seen = {Node1: 1, Node2: 1}")

@@ -224,7 +224,8 @@ class Completion:
     def _pointwise(self, loop: c.For, domain: c.Expr, var: str, values: Values) -> c.Expr:
         """A map after a pointwise loop. Unlike a fold, this form keeps symmetry and can be used in proofs."""
         span, old = loop.span, self._value(var, values, loop.span)
-        assert isinstance(kind := old.type, t.Map)
+        kind = old.type
+        assert isinstance(kind, t.Map)
         key = c.Local(kind.key, loop.var, span=span)
 
         def cell(now: Values) -> c.Expr:
