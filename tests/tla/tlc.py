@@ -1,0 +1,113 @@
+"""Runs TLC, for the tests and benchmarks that compare with it. The variable TLA2TOOLS names its jar (a class path)."""
+
+from __future__ import annotations
+
+import os
+import re
+import resource
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+needs_tlc = pytest.mark.skipif(
+    not os.environ.get("TLA2TOOLS") or not shutil.which("java"), reason="needs Java, and TLC's jar in TLA2TOOLS"
+)
+
+#: With `-tool`, TLC prints each message between these markers, with its code (tlc2.output.EC) and severity.
+MESSAGE = re.compile(r"@!@!@STARTMSG (\d+):(\d) @!@!@\n(.*?)\n?@!@!@ENDMSG \1 @!@!@", re.DOTALL)
+SUCCESS, COUNTS, DEPTH, ERROR = "2193", "2199", "2194", "1"
+#: The messages that report a violation: its kind, and where the name stands in the text.
+VIOLATIONS = {
+    "2104": ("assumption", r"Assumption (.*) is false"),
+    "2107": ("invariant", r"Invariant (\S+) is violated"),
+    "2108": ("initial", r"Property (.*?) is violated"),
+    "2110": ("invariant", r"Invariant (\S+) is violated"),
+    "2112": ("step", r"Action property (.*?) is violated"),
+    "2114": ("deadlock", r"()"),
+    "2116": ("liveness", r"Temporal propert\w+ (.*?) ?w\w+ violated"),
+    "2404": ("postcondition", r"Postcondition (\S+)"),
+}
+
+
+@dataclass(frozen=True)
+class TlcResult:
+    """What TLC reported.
+
+    `verdict` is "holds", "violated", "error" (of evaluation), "invalid" (TLC did not accept the files) or "timeout".
+    The counts are None if TLC printed none, and `depth` counts states, so it is one more than ours.
+    """
+
+    verdict: str
+    kind: str | None  # of the violation: see VIOLATIONS
+    violated: str | None  # the property, or its position if TLC has no name for it
+    distinct: int | None
+    generated: int | None
+    depth: int | None
+    cpu_seconds: float
+    output: str
+
+
+def run_tlc(
+    module: Path, config: Path | None = None, *, seconds: float = 120, quick: bool = True, options: Sequence[str] = ()
+) -> TlcResult:
+    """Checks a module with one worker, and writes nothing into its folder.
+
+    `quick` turns off Java's optimizing compiler, which saves time on small models. Do not use it to compare speed.
+    """
+    module = module.resolve()
+    with tempfile.TemporaryDirectory(prefix="tlc") as home:
+        # Without this file TLC looks up a host to send statistics to.
+        Path(home, ".tlaplus").mkdir()
+        Path(home, ".tlaplus", "esc.txt").write_text("NO_STATISTICS\n")
+        java = ["java", f"-Duser.home={home}", f"-Djava.io.tmpdir={home}", "-XX:+UseSerialGC", "-Xmx2g", "-Xss16m"]
+        java += ["-XX:TieredStopAtLevel=1"] if quick else []
+        jars = os.pathsep.join(map(os.path.abspath, os.environ["TLA2TOOLS"].split(os.pathsep)))
+        tlc = ["tlc2.TLC", "-tool", "-workers", "1", "-noGenerateSpecTE", "-metadir", f"{home}/states", *options]
+        files = ["-config", str((config or module.with_suffix(".cfg")).resolve()), str(module)]
+        before = _children_seconds()
+        output, finished = _output([*java, "-cp", jars, *tlc, *files], home, seconds)
+        return read_output(output, finished, _children_seconds() - before)
+
+
+def _output(command: list[str], folder: str, seconds: float) -> tuple[str, bool]:
+    try:
+        done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=seconds)
+    except subprocess.TimeoutExpired as late:
+        return (late.output or b"").decode(errors="replace"), False
+    return done.stdout.decode(errors="replace"), True
+
+
+def _children_seconds() -> float:
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def read_output(output: str, finished: bool = True, cpu_seconds: float = 0.0) -> TlcResult:
+    """Reads what `tlc2.TLC -tool` printed."""
+    messages = MESSAGE.findall(output)
+    texts = {code: text for code, _, text in messages}
+    errors = [code for code, severity, _ in messages if severity == ERROR]
+    kind = violated = None
+    if errors and errors[0] in VIOLATIONS:
+        verdict, (kind, pattern) = "violated", VIOLATIONS[errors[0]]
+        named = re.search(pattern, texts[errors[0]], re.DOTALL)
+        violated = (named and named[1]) or None
+    elif not finished:
+        verdict = "timeout"
+    elif SUCCESS in texts and not errors:
+        verdict = "holds"
+    else:
+        verdict = "error" if "Computing initial states" in output or "2105" in errors else "invalid"
+    generated, distinct = _numbers(texts.get(COUNTS), 2)
+    (depth,) = _numbers(texts.get(DEPTH), 1)
+    plain = re.sub(r"@!@!@\w+ [\d:]+ @!@!@\n", "", output)
+    return TlcResult(verdict, kind, violated, distinct, generated, depth, cpu_seconds, plain)
+
+
+def _numbers(text: str | None, count: int) -> Sequence[int | None]:
+    return [None] * count if text is None else [int(one) for one in re.findall(r"\d+", text.replace(",", ""))[:count]]
