@@ -1,5 +1,6 @@
 """`prove --export` writes scripts that other solvers read, and `--recheck` succeeds only if cvc5 confirms each."""
 
+import importlib.util
 import json
 import random
 from contextlib import suppress
@@ -13,7 +14,6 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions import cvc5_solver, solve
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.smtlib import Writer
-from pyspec.run.proofs import exporting
 from pyspec.run.verbs.arguments import UsageError
 from tests.prove.differential.cases import _generated, _loaded
 from tests.prove.differential.names import renamed, renaming
@@ -113,11 +113,13 @@ def test_what_cannot_be_done_is_refused_before_the_proof(prove, tmp_path, monkey
         prove(export=tmp_path / "p.pspec")
     with pytest.raises(UsageError, match="cannot be combined"):
         prove(export=tmp_path, suggest=True)
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other/P.pspec").write_text(SPEC)
     with pytest.raises(UsageError, match="both be exported"):
-        exporting.prepare(["a/p.pspec", "b/P.pspec"], str(tmp_path), False)
-    monkeypatch.setattr(exporting.importlib.util, "find_spec", lambda name: None)
+        run.prove([tmp_path / "p.pspec", tmp_path / "other/P.pspec"], export=tmp_path)
+    monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(UsageError, match="pip install cvc5"):
-        exporting.prepare([], None, True)
+        prove(recheck=True)
 
 
 def scripts(seed, folder):

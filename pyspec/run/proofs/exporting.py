@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import importlib.util
 import json
 import re
-import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.diagnostics import error
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.text import Line, Printer, plain, plural
-from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
     from pyspec.prove.conditions.solve import Outcome
@@ -27,25 +25,6 @@ SCRIPT = re.compile(r"\d{4,}-[\w-]*\.smt2")
 SUMMARY = ("file", "protocol", "setting", "flaws", "verdict", "solver", "axioms", "not_covered")
 #: cvc5's status -> the word for it in reports.
 RECHECKED = {"proved": "confirmed", "refuted": "contradicted", "unknown": "unconfirmed"}
-
-
-def prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
-    """Raises UsageError, before any proof, if cvc5 is missing or the folders cannot be written."""
-    if recheck and importlib.util.find_spec("cvc5") is None:
-        raise UsageError("--recheck needs cvc5: pip install cvc5")
-    if folder is None:
-        return
-    owners: dict[str, str] = {}
-    for path in paths:
-        target = folder_of(folder, path)
-        if Path(other := owners.setdefault(target.name.casefold(), path)).resolve() != Path(path).resolve():
-            raise UsageError(f"{other} and {path} would both be exported to {target}: export them separately")
-    try:
-        for path in paths:
-            folder_of(folder, path).mkdir(parents=True, exist_ok=True)
-            tempfile.TemporaryFile(dir=folder_of(folder, path)).close()
-    except OSError as wrong:
-        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
 
 
 def folder_of(folder: str, path: str) -> Path:
@@ -85,7 +64,7 @@ def export(report: Report, results: Sequence[ObligationResult], folder: Path) ->
         index = {"form": FORM, **{key: report[key] for key in SUMMARY}, "properties": properties}
         (folder / INDEX).write_text(json.dumps(index | {"obligations": entries}, indent=1) + "\n", encoding="utf-8")
     except OSError as wrong:
-        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
+        raise error("E0886", f"cannot export to {folder}: {wrong.strerror}") from None
     report["exported"] = {"folder": str(folder), "files": sum(entry["file"] is not None for entry in entries)}
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import importlib.util
+import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -113,7 +115,7 @@ def prove(
     paths = [path for path in spec_files(names) if not laws or has_laws(path)]
     if not paths:
         raise UsageError("none of these specifications has a law")
-    exporting.prepare(paths, asked.export, recheck)
+    _prepare(paths, asked.export, recheck)
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
@@ -128,6 +130,25 @@ def prove(
         whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
     proofs = tuple(map(Proof.of, reports))
     return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
+
+
+def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
+    """Raises UsageError, before any proof, if cvc5 is missing or the folders cannot be written."""
+    if recheck and importlib.util.find_spec("cvc5") is None:
+        raise UsageError("--recheck needs cvc5: pip install cvc5")
+    if folder is None:
+        return
+    owners: dict[str, str] = {}
+    for path in paths:
+        target = exporting.folder_of(folder, path)
+        if Path(other := owners.setdefault(target.name.casefold(), path)).resolve() != Path(path).resolve():
+            raise UsageError(f"{other} and {path} would both be exported to {target}: export them separately")
+    try:
+        for path in paths:
+            exporting.folder_of(folder, path).mkdir(parents=True, exist_ok=True)
+            tempfile.TemporaryFile(dir=exporting.folder_of(folder, path)).close()
+    except OSError as wrong:
+        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
 
 
 def show_merged(out: Transcript, reports: Sequence[Report]) -> None:
