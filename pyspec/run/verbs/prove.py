@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import importlib.util
+import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -9,6 +11,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
+from pyspec.run.proofs import exporting
 from pyspec.run.proofs.explaining import explain_file
 from pyspec.run.proofs.explaining import write as write_fragment
 from pyspec.run.proofs.proving import Asked, has_laws, prove_file, write
@@ -85,6 +88,8 @@ def prove(
     suggest: bool = False,
     needed: bool = False,
     explain: bool = False,
+    export: str | Path | None = None,
+    recheck: bool = False,
     shard: Shard | None = None,
     progress: bool = False,
     on_line: OnLine | None = None,
@@ -92,12 +97,15 @@ def prove(
     """Proves invariants, lemmas and step properties, as `pyspec prove` does: for any size, unless a `model` is named.
 
     `seconds` limits the solver's work on each obligation, `max_seconds` the CPU time for each file. The solver runs in
-    a child process.
+    a child process. `export` is a folder for the obligations as SMT-LIB; with `recheck`, cvc5 must confirm each.
     """
     positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
     limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)
     asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
+    asked = replace(asked, export=None if export is None else str(export), recheck=recheck)
+    if asked.scripts and (suggest or explain):
+        raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
     if needed and (suggest or explain or laws):
         raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
     if explain and (suggest or model is not None or asked.consts):
@@ -107,6 +115,7 @@ def prove(
     paths = [path for path in spec_files(names) if not laws or has_laws(path)]
     if not paths:
         raise UsageError("none of these specifications has a law")
+    _prepare(paths, asked.export, recheck)
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
@@ -121,6 +130,25 @@ def prove(
         whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
     proofs = tuple(map(Proof.of, reports))
     return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
+
+
+def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
+    """Raises UsageError, before any proof, if cvc5 is missing or the folders cannot be written."""
+    if recheck and importlib.util.find_spec("cvc5") is None:
+        raise UsageError("--recheck needs cvc5: pip install cvc5")
+    if folder is None:
+        return
+    owners: dict[str, str] = {}
+    for path in paths:
+        target = exporting.folder_of(folder, path)
+        if Path(other := owners.setdefault(target.name.casefold(), path)).resolve() != Path(path).resolve():
+            raise UsageError(f"{other} and {path} would both be exported to {target}: export them separately")
+    try:
+        for path in paths:
+            exporting.folder_of(folder, path).mkdir(parents=True, exist_ok=True)
+            tempfile.TemporaryFile(dir=exporting.folder_of(folder, path)).close()
+    except OSError as wrong:
+        raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
 
 
 def show_merged(out: Transcript, reports: Sequence[Report]) -> None:
