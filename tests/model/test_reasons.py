@@ -7,6 +7,8 @@ import pytest
 
 from pyspec.check.statemodel import StateModel
 from pyspec.lang import load_text
+from pyspec.lang.queries import written
+from pyspec.lang.typing.infer import RULES, Start
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.printing import with_values
@@ -89,3 +91,7 @@ def test_no_desugared_form_is_shown(claim, lines):
     instance = instantiate(load_text(SPEC + claim))
     (prop,) = instance.spec.properties
     assert [line.strip() for line in explain(prop, StateModel(instance).initial(), instance)] == lines
+
+
+def test_every_kind_of_expression_has_a_notation():
+    assert {kind.__name__ for kind in written.FORMS} == {kind.__name__ for kind in RULES if kind is not Start}
