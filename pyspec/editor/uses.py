@@ -268,8 +268,20 @@ class Walk:
         self._visit(e.func, here)
         self._visit(e.args, here)
         for arg in e.named:
-            self._argument(e, arg)
-            self._visit(arg.value, here)
+            if isinstance(e.func, s.Name) and e.func.name in ("min", "max"):
+                self._key(e, arg.value, here)
+            else:
+                self._argument(e, arg)
+                self._visit(arg.value, here)
+
+    def _key(self, call: s.CallExpr, key: s.Expr, here: Scope) -> None:
+        """The `key` of `min` or `max`: fields of the elements, or functions."""
+        made = self.typed.of(call)
+        for part in key.items if isinstance(key, s.TupleDisplay) else (key,):
+            if made is not None and isinstance(part, s.Name) and (home := self.part_of(made.type, part.name)):
+                self._note(part.span, part.name, "function" if self._method(made.type, part.name) else "field", home)
+            else:
+                self._visit(part, here)
 
     def _enabled(self, e: s.Expr, here: Scope) -> None:
         """`enabled(go)`, `enabled(go(x))`, `enabled(node.go)`."""

@@ -73,6 +73,7 @@ OPERATORS: Final[dict[str, Operator]] = {
     "set.flatten": Operator("set[set[T]] -> set[T]", "flatten", "rt.flatten"),
     "set.min": Operator("set[O] -> O", "min", "rt.least", fails="empty"),
     "set.max": Operator("set[O] -> O", "max", "rt.greatest", fails="empty"),
+    "set.at": Operator("set[E] int -> E", "", "rt.element", fails="no such index"),  # `Node[i]`: by position, from 0
     "set.only": Operator("set[T] -> T", "only", "rt.only", fails="not exactly one element"),
     "set.agreed": Operator("set[T] -> T", "", "rt.agreed", fails="not exactly one element"),  # `choose any`
     "set.majority": Operator("set[N] -> bool", "majority"),  # more than half of all elements of the sort

@@ -13,6 +13,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.text.messages import closest
+from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
 from pyspec.lang.typing.infer import boolean, domain, element_type
 from pyspec.lang.typing.loops import block
@@ -62,7 +63,9 @@ def lower_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[c.Para
             over = domain(d.domain, env)
             params += [_param(n, element_type(over, d.span), over, env) for n in waiting]
             if d.where is not None:
-                guards.append(c.When(boolean(d.where, env), span=d.span))
+                cond = boolean(d.where, env)
+                guards.append(c.When(cond, span=d.span))
+                env.present |= narrowing.implied(cond)
         elif d.type is not None:
             kind = resolve_type(d.type, env.names)
             over = c.Domain(t.Set(value_type(kind)), kind, span=d.span)
@@ -79,6 +82,7 @@ def lower_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[c.Para
 
 def _param(name: s.Name, kind: t.Type, over: c.Expr, env: Env) -> c.Param:
     env.bind(name, kind)
+    env.present |= narrowing.of_element(name.name, over)
     return c.Param(name.name, kind, over)
 
 

@@ -267,10 +267,23 @@ class Renaming:
         if isinstance(func, s.Name) and func.name == "enabled" and "enabled" not in {*self.uses, *here}:
             return dataclasses.replace(e, args=tuple(self._action(one, here) for one in e.args))
         func = self._callee(func, here)
-        args, named = self._visit(e.args, here), self._visit(e.named, here)
+        keyed = isinstance(func, s.Name) and func.name in ("min", "max")
+        args = self._visit(e.args, here)
+        named = tuple(self._key(one, here) for one in e.named) if keyed else self._visit(e.named, here)
         if isinstance(func, s.Name) and "." in func.name and func.name in self.cases:
             return CaseValue(func, args, named, span=e.span)
         return dataclasses.replace(e, func=func, args=args, named=named)
+
+    def _key(self, arg: s.NamedArg, here: Local) -> s.NamedArg:
+        """Rename the `key` of `min` or `max`. Its names are functions, or fields, which are not declared names."""
+
+        def renamed(e: s.Expr) -> s.Expr:
+            if isinstance(e, s.TupleDisplay):
+                return dataclasses.replace(e, items=tuple(map(renamed, e.items)))
+            field = isinstance(e, s.Name) and (e.name not in self.uses or e.name in self.given)
+            return e if field else self._callee(e, here)
+
+        return dataclasses.replace(arg, value=renamed(arg.value))
 
     def _callee(self, e: s.Expr, here: Local) -> s.Expr:
         """A function, type, case or message, but never a variable or a member of an enum."""

@@ -98,6 +98,7 @@ def _choose_any(args: tuple[c.Expr, ...]) -> tuple[int, str]:
 _SPECIAL: Final[dict[str, Callable[[tuple[c.Expr, ...]], tuple[int, str]]]] = {
     "not": lambda a: (NOT, f"not {expr_text(a[0], NOT)}"),
     "neg": lambda a: (9, f"-{expr_text(a[0], 9)}"),
+    "set.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "seq.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "map.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "seq.slice": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}:{expr_text(a[2])}]"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TypeGuard
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
@@ -15,10 +16,12 @@ from pyspec.lang.typing.arguments import arguments
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.lang.typing.functions import result_of
 from pyspec.lang.typing.infer import Want, check, infer, needs_context, op, value_of
+from pyspec.lang.typing.lexicographic import require_order
 from pyspec.lang.typing.messaging import find_message, messages_in_network, queue_of
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.reading import role_field
 from pyspec.lang.typing.types_as_sets import type_as_set
+from pyspec.lang.typing.updates import field_types, holders, with_field
 
 
 def qualified(e: s.Expr, env: Env) -> str | None:
@@ -74,18 +77,13 @@ def _missing_field(type_: t.Type, fields: list[str], e: s.Attr) -> Exception:
 
 def _union_field(item: c.Expr, e: s.Attr, env: Env) -> c.Expr:
     assert isinstance(item.type, t.Union)
-    holders = [(k, dict(k.fields)[e.name]) for k in item.type.cases if e.name in dict(k.fields)]
-    if not holders:
-        raise _missing_field(item.type, [n for k in item.type.cases for n, _ in k.fields], e)
-    kinds = {value_type(x) for _, x in holders}
-    if len(kinds) > 1:
-        raise error(
-            "E0317", f"field `{e.name}` has different types in the cases of {item.type.name}", e.span, "use match"
-        )
-    kind = kinds.pop()
-    *others, (last, _) = holders
+    fields = field_types(item.type)
+    if e.name not in fields:
+        raise _missing_field(item.type, list(fields), e)
+    kind = value_type(fields[e.name])
+    *others, last = holders(item.type, e.name, e.span)
     found: c.Expr = c.CaseField(kind, item, last.name, e.name, span=e.span)
-    for case, _ in others:
+    for case in others:
         this = c.CaseField(kind, item, case.name, e.name, span=e.span)
         found = c.IfExpr(kind, c.IsCase(t.Bool(), item, case.name, span=e.span), this, found, span=e.span)
     return found
@@ -128,12 +126,20 @@ def _index(e: s.Index, env: Env, want: Want) -> c.Expr:
         at = check(key, env, value_type(item.type.key), "the key")
         return op("map.at", value_type(item.type.value), e.span, item, at)
     if isinstance(item.type, t.Seq):
-        if isinstance(key, s.Unary) and key.op == "-":
+        if _counts_back(key):
             return _from_the_end(item, key, env, e.span)
         return op("seq.at", item.type.item, e.span, item, check(key, env, INT, "the index"))
     if isinstance(item.type, t.Tuple):
         return _component(item, key, e.span)
+    if isinstance(item, c.Domain) and isinstance(item.of, t.Enum | t.Sort):
+        return _element(item, key, env, e.span)
     raise error("E0319", f"{article(item.type)} cannot be indexed", e.span)
+
+
+def _element(every: c.Domain, key: s.Expr, env: Env, span: Span) -> c.Expr:
+    """`Node[i]`: the member of an enum or the element of an ordered sort at a position."""
+    require_order(every.of, span)
+    return op("set.at", every.of, span, every, place_in(every, key, env, "the index"))
 
 
 def _from_the_end(item: c.Expr, key: s.Unary, env: Env, span: Span) -> c.Expr:
@@ -145,8 +151,8 @@ def _from_the_end(item: c.Expr, key: s.Unary, env: Env, span: Span) -> c.Expr:
 
 def place_in(item: c.Expr, bound: s.Expr, env: Env, what: str) -> c.Expr:
     """Type a sequence index or slice bound. One written with a minus sign counts from the end."""
-    if isinstance(bound, s.Unary) and bound.op == "-":
-        length = op("seq.len", INT, bound.span, item)
+    if _counts_back(bound):
+        length = op("seq.len" if isinstance(item.type, t.Seq) else "set.size", INT, bound.span, item)
         return op("sub", INT, bound.span, length, check(bound.item, env, INT, what))
     return check(bound, env, INT, what)
 
@@ -159,12 +165,23 @@ def _component(item: c.Expr, key: s.Expr, span: Span) -> c.Expr:
     return c.Proj(item.type.items[value], item, value, span=span)
 
 
+def _counts_back(bound: s.Expr | None) -> TypeGuard[s.Unary]:
+    return isinstance(bound, s.Unary) and bound.op == "-"
+
+
 def _slice(e: s.Slice, env: Env, want: Want) -> c.Expr:
+    """The core's slice fails for a start below 0 or an end beyond the length, so those are clamped here."""
     item = infer(e.item, env)
     if not isinstance(item.type, t.Seq):
         raise error("E0319", f"only a sequence can be sliced, found {article(item.type)}", e.span)
     lo = place_in(item, e.lo, env, "the start") if e.lo is not None else c.Lit(INT, 0, span=e.span)
-    hi = place_in(item, e.hi, env, "the end") if e.hi is not None else op("seq.len", INT, e.span, item)
+    hi = length = op("seq.len", INT, e.span, item)
+    if _counts_back(e.lo):
+        lo = op("max2", INT, e.span, lo, c.Lit(INT, 0, span=e.span))
+    if e.hi is not None:
+        hi = place_in(item, e.hi, env, "the end")
+        if not (_counts_back(e.hi) and isinstance(e.hi.item, s.Literal)):
+            hi = op("min2", INT, e.span, hi, length)
     return op("seq.slice", item.type, e.span, item, lo, hi)
 
 
@@ -249,16 +266,19 @@ def _method(e: s.CallExpr, func: s.Attr, env: Env, want: Want) -> c.Expr | None:
 
 
 def _with(item: c.Expr, e: s.CallExpr, env: Env) -> c.Expr:
-    if not isinstance(item.type, t.Record):
-        raise error("E0316", f"x.with(...) changes fields of a record; this is {article(item.type)}", e.span)
+    of = item.type
+    if not isinstance(of, t.Record | t.Union):
+        raise error("E0316", f"x.with(...) changes fields of a record or a union; this is {article(of)}", e.span)
     if e.args or not e.named:
         raise error("E0323", "x.with(...) takes fields by name", e.span, "write x.with(field = value)")
-    kinds = dict(item.type.fields)
+    kinds = field_types(of)
     for named in e.named:
         if named.name not in kinds:
-            raise error("E0324", f"{item.type.name} has no `{named.name}`", named.span, closest(named.name, kinds))
+            raise error("E0324", f"{of.name} has no `{named.name}`", named.span, closest(named.name, kinds))
+        if isinstance(of, t.Union):
+            holders(of, named.name, named.span)
         value = check(named.value, env, value_type(kinds[named.name]), named.name)
-        item = c.With(item.type, item, named.name, value, span=e.span)
+        item = with_field(item, named.name, value, env, e.span)
     return item
 
 

@@ -7,6 +7,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, article
+from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.copies import Bound, Lets, fold, with_lets
 from pyspec.lang.typing.infer import (
     NeedsContext,
@@ -52,6 +53,7 @@ def bind_value(target: s.Name | tuple[s.Name, ...], e: s.Expr, env: Env, inner: 
         inner.locals[target.name] = (value.type, op(value.op, value.type, target.span, local))
         return [(local.name, value.args[0])]
     name, lets = bind(target, value.type, inner)
+    inner.present |= narrowing.of_let(name, value, env.present)
     return [(name, value), *lets]
 
 
@@ -65,8 +67,16 @@ def bind_all(binders: tuple[s.Binder, ...], env: Env, every: bool = False) -> Bo
         for target in binder.targets:
             over = copies(binder.domain, env) if every else domain(binder.domain, env)
             name, lets = bind(target, element_type(over, binder.span), env)
+            env.present |= narrowing.of_element(name, over)
             out.append((name, over, lets))
     return out
+
+
+def condition(e: s.Expr | None, env: Env) -> c.Expr | None:
+    """Type the filter of a binder, if it has one, and record in `env` what it says about options."""
+    cond = None if e is None else boolean(e, env)
+    env.present |= narrowing.implied(cond)
+    return cond
 
 
 def generators(bound: Bound) -> tuple[c.Gen, ...]:
@@ -86,9 +96,9 @@ def _choose_any(e: s.Quantifier, env: Env, want: Want) -> c.Expr:
     inner = env.child()
     bound = bind_all(e.binders, inner)
     lets = [let for _, _, some in bound for let in some]
-    cond = with_lets(lets, boolean(e.where, inner)) if e.where is not None else None
+    cond = condition(e.where, inner)
     body = with_lets(lets, infer(e.body, inner, want))
-    values = c.SetComp(t.Set(body.type), generators(bound), cond, body, span=e.span)
+    values = c.SetComp(t.Set(body.type), generators(bound), cond and with_lets(lets, cond), body, span=e.span)
     return op("set.agreed", body.type, e.span, values)
 
 
@@ -97,9 +107,9 @@ def _quantifier(e: s.Quantifier, env: Env, want: Want) -> c.Expr:
         return _choose_any(e, env, want)
     inner = env.child()
     bound = bind_all(e.binders, inner)
+    cond = condition(e.where, inner)
     body = boolean(e.body, inner, "the body of a quantifier")
-    if e.where is not None:
-        cond = boolean(e.where, inner)
+    if cond is not None:
         body = op("implies" if e.kind == "all" else "and", BOOL, e.span, cond, body)
     for name, over, lets in reversed(bound):
         body = c.Quant(BOOL, e.kind, name, over, with_lets(lets, body), span=e.span)
@@ -124,6 +134,7 @@ def _fold(e: s.FoldExpr, env: Env, want: Want) -> c.Expr:
     inner = env.child()
     acc = inner.bind(e.acc, start.type)
     name, lets = bind(e.binder.targets[0], item, inner)
+    inner.present |= narrowing.of_element(name, over)
     body = with_lets(lets, check(e.body, inner, start.type, "the body of fold"))
     return fold(acc.name, start, name, over, body, inner, e.span)
 
@@ -170,4 +181,4 @@ RULES = {
     s.LetIn: _let,
 }
 
-__all__ = ["Bound", "bind", "bind_all", "bind_value", "generators", "with_lets"]
+__all__ = ["Bound", "bind", "bind_all", "bind_value", "condition", "generators", "with_lets"]

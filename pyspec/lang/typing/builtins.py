@@ -8,10 +8,12 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.operators import OPERATORS, SIGNS
 from pyspec.lang.core.typeops import BOOL, INT, article, ordered, same, show, value_type
+from pyspec.lang.text.messages import closest
+from pyspec.lang.typing import lexicographic, partial_maps
 from pyspec.lang.typing.arguments import arguments_of
-from pyspec.lang.typing.binders import bind_all, with_lets
+from pyspec.lang.typing.binders import bind_all, condition, with_lets
 from pyspec.lang.typing.by_signature import Builtin, by_signature, collected, wrong_type
-from pyspec.lang.typing.copies import sum_of
+from pyspec.lang.typing.copies import sum_of, support
 from pyspec.lang.typing.displays import bag_comprehension, items_of
 from pyspec.lang.typing.expressions import combine
 from pyspec.lang.typing.infer import (
@@ -19,14 +21,17 @@ from pyspec.lang.typing.infer import (
     Want,
     boolean,
     check,
+    collection,
     element_type,
     in_transit,
     infer,
     no_empty,
     op,
     pair,
+    typed,
 )
-from pyspec.lang.typing.names import Env
+from pyspec.lang.typing.names import Env, dotted_name, short
+from pyspec.lang.typing.updates import field_types
 
 
 def _len(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
@@ -34,6 +39,8 @@ def _len(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     x = infer(arg, env)
     if isinstance(x, c.Op) and in_transit(arg, x):
         x = x.args[0]
+    if partial_maps.is_partial(x.type):
+        x = partial_maps.keys(x, env.temporary("key"), e.span)
     kinds: dict[type, str] = {t.Set: "set.size", t.Bag: "bag.size", t.Seq: "seq.len"}
     if type(x.type) not in kinds:
         raise wrong_type(x, arg, "a set, bag or sequence", "len(x)")
@@ -42,19 +49,59 @@ def _len(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
 
 def _extreme(name: str) -> Builtin:
     def build(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
+        if [named.name for named in e.named] == ["key"] and e.args:
+            return _by_key(name, e, env)
         if len(e.args) == 2 and not e.named:
             a, b = pair(e.args[0], e.args[1], env, want)
-            if not same(a.type, b.type) or not ordered(a.type):
+            if not same(a.type, b.type) or not (ordered(a.type) or isinstance(a.type, t.Tuple | t.Record)):
                 raise error("E0305", f"cannot take the {name} of {article(a.type)} and {article(b.type)}", e.span)
-            return op(f"{name}2", a.type, e.span, a, b)
-        (arg,) = arguments_of(e, f"{name}(S), {name}(a, b) or {name}(e for x in S)", 1)
+            if ordered(a.type):
+                return op(f"{name}2", a.type, e.span, a, b)
+            return lexicographic.extreme_of_two(name, a, b, env, e.span)
+        (arg,) = arguments_of(e, f"{name}(S), {name}(a, b), {name}(e for x in S) or {name}(S, key = f)", 1)
         x = collected(arg, env)
         item = element_type(x, arg.span)
+        if isinstance(item, t.Tuple | t.Record):
+            return lexicographic.extreme(name, x, lambda one: one, env, e.span)
         if not ordered(item):
             raise error("E0305", f"values of type {show(item)} have no order", e.span)
         return op(f"set.{name}", item, e.span, x)
 
     return build
+
+
+def _by_key(name: str, e: s.CallExpr, env: Env) -> c.Expr:
+    """`min(S, key = f)` or `min(a, b, key = f)`."""
+    arg = e.args[0] if len(e.args) == 1 else s.SeqDisplay(e.args, span=e.span)
+    generator = isinstance(arg, s.Comprehension) and arg.kind == "gen"
+    among = collected(arg, env) if generator else collection(arg, env)
+    if isinstance(among.type, t.Bag):
+        among = support(among)
+    return lexicographic.extreme(name, among, lambda one: _key(e.named[0].value, one, env), env, e.span)
+
+
+def _key(key: s.Expr, item: c.Local, env: Env) -> c.Expr:
+    """The key of an element: a field of it, a function of it, or a tuple of such keys."""
+    if isinstance(key, s.TupleDisplay):
+        parts = tuple(_key(part, item, env) for part in key.items)
+        return c.TupleExpr(t.Tuple(tuple(part.type for part in parts)), parts, span=key.span)
+    name = dotted_name(key)
+    if name is None:
+        raise error("E0323", "a key is the name of a field or of a function, or a tuple of such names", key.span)
+    inner, element, of = env.child(), s.Name(item.name, span=key.span), item.type
+    inner.locals[item.name] = (of, item)
+    fields = field_types(of) if isinstance(of, t.Record | t.Union) else {}
+    field, sort = s.Attr(element, short(name), span=key.span), of.name if isinstance(of, t.Sort) else ""
+    made: s.Expr = s.CallExpr(s.Name(name, span=key.span), (element,), span=key.span)
+    if field.name in fields or field.name in env.names.fields_of(sort):
+        made = field
+    elif env.names.method(sort, field.name):
+        made = s.CallExpr(field, (), span=key.span)
+    elif name not in {*BUILTINS, *env.names.undeclared, *(env.role.functions if env.role else ())}:
+        known = [*fields, *env.names.fields_of(sort), *env.names.functions]
+        message = f"`{name}` is neither a field of {article(of)} nor a function"
+        raise error("E0203", message, key.span, closest(name, known))
+    return typed(made, inner, None)
 
 
 def _sum(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
@@ -63,8 +110,8 @@ def _sum(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
         return _sum_of(e, arg, env)
     inner = env.child()
     bound = bind_all(arg.binders, inner, every=True)
+    cond = condition(arg.cond, inner)
     body = check(arg.body, inner, INT, "the body of sum")
-    cond = boolean(arg.cond, inner) if arg.cond is not None else None
     return sum_of(bound, cond, body, env, e.span)
 
 
@@ -143,15 +190,9 @@ def _append(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
 def _keys(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     (arg,) = arguments_of(e, "keys(m)", 1)
     x = infer(arg, env)
-    if not (isinstance(x.type, t.Map) and isinstance(x.type.value, t.Option)):
+    if not partial_maps.is_partial(x.type):
         raise wrong_type(x, arg, "a map to an option type", "keys(m)")
-    key = value_type(x.type.key)
-    name = env.fresh("key")
-    k = c.Local(key, name, span=e.span)
-    at = op("map.at", value_type(x.type.value), e.span, x, k)
-    cond = op("ne", BOOL, e.span, at, c.Lit(value_type(x.type.value), None, span=e.span))
-    over = c.Domain(t.Set(key), x.type.key, span=e.span)
-    return c.SetComp(t.Set(key), (c.Gen(name, over),), cond, k, span=e.span)
+    return partial_maps.keys(x, env.fresh("key"), e.span)
 
 
 def _update(e: s.CallExpr, env: Env, want: Want) -> c.Expr:

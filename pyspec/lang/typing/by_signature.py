@@ -12,7 +12,7 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.signatures import Found, fits, in_words, known, signature
 from pyspec.lang.core.typeops import article
 from pyspec.lang.typing.arguments import arguments_of
-from pyspec.lang.typing.infer import NeedsContext, Want, check, domain, infer, op
+from pyspec.lang.typing.infer import NeedsContext, Want, check, domain, infer, op, optional
 from pyspec.lang.typing.names import Env
 
 Builtin = Callable[[s.CallExpr, Env, Want], c.Expr]
@@ -62,7 +62,10 @@ def _argument(part: s.Expr, env: Env, wanted: t.Type, found: Found, expected: Fo
     if due is not None:
         return check(part, env, due)
     hint = known(wanted, expected)
-    x = collected(part, env) if isinstance(wanted, t.Set) else infer(part, env, hint)
+    if isinstance(wanted, t.Set):
+        x = collected(part, env)
+    else:
+        x = optional(part, env, hint) if isinstance(wanted, t.Option) else infer(part, env, hint)
     if not fits(wanted, x.type, found):
         raise wrong_type(x, part, in_words(wanted), usage)
     return x

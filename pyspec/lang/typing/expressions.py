@@ -10,8 +10,8 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.typeops import BOOL, INT, article, join, ordered, same, show
-from pyspec.lang.typing import options
+from pyspec.lang.core.typeops import BOOL, INT, article, join, ordered, same, show, value_type
+from pyspec.lang.typing import lexicographic, options, partial_maps
 from pyspec.lang.typing.infer import (
     NeedsContext,
     Want,
@@ -24,10 +24,12 @@ from pyspec.lang.typing.infer import (
     joined,
     lift_items,
     op,
+    optional,
     pair,
 )
 from pyspec.lang.typing.messaging import in_network
 from pyspec.lang.typing.names import Env
+from pyspec.lang.typing.narrowing import implied, under_prime
 
 
 def _unary(e: s.Unary, env: Env, want: Want) -> c.Expr:
@@ -37,7 +39,11 @@ def _unary(e: s.Unary, env: Env, want: Want) -> c.Expr:
 
 
 def _logic(e: s.Logic, env: Env, want: Want) -> c.Expr:
-    return c.Op(BOOL, e.op, tuple(boolean(i, env, f"`{e.op}`") for i in e.items), span=e.span)
+    parts: list[c.Expr] = []
+    for item in e.items:
+        parts.append(boolean(item, env, f"`{e.op}`"))
+        env = env.knowing(implied(parts[-1], e.op == "and"))
+    return c.Op(BOOL, e.op, tuple(parts), span=e.span)
 
 
 _ARITHMETIC = {"+": "add", "-": "sub", "*": "mul", "//": "div", "%": "mod"}
@@ -54,10 +60,19 @@ _COLLECTION: dict[str, dict[type, str]] = {
 
 def _binary(e: s.Binary, env: Env, want: Want) -> c.Expr:
     if e.op == "implies":
-        return op("implies", BOOL, e.span, boolean(e.left, env, "`implies`"), boolean(e.right, env, "`implies`"))
+        given = boolean(e.left, env, "`implies`")
+        return op("implies", BOOL, e.span, given, boolean(e.right, env.knowing(implied(given)), "`implies`"))
     if e.op == "..":
         return op("range", t.Set(INT), e.span, check(e.left, env, INT, "`..`"), check(e.right, env, INT, "`..`"))
-    return combine(e.op, *pair(e.left, e.right, env, want), e.span)
+    a, b = pair(e.left, e.right, env, want)
+    if not partial_maps.is_partial(a.type):
+        return combine(e.op, a, b, e.span)
+    return partial_maps.combined(e.op, a, b if e.op == "|" else operand_of_map(e.op, a.type, e.right, env), env, e.span)
+
+
+def operand_of_map(symbol: str, of: t.Map, e: s.Expr, env: Env) -> c.Expr:
+    """Type the right operand of an operator on a map with missing keys."""
+    return infer(e, env, of if symbol == "|" else t.Set(value_type(of.key)))
 
 
 def combine(symbol: str, a: c.Expr, b: c.Expr, span: Span) -> c.Expr:
@@ -106,6 +121,9 @@ def _order(o: str, left: s.Expr, right: s.Expr, env: Env, span: Span) -> c.Expr:
         small, large = (a, b) if o in ("<", "<=") else (b, a)
         subset = op("set.subset", BOOL, span, small, large)
         return subset if o in ("<=", ">=") else op("and", BOOL, span, subset, op("ne", BOOL, span, a, b))
+    if lexicographic.is_compound(a.type):
+        a, b, _ = joined(a, b, span, "cannot compare")
+        return lexicographic.compare(o, a, b, env, span)
     if isinstance(a.type, t.Option) or isinstance(b.type, t.Option):
         a, b, _ = joined(a, b, span, "cannot compare")
         return options.order(o, a, b, span)
@@ -130,6 +148,8 @@ def _in(o: str, left: s.Expr, right: s.Expr, env: Env, span: Span) -> c.Expr:
 def _membership(left: s.Expr, right: s.Expr, env: Env, span: Span) -> c.Expr:
     try:
         holder = infer(right, env)
+        if partial_maps.is_partial(holder.type):
+            return partial_maps.has_key(holder, check(left, env, value_type(holder.type.key), "the key"), span)
         item = element_type(holder, right.span)
         x = infer(left, env, _context(left, item))
     except NeedsContext:
@@ -166,7 +186,7 @@ _COMPARE: dict[str, Callable[..., c.Expr]] = {
 
 def _ternary(e: s.Ternary, env: Env, want: Want) -> c.Expr:
     cond = boolean(e.cond, env)
-    a, b = pair(e.then, e.other, env, want)
+    a, b = pair(e.then, e.other, env.knowing(implied(cond)), want, env.knowing(implied(cond, False)))
     a, b, both = joined(a, b, e.span, "the two branches have different types:")
     return c.IfExpr(both, cond, a, b, span=e.span)
 
@@ -179,13 +199,13 @@ def _prime(e: s.PrimeExpr, env: Env, want: Want) -> c.Expr:
             e.span,
         )
     inner = env.child()
-    inner.step = False
+    inner.step, inner.present = False, under_prime(env.present)
     x = infer(e.item, inner, want)
     return c.Prime(x.type, x, span=e.span)
 
 
 def _unwrap(e: s.Unwrap, env: Env, want: Want) -> c.Expr:
-    x = infer(e.item, env)
+    x = optional(e.item, env)
     if not isinstance(x.type, t.Option):
         raise error("E0311", f"`!` takes the value of an option; this is {article(x.type)}", e.span, "drop the `!`")
     return op("unwrap", x.type.item, e.span, x)

@@ -15,6 +15,7 @@ from pyspec.lang.core.typeops import BOOL, article, join, value_type
 from pyspec.lang.typing.binders import bind_value, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, boolean, check, coerce, infer
 from pyspec.lang.typing.names import Env, FunctionSig, Names
+from pyspec.lang.typing.narrowing import implied
 from pyspec.lang.typing.patterns import match_pattern
 
 
@@ -83,8 +84,12 @@ def _like(branch: Branch, kind: t.Type, span: Span) -> c.Expr:
 def _if_value(stmt: s.IfStmt, rest: s.Suite, env: Env, want: Want) -> c.Expr:
     if stmt.other and rest:
         raise error("E0326", "nothing after this is reached", rest[0].span)
-    tests = [boolean(cond, env) for cond, _ in stmt.branches]
-    bodies = [(body, env.child()) for _, body in stmt.branches]
+    tests: list[c.Expr] = []
+    bodies: list[Branch] = []
+    for cond, body in stmt.branches:
+        tests.append(boolean(cond, env))
+        bodies.append((body, env.knowing(implied(tests[-1])).child()))
+        env = env.knowing(implied(tests[-1], False))
     *values, found = _alike([*bodies, (stmt.other or rest, env.child())], want, stmt.span)
     for test, value in zip(reversed(tests), reversed(values), strict=True):
         found = _choice(test, value, found, stmt.span)

@@ -7,7 +7,8 @@ class are in the sibling modules; `pyspec.lang.typing` collects them in `RULES`.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from dataclasses import replace
+from typing import Any, TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.nodes import tree_node
@@ -16,12 +17,14 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, article, join, same
+from pyspec.lang.typing import partial_maps
 from pyspec.lang.typing.names import Env
 
 #: Node class -> its rule.
 RULES: dict[type, Callable[..., c.Expr]] = {}
 
 Want = t.Type | None
+T = TypeVar("T")
 
 
 @tree_node
@@ -52,21 +55,49 @@ def no_empty(what: str, span: Span, want: Want, hint: str) -> NeedsContext:
 
 
 def infer(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
-    """Type an expression.
+    """Type an expression. If that fails, options that are known not to be none are tried as their values.
 
     Raises SpecError if it is ill-typed.
     """
-    if env.names.watch is not None:
-        return env.names.watch(e, env, want)
-    found = RULES[type(e)](e, env, want if type(e) in _MAY_BE_NONE else value_of(want))
+    try:
+        if env.names.watch is not None:
+            found = env.names.watch(e, env, want)
+        else:
+            found = RULES[type(e)](e, env, want if type(e) in _MAY_BE_NONE else value_of(want))
+    except SpecError as wrong:
+        return with_narrowing(lambda inner: infer(e, inner, want), env, wrong)
     own = found.span == e.span or isinstance(e, s.Compare)  # otherwise it is a part, or other expressions share it
     if own and found.written is None:
         object.__setattr__(found, "written", e)
+    if env.narrowing and isinstance(found.type, t.Option) and found in env.present:
+        return c.Op(found.type.item, "unwrap", (found,), span=e.span, written=e)
     return found
 
 
+def with_narrowing(attempt: Callable[[Env], T], env: Env, wrong: SpecError) -> T:
+    """Repeat an attempt that failed with `wrong`, now with narrowing. If it fails again, raise the later error."""
+    if env.narrowing or isinstance(wrong, NeedsContext):
+        raise wrong
+    try:
+        return attempt(replace(env, narrowing=True))
+    except SpecError as again:
+        raise max(again, wrong, key=_position) from None
+
+
+def _position(wrong: SpecError) -> tuple[int, int]:
+    span = wrong.diagnostics[0].span
+    return span.line, span.column
+
+
+def optional(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
+    """Like `infer`, where an option is required: the expression as a whole is not narrowed."""
+    x = infer(e, env, want)
+    narrowed = env.narrowing and isinstance(x, c.Op) and x.op == "unwrap" and not isinstance(e, s.Unwrap)
+    return x.args[0] if isinstance(x, c.Op) and narrowed else x
+
+
 def typed(e: s.Expr, env: Env, want: Want) -> c.Expr:
-    """Like `infer`, but bypasses the `watch` hook.
+    """Apply the rule for an expression, bypassing the `watch` hook.
 
     `infer` inlines this, because each extra frame lowers the nesting limit.
     """
@@ -86,7 +117,11 @@ _MAY_BE_NONE = frozenset(
 
 def check(e: s.Expr, env: Env, want: t.Type, what: str = "") -> c.Expr:
     """Type an expression that must have type `want`; a T where a T? is wanted is lifted."""
-    return coerce(infer(e, env, want), want, e.span, what)
+    x = infer(e, env, want)
+    try:
+        return coerce(x, want, e.span, what)
+    except SpecError as wrong:
+        return with_narrowing(lambda inner: check(e, inner, want, what), env, wrong)
 
 
 def coerce(x: c.Expr, want: t.Type, span: Span, what: str = "") -> c.Expr:
@@ -144,7 +179,7 @@ def element_type(x: c.Expr, span: Span) -> t.Type:
         return x.type.item
     hint = None
     if isinstance(x.type, t.Map):
-        hint = "a map is total: iterate over its key type"
+        hint = "this map has every key: iterate over its key type"
     raise error("E0303", f"expected a set, found {article(x.type)}", span, hint)
 
 
@@ -162,17 +197,24 @@ def in_transit(e: s.Expr, x: c.Expr) -> bool:
     return x.op == "bag.support"
 
 
+def collection(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
+    """Type a set, a bag or a sequence. A map with missing keys gives the set of its keys."""
+    x = infer(e, env, want)
+    if partial_maps.is_partial(x.type):
+        return replace(partial_maps.keys(x, env.temporary("key"), e.span), written=e)
+    element_type(x, e.span)
+    return x
+
+
 def copies(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
     """Type a collection for iteration or counting that includes duplicates: a set, a sequence or a bag."""
-    x = infer(e, env, want)
-    element_type(x, e.span)
+    x = collection(e, env, want)
     return x.args[0] if isinstance(x, c.Op) and in_transit(e, x) else x
 
 
 def domain(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
     """Type a collection as a set. A bag or sequence gives its distinct elements."""
-    x = infer(e, env, want)
-    element_type(x, e.span)
+    x = collection(e, env, want)
     if isinstance(x.type, t.Bag):
         return op("bag.support", t.Set(x.type.item), e.span, x)
     if isinstance(x.type, t.Seq):
@@ -180,15 +222,21 @@ def domain(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
     return x
 
 
-def pair(left: s.Expr, right: s.Expr, env: Env, want: Want = None) -> tuple[c.Expr, c.Expr]:
-    """Type two expressions of which one may need the other as context."""
+def pair(
+    left: s.Expr, right: s.Expr, env: Env, want: Want = None, right_env: Env | None = None
+) -> tuple[c.Expr, c.Expr]:
+    """Type two expressions of which one may need the other as context. The second may have a scope of its own."""
+    right_env = right_env or env
     try:
         a = infer(left, env, want)
     except NeedsContext:
-        b = infer(right, env, want)
+        b = infer(right, right_env, want)
         a = infer(left, env, _context(left, b.type))
         return a, b
-    return a, infer(right, env, want if want is not None and same(want, a.type) else _context(right, a.type))
+    b = infer(right, right_env, want if want is not None and same(want, a.type) else _context(right, a.type))
+    if isinstance(a, c.MapLit | c.MapComp) and partial_maps.is_partial(b.type) and a.type != b.type:
+        a = infer(left, env, b.type)
+    return a, b
 
 
 def _context(e: s.Expr, other: t.Type) -> t.Type:

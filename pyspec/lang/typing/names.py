@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import NOWHERE, Span
@@ -182,13 +182,19 @@ class Env:
     used: set[str] = field(default_factory=set)
     inlining: frozenset[str] = frozenset()
     renaming: bool = False  # inside an inlined procedure: local names get fresh names
+    present: frozenset[c.Expr] = frozenset()  # options that are known not to be none: see narrowing.py
+    narrowing: bool = False  # those are typed as their values
 
     def child(self) -> Env:
         """A copy of this scope that can be extended."""
         return Env(
             self.names, dict(self.locals), self.role, self.self_expr, self.sender, self.step, self.constant,
-            self.why_constant, self.used, self.inlining, self.renaming,
+            self.why_constant, self.used, self.inlining, self.renaming, self.present, self.narrowing,
         )  # fmt: skip
+
+    def knowing(self, present: frozenset[c.Expr]) -> Env:
+        """This scope, where these options too are known not to be none. It is not a copy if there are none."""
+        return replace(self, present=self.present | present) if present else self
 
     def bind(self, name: s.Name, type_: t.Type) -> c.Local:
         """Introduce a local name.
@@ -223,6 +229,18 @@ class Env:
             candidate = f"{name}_{number}"
         self.used.add(candidate)
         return candidate
+
+    def temporary(self, purpose: str) -> str:
+        """An unused local name that no user can write, for a binder that has the user's expressions in its scope."""
+        return self.fresh(f"{purpose}..")
+
+    def evaluated_once(self, operands: tuple[c.Expr, ...], build: Callable[..., c.Expr], span: Span) -> c.Expr:
+        """The expression that `build` makes of some operands, which are first evaluated once each, in order."""
+        names = [c.Local(x.type, self.temporary("operand"), span=span) for x in operands]
+        body = build(*names)
+        for name, value in reversed(list(zip(names, operands, strict=True))):
+            body = c.LetExpr(body.type, name.name, value, body, span=span)
+        return body
 
 
 RESERVED = frozenset(["network", "others", "seq", "bag", "map", "set", "bool", "int"])

@@ -3,30 +3,49 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.typeops import article, value_type
+from pyspec.lang.core.typeops import value_type
 from pyspec.lang.text.messages import closest
-from pyspec.lang.typing.access import place_in
+from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.arguments import arguments
+from pyspec.lang.typing.assignments import assignment
+from pyspec.lang.typing.assignments import place as place
 from pyspec.lang.typing.binders import bind, bind_all, with_lets
 from pyspec.lang.typing.channels import disconnect
-from pyspec.lang.typing.expressions import combine
-from pyspec.lang.typing.infer import boolean, check, coerce, element_type, infer
+from pyspec.lang.typing.infer import boolean, element_type, infer, with_narrowing
 from pyspec.lang.typing.messaging import send
 from pyspec.lang.typing.names import Env, dotted_name
 from pyspec.lang.typing.patterns import match_pattern
 from pyspec.lang.typing.written_types import param_types
 
 
+class _InBlock(SpecError):
+    """An error in a statement that was also tried with narrowing, so the enclosing statements need not try again."""
+
+
 def block(stmts: s.Suite, env: Env) -> c.Block:
     """Type a block; what it binds is visible to its end."""
     out: list[c.Stmt] = []
+    env.narrowing = False
     for stmt in stmts:
-        out += LOWER[type(stmt)](stmt, env)
+        before, bound = env.present, dict(env.locals)
+        try:
+            made = LOWER[type(stmt)](stmt, env)
+        except _InBlock:
+            raise
+        except SpecError as wrong:
+            env.present, env.locals = before, bound
+            try:
+                made = with_narrowing(partial(LOWER[type(stmt)], stmt), env, wrong)
+            except SpecError as last:
+                raise _InBlock(last.diagnostics) from None
+        env.present = narrowing.after(tuple(made), env.present, env.names.vars)
+        out += made
     return tuple(out)
 
 
@@ -57,9 +76,14 @@ def _assert(stmt: s.AssertStmt, env: Env) -> list[c.Stmt]:
 
 
 def _if(stmt: s.IfStmt, env: Env) -> list[c.Stmt]:
+    tested: list[tuple[c.Expr, s.Suite, Env]] = []
+    for cond, body in stmt.branches:
+        test = boolean(cond, env, "`if`")
+        tested.append((test, body, env.knowing(narrowing.implied(test)).child()))
+        env = env.knowing(narrowing.implied(test, False))
     other = block(stmt.other, env.child())
-    for cond, body in reversed(stmt.branches):
-        other = (c.If(boolean(cond, env, "`if`"), block(body, env.child()), other, span=stmt.span),)
+    for test, body, inner in reversed(tested):
+        other = (c.If(test, block(body, inner), other, span=stmt.span),)
     return list(other)
 
 
@@ -151,103 +175,6 @@ def _return(stmt: s.ReturnStmt, env: Env) -> list[c.Stmt]:
     raise error("E0413", "an action cannot return a value", stmt.span)
 
 
-# ---------------------------------------------------------------------------------------------- assignment
-
-
-def _assign(stmt: s.AssignStmt, env: Env) -> list[c.Stmt]:
-    var, path, kind = place(stmt.target, env)
-    if env.names.watch is not None:  # the hook sees only expressions that are inferred
-        infer(stmt.target, env)
-    if stmt.op == "=":
-        value = check(stmt.value, env, value_type(kind), "the value")
-        return [c.Assign(var, path, value, span=stmt.span)]
-    old = infer(stmt.target, env)
-    value = combine(stmt.op[:-1], old, infer(stmt.value, env, _expected_type(old.type)), stmt.span)
-    return [c.Assign(var, path, coerce(value, value_type(kind), stmt.span), span=stmt.span)]
-
-
-def _expected_type(kind: t.Type) -> t.Type | None:
-    return kind if isinstance(kind, (t.Set, t.Bag, t.Seq)) else None
-
-
-def place(e: s.Expr, env: Env) -> tuple[str, tuple[c.IndexStep | c.FieldStep, ...], t.Type]:
-    """The variable, the path and the type of an assignment target."""
-    if isinstance(e, s.Name):
-        return _root(e, e.name, env)
-    if isinstance(e, s.Attr):
-        return _attr_place(e, env)
-    if isinstance(e, s.Index):
-        return _index_place(e, env)
-    if isinstance(e, s.PrimeExpr):
-        raise error("E0414", "assign to the variable itself, without a prime", e.span)
-    raise error("E0414", "this cannot be assigned to", e.span)
-
-
-def _root(e: s.Expr, name: str, env: Env) -> tuple[str, tuple[c.IndexStep | c.FieldStep, ...], t.Type]:
-    if name in env.locals:
-        raise error(
-            "E0414",
-            f"`{name}` is not a state variable; a local name cannot be reassigned",
-            e.span,
-            "declare a new name with `let`",
-        )
-    if env.role and name in env.role.fields:
-        var = env.names.vars[env.role.fields[name]]
-        assert env.self_expr is not None and isinstance(var.type, t.Map)
-        return var.name, (c.IndexStep(env.self_expr),), var.type.value
-    if name in env.names.vars and env.names.vars[name].kind in ("var", "field"):
-        return name, (), env.names.vars[name].type
-    if name in env.names.places or name in env.names.members:
-        raise error("E0414", f"`{name}` is not a state variable", e.span)
-    if name in env.names.vars and name.startswith("network."):
-        hint = f"`send` adds a message; a handler, `on {name.removeprefix('network.')}(...):`, receives one"
-        raise error("E0414", f"`{name}` cannot be assigned to", e.span, hint)
-    fields = tuple(env.role.fields) if env.role else ()
-    raise env.names.unknown(name, e.span, fields, "variable")
-
-
-def _attr_place(e: s.Attr, env: Env) -> tuple[str, tuple[c.IndexStep | c.FieldStep, ...], t.Type]:
-    dotted = dotted_name(e)
-    if dotted is not None and dotted in env.names.vars:
-        return _root(e, dotted, env)
-    node = _node_place(e, env)
-    if node is not None:
-        return node
-    var, path, kind = place(e.item, env)
-    if not isinstance(kind, t.Record):
-        raise error("E0414", f"{article(kind)} has no field to assign", e.span)
-    fields = dict(kind.fields)
-    if e.name not in fields:
-        raise error("E0316", f"{article(kind)} has no field `{e.name}`", e.span, closest(e.name, fields))
-    return var, (*path, c.FieldStep(e.name)), fields[e.name]
-
-
-def _node_place(e: s.Attr, env: Env) -> tuple[str, tuple[c.IndexStep | c.FieldStep, ...], t.Type] | None:
-    """`node.field` where node is an expression of a role's sort."""
-    fields = {f for r in env.names.roles.values() for f in r.fields}
-    if e.name not in fields and not (isinstance(e.item, s.Name) and e.item.name in env.locals):
-        return None
-    item = infer(e.item, env)
-    if not isinstance(item.type, t.Sort):
-        return None
-    own = env.names.fields_of(item.type.name)
-    if e.name not in own:
-        raise error("E0316", f"a {item.type.name} has no field `{e.name}`", e.span, closest(e.name, own))
-    var = env.names.vars[env.names.fields_of(item.type.name)[e.name]]
-    assert isinstance(var.type, t.Map)
-    return var.name, (c.IndexStep(item),), var.type.value
-
-
-def _index_place(e: s.Index, env: Env) -> tuple[str, tuple[c.IndexStep | c.FieldStep, ...], t.Type]:
-    var, path, kind = place(e.item, env)
-    key = e.keys[0] if len(e.keys) == 1 else s.TupleDisplay(e.keys, span=e.span)
-    if isinstance(kind, t.Map):
-        return var, (*path, c.IndexStep(check(key, env, value_type(kind.key), "the key"))), kind.value
-    if isinstance(kind, t.Seq):
-        return var, (*path, c.IndexStep(place_in(infer(e.item, env), key, env, "the index"))), kind.item
-    raise error("E0319", f"{article(kind)} cannot be indexed", e.span)
-
-
 LOWER: dict[type, Callable[..., list[c.Stmt]]] = {
     s.Doc: _nothing,
     s.PassStmt: _nothing,
@@ -263,5 +190,5 @@ LOWER: dict[type, Callable[..., list[c.Stmt]]] = {
     s.SendStmt: _send,
     s.DisconnectStmt: disconnect,
     s.ReturnStmt: _return,
-    s.AssignStmt: _assign,
+    s.AssignStmt: assignment,
 }

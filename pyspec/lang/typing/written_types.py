@@ -71,7 +71,7 @@ def _container(e: s.Index, name: str, names: Names) -> t.Type:
         if len(e.keys) != 2:
             raise error("E0329", "a map has a key type and a value type", e.span, "write map[K, V]")
         key = resolve_type(e.keys[0], names)
-        _check_key(key, e.keys[0].span)
+        check_key(key, e.keys[0].span)
         return t.Map(key, resolve_type(e.keys[1], names))
     if name not in _CONTAINERS:
         hint = TYPES.get(name.lower()) or closest(name, [*_CONTAINERS, "map"])
@@ -91,14 +91,14 @@ def _container(e: s.Index, name: str, names: Names) -> t.Type:
     return built
 
 
-def _check_key(key: t.Type, span: Span) -> None:
+def check_key(key: t.Type, span: Span) -> None:
     """Raise SpecError unless the type can be the key type of a map."""
     inner = {t.Option: lambda k: [k.item], t.Tuple: lambda k: k.items, t.Record: lambda k: [x for _, x in k.fields]}
     if isinstance(key, (t.Bool, t.Range, t.Enum, t.Sort)):
         return
     if type(key) in inner:
         for part in inner[type(key)](key):  # type: ignore[no-untyped-call]
-            _check_key(part, span)
+            check_key(part, span)
         return
     raise error(
         "E0330", f"{article(key)} cannot be a key: a map has a value for every key", span, "use a range, enum or sort"

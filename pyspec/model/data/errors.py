@@ -9,7 +9,7 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "range": ("E0601", "a stored value is out of range"),
     "overflow": ("E0602", "integer arithmetic overflowed 64 bits"),
     "division": ("E0603", "division by zero"),
-    "index": ("E0604", "a sequence index is outside the sequence"),
+    "index": ("E0604", "an index is outside the sequence, enum or sort"),
     "key": ("E0605", "a map key is outside the key type"),
     "none": ("E0606", "`!` was applied to none"),
     "empty": ("E0607", "min, max, first, last, only or choose found no (or no single) element"),

@@ -120,6 +120,13 @@ def greatest(items: Set) -> Value:
     return ordered(items)[-1]
 
 
+def element(items: Set, index: int) -> Value:
+    """The element at a position in canonical order, from 0."""
+    if not 0 <= index < len(items):
+        raise EvaluationError("index", f"index {index} of {len(items)} elements: {show(items)}")
+    return ordered(items)[index]
+
+
 def only(items: Set) -> Value:
     """The one element."""
     if len(items) != 1:

@@ -65,6 +65,8 @@ def _over(domain: core.Expr, name: str) -> bool:
 
 def _order(node: object, name: str) -> str | None:
     if isinstance(node, core.Choose) and _over(node.domain, name):
+        if node.var.startswith(("min..", "max..")):  # see pyspec.lang.typing.lexicographic
+            return f"`{node.var[:3]}` at {node.span} breaks ties by the order of its elements"
         return f"`choose` at {node.span} depends on the order of its elements"
     if isinstance(node, core.Fold) and _over(node.domain, name) and not _commutes(node):
         return f"`fold` at {node.span} may depend on the order of its elements"

@@ -184,7 +184,8 @@ class Machine:
         while traceback is not None:
             code = traceback.tb_frame.f_code
             if code.co_filename == self._file:
-                found = self._span(code, traceback.tb_lasti) or found
+                span = self._span(code, traceback.tb_lasti)
+                found = found if span in (None, NOWHERE) else span  # a record's constructor has no place of its own
             traceback = traceback.tb_next
         return found
 

@@ -184,6 +184,7 @@ OPERATORS: dict[str, Emit] = {
     "set.flatten": sets.flatten,
     "set.min": sets.end_of_set("first"),
     "set.max": sets.end_of_set("last"),
+    "set.at": sets.element,
     "set.only": sets.only,
     "set.agreed": sets.agreed,
     "set.majority": sets.majority,

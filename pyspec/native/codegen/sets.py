@@ -168,6 +168,19 @@ def end_of_set(which: str) -> Emit:
     return write
 
 
+def element(em: Em, e: core.Op) -> V:
+    """The element at a position in a set of enum members or of elements of an ordered sort."""
+    a, index = args_of(em, e)
+    assert isinstance(a.dom, d.DSet)
+    em.fail_if(f"(U)({index.text}) >= (U){set_size(a)}", "index", e.span)
+    if isinstance(e.args[0], core.Domain):
+        return V(f"((U){index.text})", a.dom.item)
+    out, left = em.declare(a.dom.item), em.temp(d.ANY_INT, index.text)
+    with each(em, a) as item:
+        em.line(f"if ({left.text}-- == 0) {out.text} = {item.text};")
+    return out
+
+
 def only(em: Em, e: core.Op) -> V:
     """The one element."""
     (a,) = args_of(em, e)

@@ -247,6 +247,12 @@ def _nonzero(e: Encoder, expr: core.Op, a: Val, b: Val) -> Truth:
     return b != 0
 
 
+def _has_position(e: Encoder, expr: core.Op, a: Val, at: Val) -> Truth:
+    of = expr.type
+    assert isinstance(of, ty.Enum | ty.Sort)
+    return conj((at >= 0, at < (len(of.members) if isinstance(of, ty.Enum) else order.size(e.u, of))))
+
+
 def _neighbour(offset: int) -> Callable[..., Truth]:
     def exists(e: Encoder, expr: core.Op, a: Val) -> Truth:
         of = expr.args[0].type
@@ -267,6 +273,7 @@ PARTIAL: dict[str, Callable[..., Truth]] = {
     "pred": _neighbour(-1),
     "set.min": _not_empty,
     "set.max": _not_empty,
+    "set.at": _has_position,
     "set.only": _only,
     "set.agreed": _only,
     "seq.at": _inside,

@@ -63,6 +63,7 @@ class Encoder:
         operations = [one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op)]
         self.u.configurations = set() if finite else halves.configurations(operations)
         self.u.counted = {kind_name(one.args[0].type) for one in operations if one.op in ("succ", "pred", "index_of")}
+        self.u.counted |= {kind_name(one.type) for one in operations if one.op == "set.at"}
         self.functions = {function.name: function for function in spec.functions}
         self.recursive = recursive(spec.functions)
         self.consts: dict[str, Val] = {}

@@ -102,6 +102,9 @@ def _at_least(e: Encoder, items: SetVal, count: int, given: tuple[Val, ...] = ()
 
 
 def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
+    (whole,) = expr.args
+    if isinstance(whole, core.Domain) and isinstance(whole.of, ty.Sort) and whole.of.name in e.u.counted:
+        return order.size(order.with_positions(e.u, whole.of), whole.of)
     items, total = e.value(expr.args[0], env), 0
     for x in e.elements(expr.args[0], env, "the size of a set"):
         total = add(total, ite(items.contains(x), 1, 0))
@@ -179,6 +182,14 @@ def _mod(e: Encoder, expr: core.Op, a: Term, b: Term) -> Term:
     if isinstance(a, int) and isinstance(b, int):
         return a % b if b else 0
     return a - b * _div(e, expr, a, b)
+
+
+def _element(e: Encoder, expr: core.Op, a: Val, at: Term) -> Term:
+    of = expr.type
+    assert isinstance(of, ty.Enum | ty.Sort)
+    if not isinstance(expr.args[0], core.Domain):
+        raise unsupported("an index into a set", expr.span, "index a whole enum or ordered sort")
+    return order.nth(order.with_positions(e.u, of), of, at)
 
 
 def _nth(offset: int) -> Callable[..., Val]:
@@ -385,6 +396,7 @@ STRICT: dict[str, Callable[..., Val]] = {
     "max2": _order(lambda e, of, a, b: choice(e.u, order.until(e.u, of, a, b), b, a)),
     "succ": _nth(1),
     "pred": _nth(-1),
+    "set.at": _element,
     "index_of": lambda e, expr, a: order.index(e.u, expr.args[0].type, a),
     "set.in": lambda e, expr, x, a: a.contains(x),
     "set.union": _union,

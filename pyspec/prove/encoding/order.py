@@ -14,8 +14,7 @@ from pyspec.prove.encoding.values import Val
 def index(u: Universe, of: ty.Type, a: Term) -> Term:
     """The position of an enum member or of an element of an ordered sort, from 0."""
     if isinstance(of, ty.Sort) and not u.finite:
-        u.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: _order(u, of))
-        return u.apply(f"index:{of.name}", (a,), ty.Int())
+        return with_positions(u, of).apply(f"index:{of.name}", (a,), ty.Int())
     assert isinstance(of, ty.Enum | ty.Sort)
     members = u.members(of)
     for at, member in enumerate(members):
@@ -43,6 +42,13 @@ def nth(u: Universe, of: ty.Enum | ty.Sort, at: Term) -> Term:
     for position in reversed(range(len(members) - 1)):
         found = ite(at == position, members[position], found)
     return found
+
+
+def with_positions(u: Universe, of: ty.Enum | ty.Sort) -> Universe:
+    """The universe, with the axioms that relate `index`, `nth` and `size` for this type."""
+    if isinstance(of, ty.Sort) and not u.finite:
+        u.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: _order(u, of))
+    return u
 
 
 def _order(u: Universe, of: ty.Sort) -> Truth:
