@@ -33,6 +33,8 @@ GUARANTEES = {
     "always_eventually": "holds infinitely often, in every fair run",
     "eventually_always": "holds from some point on, in every fair run",
     "leads_to": "the first condition leads to the second, in every fair run",
+    "temporal": "holds in every fair run that satisfies its assumptions",
+    "initially": "holds in every initial state",
     "refines": "every step is a step of the abstract protocol, or stutters",
     "law": "holds for all values",
     "reachable": "some run reaches it",

@@ -17,7 +17,7 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, names_of_har
 #: The second search may visit GROWTH times as many states as the first, and at least LEAST.
 GROWTH, LEAST = 5, 50_000
 #: The kinds of properties that can be decided without the whole state graph.
-SAFETY = ("invariant", "step", "deadlock_free", "refines", "lemma")
+SAFETY = ("invariant", "initially", "step", "deadlock_free", "refines", "lemma")
 EXPECTED = 9  # the weight of a property that the model expects to be violated (lower is more important)
 
 #: Searches for violations of the named properties, up to a number of states.

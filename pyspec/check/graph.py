@@ -4,20 +4,24 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable
+from dataclasses import replace
+from functools import cache, partial
 
 from pyspec.check.fair import Fair, Label
 from pyspec.check.liveness import UNFAIR, Graph, Lasso, counterexample, never_ending, shortest
+from pyspec.check.ltl_formulas import Case, TooLarge
+from pyspec.check.ltl_problem import Atoms, unknown
+from pyspec.check.ltl_product import Product
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.interpreter.machine import Args, Machine
+from pyspec.model.traces.result import PropertyResult
 from pyspec.model.traces.trace import Failing, Step, Trace
 
-LIVENESS = (
-    "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to",
-)  # fmt: skip
+LIVENESS = core.LIVENESS
 
 
 class Undefined(Exception):
@@ -42,6 +46,7 @@ class Explored:
         self._number: dict[State, int] = {}
         self._fair = Fair(machine.instance.spec)
         self._labels: dict[Label, int] = {}
+        self._beyond: list[tuple[int, State]] = []  # the steps that leave the limits
         for state in machine.initial():
             if machine.within_limits(state) and state not in self._number:
                 self.graph.initial.append(self._add(state))
@@ -70,6 +75,7 @@ class Explored:
             labels = [self._label(label, strong) for label, strong in fair]
             if after not in self._number and not self.machine.within_limits(after):
                 blocked += labels
+                self._beyond.append((source, after))
                 continue
             target = self._add(after)
             self.graph.edges[source] += [(label, target) for label in labels or [UNFAIR]]
@@ -87,8 +93,59 @@ class Explored:
         (self.graph.strong if strong else self.graph.weak).add(number)
         return number
 
+    def verdict(self, prop: core.Property, evidence: str) -> PropertyResult:
+        """The verdict of a liveness property, with `evidence` if it holds. Raises Undefined."""
+        if prop.kind == "temporal":
+            return self._temporal(prop, evidence)
+        trace = self.violation(prop)
+        if trace is not None:
+            return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
+        return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+
+    def _temporal(self, prop: core.Property, evidence: str) -> PropertyResult:
+        instance = self.machine.instance
+        atoms = Atoms(instance.spec)
+        try:
+            problem = atoms.problem(prop)
+        except TooLarge as large:
+            return unknown(prop, f"liveness: {large}")
+        kinds = [atom.kind for atom in atoms.found]
+        tests = tuple(
+            core.Property("invariant" if atom.kind == "state" else "step", f"atom{number}", atom.expr)
+            for atom, number in atoms.found.items()
+        )
+        machine = Machine(replace(instance, spec=replace(instance.spec, properties=tests)))
+        positions = {edge: at for at, edge in enumerate((*self.steps, *((s, s) for s in range(len(self.states)))))}
+        row = cache(lambda atom: int.from_bytes(bytes(self._row(kinds[atom], partial(machine.holds, f"atom{atom}")))))
+
+        def find(case: Case) -> tuple[list[State], int] | None:
+            found = Product(self.graph, positions, row, case).lasso()
+            return found and ([self.states[number] for number in found.states], found.loop)
+
+        return problem.decide(self.machine, find, evidence)
+
+    def _row(self, kind: str, holds: Callable[..., bool]) -> list[bool]:
+        """An atom on each step, and then on the stuttering step of each state. Raises Undefined."""
+        if kind == "state":
+            before = self._everywhere(holds)
+        else:
+            steps = [(source, self.states[target]) for source, target in self.steps]
+            steps += self._beyond if kind == "enabled" else []
+            values = [self._on_step(holds, *step) for step in steps]
+            if kind == "step":
+                return values + [False] * len(self.states)
+            enabled = {source for (source, _), value in zip(steps, values, strict=True) if value}
+            before = [number in enabled for number in range(len(self.states))]
+        return [before[source] for source, _ in self.steps] + before
+
+    def _on_step(self, holds: Callable[[State, State], bool], source: int, after: State) -> bool:
+        try:
+            return holds(self.states[source], after)
+        except EvaluationError as problem:
+            raise Undefined(problem, self._to(source)) from None
+
     def violation(self, prop: core.Property) -> Trace | None:
-        """A lasso that violates a liveness property, or None."""
+        """A lasso that violates a liveness property of any kind but "temporal", or None."""
         for values in itertools.product(*(values_of(kind) for _, kind in prop.params)):
             if prop.kind in core.OF_STEPS:
                 found = never_ending(self.graph, self._breaking(prop, values))
@@ -106,14 +163,8 @@ class Explored:
 
     def _breaking(self, prop: core.Property, values: tuple[Value, ...]) -> set[tuple[int, int]]:
         """The steps for which a formula is false. Raises Undefined."""
-        found = set()
-        for before, after in self.steps:
-            try:
-                if not self.machine.holds(prop.name, self.states[before], self.states[after], values):
-                    found.add((before, after))
-            except EvaluationError as problem:
-                raise Undefined(problem, self._to(before)) from None
-        return found
+        holds = partial(self.machine.holds, prop.name, args=values)
+        return {(before, after) for before, after in self.steps if not self._on_step(holds, before, self.states[after])}
 
     def _everywhere(self, formula: Callable[[State], bool]) -> list[bool]:
         """A formula in every state. Raises Undefined."""

@@ -11,6 +11,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
+from pyspec.model.traces.temporal import Run
 from pyspec.model.traces.trace import Failing, Step, Trace
 
 
@@ -21,6 +22,9 @@ def confirmed(
 
     Raises EngineDisagreement if it is not a fair counterexample.
     """
+    states = list(states)
+    while prop.kind == "temporal" and loop and states[loop - 1] == states[-1]:  # the same run, with a shorter prefix
+        states, loop = states[:-1], loop - 1
     steps = list(replay(machine, states).steps)
     around = states[loop:]
     if len(around) > 1:
@@ -44,6 +48,9 @@ def _closing(machine: Machine, last: State, first: State) -> Step:
 def _violates(
     machine: Machine, prop: core.Property, values: tuple[Value, ...], states: Sequence[State], loop: int
 ) -> bool:
+    if prop.kind == "temporal":
+        run, bound = Run(machine, states, loop), dict(zip((name for name, _ in prop.params), values, strict=True))
+        return not run.values(prop.body, bound)[0] and (prop.second is None or run.values(prop.second, {})[0])
     if prop.kind in core.OF_STEPS:
         around = [*states[loop:], states[loop]]
         return any(a != b and not machine.holds(prop.name, a, b, values) for a, b in itertools.pairwise(around))

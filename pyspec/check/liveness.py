@@ -104,9 +104,7 @@ def never_ending(graph: Graph, steps: set[tuple[int, int]]) -> Lasso | None:
 def _search(graph: Graph, inside: list[bool], starts: Iterable[int], again: Again | None) -> Lasso | None:
     begin = list(starts)
     reach = _reach(graph, begin, inside)
-    fair = {
-        s: part for one in components(graph, sorted(reach)) for part in _fair_parts(graph, one, again) for s in part
-    }
+    fair = {s: part for one in components(graph, sorted(reach)) for part in fair_parts(graph, one, again) for s in part}
     there = again.states if again is not None and again.states else fair
     nearest = next((s for s in reach if s in fair and s in there), None)
     return None if nearest is None else _lasso(graph, begin, inside, fair[nearest], again)
@@ -175,7 +173,7 @@ def _pop(stack: list[int], on_stack: set[int], root: int) -> set[int]:
             return found
 
 
-def _fair_parts(graph: Graph, component: set[int], again: Again | None) -> Iterator[set[int]]:
+def fair_parts(graph: Graph, component: set[int], again: Again | None) -> Iterator[set[int]]:
     """Yield the sub-components in which a fair run can stay forever."""
     if again is not None and not again.within(component):
         return
@@ -194,7 +192,7 @@ def _fair_parts(graph: Graph, component: set[int], again: Again | None) -> Itera
         return
     rest = [s for s in component if not graph.enabled(s) & starved]
     for smaller in components(graph, rest):
-        yield from _fair_parts(graph, smaller, again)
+        yield from fair_parts(graph, smaller, again)
 
 
 def _path(graph: Graph, starts: Iterable[int], inside: Sequence[bool] | set[int], goal: set[int]) -> list[int]:
@@ -228,15 +226,19 @@ def _lasso(graph: Graph, starts: list[int], inside: list[bool], fair: set[int], 
     entry = _path(graph, starts, inside, fair & again.states if again is not None and again.states else fair)
     lead = _path(graph, graph.initial, everything, {entry[0]})
     prefix = [*lead, *entry[1:]]
-    cycle = _cycle(graph, prefix[-1], fair, again)
+    steps = sorted((a, b) for a, b in again.steps if a in fair and b in fair) if again is not None else []
+    cycle = cycle_through(graph, prefix[-1], fair, steps[:1])
     return Lasso((*prefix[:-1], *cycle), len(prefix) - 1)
 
 
-def _cycle(graph: Graph, start: int, fair: set[int], again: Again | None) -> list[int]:
-    """A cycle in the fair component that takes or disables every fair step. The repeated last state is omitted."""
+def cycle_through(graph: Graph, start: int, fair: set[int], required: Iterable[tuple[int, int]]) -> list[int]:
+    """A cycle in the fair component that takes the `required` edges, and takes or disables every fair step.
+
+    The repeated last state is omitted.
+    """
     walk = [start]
-    if again is not None and again.steps:
-        _through(graph, walk, fair, min((a, b) for a, b in again.steps if a in fair and b in fair))
+    for edge in required:
+        _through(graph, walk, fair, edge)
     for label in sorted(graph.weak | graph.strong):
         edges = [(s, x) for s in sorted(fair) for found, x in graph.edges[s] if found == label and x in fair]
         if edges:

@@ -32,7 +32,7 @@ from pyspec.model.traces.trace import Failing, Trace
 from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_state
 
 #: Kinds of properties whose verdict a search of states and steps gives; liveness is decided on the whole graph.
-SEARCHED = ("invariant", "lemma", "step", "refines", "reachable", "deadlock_free")
+SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "deadlock_free")
 PROGRESS_EVERY = 1000
 
 
@@ -90,6 +90,7 @@ class Search:
         self.canonical = Canonical(self.machine, options.symmetry and not self.lively)
         self.invariants = [p for p in wanted if p.kind in ("invariant", "lemma")]
         self.steps = [p for p in wanted if p.kind in core.STEP_KINDS]
+        self.starts = [p for p in wanted if p.kind == "initially"]
         self.goals = [p for p in wanted if p.kind == "reachable"]
         self.deadlock = next((p for p in wanted if p.kind == "deadlock_free"), None)
         self.terminal = [p for p in instance.spec.properties if p.kind == "terminal"]
@@ -204,7 +205,9 @@ class Search:
             self._failed(Finding(finding.state, finding.runner, finding.args, finding.after, problem))
 
     def _check_initial(self, state: State) -> None:
-        """Check the initial-state condition of each refinement."""
+        """Check each `initially`, and the initial-state condition of each refinement."""
+        for prop in self.starts:
+            self._check_property(prop, False, Finding(state))
         try:
             for prop in self.steps:
                 if prop.kind == "refines" and not self.machine.second(prop.name, state):
@@ -353,14 +356,10 @@ class _Report:
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
         try:
             self.explored = self.explored or Explored(self.machine)
-            trace = self.explored.violation(prop)
+            return self.explored.verdict(prop, exhaustive(limited=bool(self.search.outside), viewed=False))
         except Undefined as found:
             self.undefined = found
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
-        if trace is not None:
-            return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
-        evidence = exhaustive(limited=bool(self.search.outside), viewed=False)
-        return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
 
     def _trace(self, finding: Finding, prop: core.Property | None) -> Trace | None:
         if finding.state is None:

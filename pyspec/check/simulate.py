@@ -129,6 +129,8 @@ class Walks:
     def _decides(self, prop: core.Property, steps: list[Step]) -> bool:
         last = steps[-1].state
         assert last is not None
+        if prop.kind == "initially":
+            return len(steps) == 1 and not self.machine.holds(prop.name, last)
         if prop.kind == "refines" and len(steps) == 1:
             return not self.machine.second(prop.name, last)
         if prop.kind in core.STEP_KINDS:

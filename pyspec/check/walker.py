@@ -26,7 +26,7 @@ from pyspec.model.traces.text import changes, label
 from pyspec.model.traces.trace import Failing, Step, Trace
 
 Search = Callable[[Instance, str], CheckResult]
-SAFETY = frozenset({"invariant", "step", "refines"})  # kinds that one state, or one step, can violate
+SAFETY = frozenset({"invariant", "initially", "step", "refines"})  # kinds that one state, or one step, can violate
 
 
 class WalkError(ValueError):
@@ -153,7 +153,8 @@ class Walk:
         Raises WalkError if there is no such property, or if it is about whole runs.
         """
         prop = self._property(name)
-        states = self.trace().states()[-2:]
+        states = self.trace().states()
+        states = states[:1] if prop.kind == "initially" else states[-2:]
         if prop.kind not in SAFETY | {"reachable", "terminal", "lemma"} or (prop.kind == "step" and len(states) < 2):
             raise WalkError(f"{name} is about runs or steps, not a state: search with `go {name}`")
         held = not violates(self.machine, name, states)

@@ -18,7 +18,7 @@ from pyspec.lang.text.lexer import HARD, SOFT, STATEMENT_WORDS, WITHIN
 STATEMENTS: Final = STATEMENT_WORDS | {"case"}
 CONSTANTS: Final = frozenset(["false", "none", "true"])
 #: Soft keywords that are also recognized in the middle of a line.
-INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) | {"free"}
+INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) | {"free", "until", "assuming"}
 DECLARATIONS: Final = sorted(SOFT - STATEMENTS)
 WORDS: Final = sorted((HARD - CONSTANTS) | STATEMENTS)
 TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")

@@ -33,7 +33,7 @@ from pyspec.lang.typing.names import Env, Names
 MARK: Final = "mark__"
 DECLARATIONS: Final = (
     "action", "assume", "byzantine role", "const", "deadlock free", "def", "enum", "fair action", "flaw", "ghost var",
-    "hint", "import", "init where", "invariant", "law", "lemma", "liveness", "message", "model", "network",
+    "hint", "import", "init where", "initially", "invariant", "law", "lemma", "liveness", "message", "model", "network",
     "ordered sort", "procedure", "quorum", "reachable", "record", "refines", "role", "sort", "step", "terminal", "type",
     "union", "var",
 )  # fmt: skip
@@ -43,6 +43,7 @@ STATEMENTS: Final = (
 )  # fmt: skip
 ITEMS: Final = ("action", "def", "fair action", "ghost", "on", "procedure", "restart later", "stable", "volatile")
 WORDS: Final = ("all", "choose", "exists", "false", "fold", "if", "let", "none", "not", "true")
+TEMPORAL: Final = ("always", "eventually", "leads to", "strongly_fair", "until", "weakly_fair")
 SETTINGS: Final = ("capacity", "expect", "int in", "limit", "symmetry off", "view")
 TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")
 _ROUNDS = 4
@@ -77,6 +78,8 @@ def complete(answers: Answers, path: Path, line: int, column: int) -> list[Item]
     found = by_grammar(answers, path, before, line)
     if found is None:
         found = by_type(answers.session, path, line, before, lines[line - 1][column - 1 :])
+        if _head(answers.session, path, line) in ("liveness", "assume") and not before.endswith("."):
+            found = [*found, *(Item(word, "keyword") for word in TEMPORAL)]
     return sorted(dict.fromkeys(found), key=lambda item: (item.rank, item.name))
 
 
@@ -106,10 +109,12 @@ def by_grammar(answers: Answers, path: Path, before: str, line: int) -> Iterable
     if (found := re.search(r"(?<![.\w])(\w+)\.$", before)) and (behind := _behind_alias(names, found[1])):
         return behind
     tables = {kind: [d.name for d in _own(answers, path) if type(d) in kinds] for kind, kinds in _NAMED.items()}
-    piece = next((p for p in answers.session.version(path).pieces if p.line <= line <= p.end), None)
-    head = piece.text.split(None, 1)[0] if piece and piece.text.split() else ""
+    head = _head(answers.session, path, line)
     if re.search(r"\b(violates (\w+, *)*|expect violated )$", before):
         return [Item(name, "property") for name in [*tables["property"], "deadlock"]]
+    if head == "liveness" and re.search(r" assuming (\w+, *)*$", before):
+        assumed = (d.name for d in _own(answers, path) if isinstance(d, s.PropertyDecl) and d.kind == "assume")
+        return [*(Item(name, "property") for name in assumed), Item("none", "keyword")]
     if head in ("model", "flaw") and re.search(r"(^model \w+ from|^flaw .* in) $", before):
         return [Item(name, "model") for name in tables["model"]]
     if re.search(r"\bon $", before) or re.search(r"\b(send|reply) $", before) or before.endswith("network."):
@@ -123,6 +128,12 @@ def by_grammar(answers: Answers, path: Path, before: str, line: int) -> Iterable
     if (head == "model" and not re.search(r"(=|<=|limit|view|\bin)[^,]*$", before)) or re.search(r" with $", before):
         return settings_in(names, before)
     return None
+
+
+def _head(session: Session, path: Path, line: int) -> str:
+    """The first word of the declaration around a line."""
+    piece = next((p for p in session.version(path).pieces if p.line <= line <= p.end), None)
+    return piece.text.split(None, 1)[0] if piece and piece.text.split() else ""
 
 
 def _in_role(session: Session, path: Path, line: int) -> bool:
@@ -146,7 +157,9 @@ def _wants_type(before: str, head: str) -> bool:
     declares = r"(?:(?:ghost )?var|const|stable|volatile|ghost|record|message|union)\b"
     if re.match(rf"\s*{declares}[^=]*: *" + inside, before) or re.match(r"\s*def [^:]*\(.*\) *-> *" + inside, before):
         return True
-    if re.match(r"\s*(?:\w+ )*(?:def|action|procedure|law|hint|liveness) \w+\((?:[^()]*, *)?\w+: *" + inside, before):
+    if re.match(
+        r"\s*(?:\w+ )*(?:def|action|procedure|law|hint|liveness|assume) \w+\((?:[^()]*, *)?\w+: *" + inside, before
+    ):
         return True
     return head in ("role", "byzantine") and re.match(r"    \w+(, \w+)*: *" + inside, before) is not None
 
@@ -358,6 +371,8 @@ def names_in(at: Reached) -> Iterator[Item]:
     yield from (Item(name, "type", _kind(of), 4) for name, of in names.types.items() if name in names.places)
     yield from (item(name, "member", sort, 1) for name, sort in names.elements.items())
     yield from (Item(name, "builtin", rank=5) for name in BUILTINS)
+    if env.step:
+        yield Item("taken", "builtin", rank=5)
 
 
 def _suits(of: t.Type, want: t.Type) -> bool:

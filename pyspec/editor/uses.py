@@ -12,6 +12,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.editor.typed import Typed
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules import scopes
 from pyspec.lang.modules.link import find
 from pyspec.lang.modules.refined import find_protocol
@@ -230,7 +231,7 @@ class Walk:
             return
         if e.name in self.aliases:
             self._note(e.span, e.name, "module", self.aliases[e.name][0])
-        elif e.name in BUILTINS or e.name in RESERVED or e.name == "enabled":
+        elif e.name in BUILTINS or e.name in RESERVED or e.name in ("enabled", "taken", *FAIRNESS):
             self._note(e.span, e.name, "builtin", None)
 
     def _attr(self, e: s.Attr, here: Scope) -> None:
@@ -260,8 +261,8 @@ class Walk:
         return isinstance(kind, t.Sort) and self.typed.names.method(kind.name, name) is not None
 
     def _call(self, e: s.CallExpr, here: Scope) -> None:
-        if isinstance(e.func, s.Name) and e.func.name == "enabled" and "enabled" not in self.top:
-            self._note(e.func.span, "enabled", "builtin", None)
+        if isinstance(e.func, s.Name) and e.func.name in ("enabled", "taken") and e.func.name not in self.top:
+            self._note(e.func.span, e.func.name, "builtin", None)
             for one in e.args:
                 self._enabled(one, here)
             return

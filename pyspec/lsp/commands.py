@@ -20,7 +20,7 @@ from pyspec.run.reports.report import Report, violated_runs
 from pyspec.run.verbs.arguments import UsageError
 
 Act = Callable[[Server, Path, str, str], Awaitable[None]]
-_PROVABLE = ("invariant", "step", "lemma", "law")
+_PROVABLE = ("invariant", "initially", "step", "lemma", "law")
 
 
 def _above(ls: Server, path: Path) -> Iterator[tuple[Entry, list[tuple[str, str]]]]:

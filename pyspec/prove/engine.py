@@ -95,7 +95,7 @@ def untried(
             return PropertyProof(prop.name, prop.kind, "refuted", cti=cti, span=prop.span)
         return PropertyProof(prop.name, prop.kind, "untried", span=prop.span)
 
-    properties = tuple(of(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "law"))
+    properties = tuple(of(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
 
 

@@ -44,7 +44,7 @@ def of_properties(
             prop.span if prop is not None else NOWHERE,
         )
 
-    found = [verdict(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "law")]
+    found = [verdict(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law")]
     evaluated = not complete or EVALUATION in unsupported or any(one.prop == EVALUATION for one in results)
     return [*found, verdict(None)] if evaluated else found
 

@@ -89,7 +89,9 @@ runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
     ],
 )
 def test_ctrl_c_inside_a_function(file, function, after):
-    text = ON_ENTRY.format(file=file, function=function, after=after, arguments=command("--no-cache", "--max-states", "20000000")[2:])
+    text = ON_ENTRY.format(
+        file=file, function=function, after=after, arguments=command("--no-cache", "--max-states", "20000000")[2:]
+    )
     program = [sys.executable, "-c", text]
     done = subprocess.run(program, capture_output=True, text=True, cwd=ROOT, check=False, preexec_fn=heed_interrupts)
     said = done.stdout + done.stderr

@@ -20,14 +20,7 @@ from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
 
 #: The kinds of property that a run of a program cannot refute.
-_OF_ALL_RUNS = (
-    "eventually",
-    "always_eventually",
-    "eventually_always",
-    "eventually_always_steps",
-    "leads_to",
-    "refines",
-)
+_OF_ALL_RUNS = (*core.LIVENESS, "refines")
 
 
 class Checker:

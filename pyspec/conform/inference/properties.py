@@ -29,7 +29,8 @@ _PREFIX, _NEXT = "property.", "next."
 def with_properties(spec: core.Spec) -> core.Spec:
     """Return the specification with its safety properties and goals as functions, and the ghosts that they read."""
     spec = for_inference(spec)
-    kept = [prop for prop in spec.properties if prop.kind in ("invariant", "step", "reachable") and not prop.params]
+    kinds = ("invariant", "initially", "step", "reachable")
+    kept = [prop for prop in spec.properties if prop.kind in kinds and not prop.params]
     needed = (*spec.init_where, *(prop.body for prop in kept))
     left = sliced(Slice(spec.vars, spec.actions, spec.functions), needed, {var.name for var in spec.vars if var.ghost})
     functions = (*left.functions, *(_as_function(prop, spec) for prop in kept))
@@ -50,7 +51,7 @@ def _as_function(prop: core.Property, spec: core.Spec) -> core.Function:
 
 @dataclass(frozen=True)
 class Predicate:
-    """An "invariant", a "step" property or a "reachable" goal. `following` names what it reads in the next state."""
+    """An "invariant", "initially", "step" or "reachable" property. `following` names what it reads in the next state."""
 
     name: str
     kind: str
@@ -107,9 +108,11 @@ class Monitor:
             self.skipped |= dict.fromkeys(steps, "the steps of a tolerated flaw may violate it")
         self.predicates = [one for one in every if one.name not in self.skipped and not one.reads & inexact]
         # Sets of messages are large and only grow, so what reads them is evaluated once, at the end.
-        self._at_end = [one for one in self.predicates if one.reads & network.variables]
+        self._at_start = [one for one in self.predicates if one.kind == "initially"]
+        later = [one for one in self.predicates if one not in self._at_start]
+        self._at_end = [one for one in later if one.reads & network.variables]
         self._on_steps = [one for one in self.predicates if one.kind == "step"]
-        self._on_states = [one for one in self.predicates if one not in self._at_end and one.kind != "step"]
+        self._on_states = [one for one in later if one not in self._at_end and one.kind != "step"]
         self._emptied = [self._model.attributes[name] for name in inexact]
         self._writes = {a.name: analysis.of_action(a, own=False).writes for a in instance.spec.actions}
 
@@ -123,6 +126,8 @@ class Monitor:
     def replay(self, witness: Witness, goals: bool) -> Replay:
         """Evaluate step properties on each step, and the others after those of each observation. Raises TooSmall."""
         found, state = Replay(), self._start(witness.initial)
+        for one in self._at_start if witness.steps else ():
+            self._decided(one, state, witness.steps[0], found)
         left = [one for one in self._on_states if goals or not one.is_goal]
         on_steps, slots = list(self._on_steps), self._model.attributes
         for number, (_, group) in enumerate(groupby(witness.steps, key=lambda step: step.observation)):

@@ -195,7 +195,7 @@ class Run:
             if not visible and stepper.model.instance.flaws:
                 continue  # an inferred run may use a tolerated flaw where the program does not
             where = "" if visible else " in a run of the specification that explains the views"
-            kind = "step property" if predicate.kind == "step" else "invariant"
+            kind = {"step": "step property", "initially": "initial condition"}.get(predicate.kind, "invariant")
             reason = (f"the {kind} {predicate.name} is false{where}", *lines)
             if visible or not stepper.network.single:
                 return replace(

@@ -141,13 +141,16 @@ class Function:
 STEP_KINDS = frozenset({"step", "refines"})
 #: All kinds whose bodies relate a state to the next one, including liveness.
 OF_STEPS = STEP_KINDS | {"eventually_always_steps"}
+#: Kinds of properties of whole behaviours.
+LIVENESS = ("eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to", "temporal")
 
 
 @tree_node
 class Property:
     """`kind`: "invariant", "step" (may use Prime), "reachable", "terminal" (a state that may have no successor),
     "deadlock_free" (body is true), "eventually", "always_eventually", "eventually_always",
-    "eventually_always_steps" (may use Prime), "leads_to" (`second`),
+    "eventually_always_steps" (may use Prime), "leads_to" (`second`), "initially" (in every initial state),
+    "temporal" (a formula of `core.temporal`; `second` has the assumptions, if any, and `premises` their names),
     "lemma", "assume" (constants only), "law" and liveness (`params`: for all values), "hint" (a predicate for lemmas),
     "refines" (`body` is a step predicate, `second` must hold in initial states)."""
 
@@ -292,8 +295,8 @@ class Spec:
 __all__ = [
     "Action", "Any", "Assert", "Assign", "BagLit", "Block", "Call", "CaseExpr", "CaseField", "Choose", "Const",
     "ConstDecl", "Domain", "Either", "Expect", "Expr", "Field", "FieldStep", "Flaw", "Fold", "For", "Function",
-    "Gen", "If", "IfExpr", "IndexStep", "IsCase", "Let", "LetExpr", "Lit", "Local", "MapComp", "MapLit",
-    "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr", "Refines",
-    "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar", "Stmt",
-    "TupleExpr", "Union", "Value", "Var", "When", "With",
+    "Gen", "If", "IfExpr", "IndexStep", "IsCase", "LIVENESS", "Let", "LetExpr", "Lit", "Local", "MapComp",
+    "MapLit", "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr",
+    "Refines", "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar",
+    "Stmt", "TupleExpr", "Union", "Value", "Var", "When", "With",
 ]  # fmt: skip

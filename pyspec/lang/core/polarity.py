@@ -26,6 +26,8 @@ _OPERANDS: Final = {
     "add": "+", "sub": "+-", "neg": "-", "min2": "+", "max2": "+",
     "set.in": "?+", "set.union": "+", "set.inter": "+", "set.diff": "+-", "set.subset": "-+",
     "set.size": "+", "set.subsets": "+", "set.flatten": "+", "set.majority": "+",
+    "always": "+", "eventually": "+", "until": "+", "step_or_stutter": "+", "changing_step": "+", "assuming": "+",
+    "weakly_fair": "+-", "strongly_fair": "+-",
 }  # fmt: skip
 
 

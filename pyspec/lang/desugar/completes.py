@@ -83,6 +83,23 @@ class Completion:
 
         return self._block(self._relevant(stmts, set(written)), {}, Goal(differs, FALSE, frozenset(written)))
 
+    def yields(self, stmts: c.Block, following: Values, span: Span) -> c.Expr:
+        """The condition under which some run reaches the end with a changed state that has the `following` values."""
+        written = _written(stmts)
+
+        def compared(how: str, names: Iterable[str], values: Values) -> tuple[c.Expr, ...]:
+            return tuple(c.Op(BOOL, how, (self._value(v, values, span), following[v]), span=span) for v in names)
+
+        def equal(values: Values) -> c.Expr:
+            return c.Op(BOOL, "and", (TRUE, *compared("eq", written, values)), span=span)
+
+        if not written:
+            return FALSE
+        changed = c.Op(BOOL, "or", (FALSE, *compared("ne", written, {})), span=span)
+        kept = compared("eq", (v for v in following if v not in written), {})
+        runs = self._block(self._relevant(stmts, set(written)), {}, Goal(equal, FALSE, frozenset(written)))
+        return c.Op(BOOL, "and", (changed, *kept, runs), span=span)
+
     # ------------------------------------------------------------------------------------------------- slicing
 
     def _relevant(self, stmts: c.Block, needed: set[str]) -> c.Block:

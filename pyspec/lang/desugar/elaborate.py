@@ -22,12 +22,13 @@ from pyspec.lang.desugar.lower import (
     lower_function,
     lower_handler,
     lower_init,
-    lower_liveness,
     lower_property,
 )
 from pyspec.lang.desugar.refine import refinement
 from pyspec.lang.desugar.settings import flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
+from pyspec.lang.desugar.taken import expand_taken
+from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.typing.declare import declare
@@ -57,6 +58,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     if out.found:
         raise SpecError(out.found[:50])
     fairness = lower_byzantine(out, fairness)
+    expand_taken(out)
     for a in linked.abstracts:
         out.attempt(lambda a=a: refined(a, linked, out))  # type: ignore[misc]
     if out.found:
@@ -125,8 +127,14 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     note_actions(out)
     for name in functions:
         out.attempt(lambda n=name: lower_function(n, out))  # type: ignore[misc]
+    assumptions: dict[str, c.Expr] = {}
+    temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
+    for one in temporal:
+        out.attempt(partial(lower_assumption, one, out, assumptions))
     for d in decls:
-        if type(d) in _TOP:
+        if isinstance(d, s.LivenessDecl):
+            out.attempt(partial(lower_liveness, d, out, assumptions))
+        elif type(d) in _TOP and d not in temporal:
             out.attempt(lambda d=d: _TOP[type(d)](d, out))  # type: ignore[misc]
     out.attempt(lambda: add_functions(out))
 
@@ -148,7 +156,6 @@ def _actions(decls: tuple[s.Decl, ...], out: Lowered) -> None:
 
 _TOP: dict[type, Callable[..., None]] = {
     s.PropertyDecl: lower_property,
-    s.LivenessDecl: lower_liveness,
     s.DeadlockDecl: lower_deadlock,
     s.InitDecl: lower_init,
 }

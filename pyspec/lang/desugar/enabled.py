@@ -6,12 +6,16 @@ Omitted arguments are existentially quantified.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import TypeGuard
+
 from pyspec.base.diagnostics import error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.fairness import parameters
@@ -35,23 +39,45 @@ def note_actions(out: Lowered) -> None:
         out.names.functions[PREFIX + action.name] = FunctionSig(action.name, params, BOOL, decl, action.role)
 
 
+def builtin(e: s.CallExpr, env: Env) -> str:
+    """The name that is called; empty if the specification declares that name, or if no plain name is called."""
+    name = e.func.name if isinstance(e.func, s.Name) else ""
+    return "" if name in env.names.places or name in _fields(env) else name
+
+
+def is_taken(node: object) -> TypeGuard[c.Op]:
+    """Whether a node is a `taken(...)` that `taken.py` has yet to expand. Its operator is the name of a function."""
+    return isinstance(node, c.Op) and node.op.startswith("taken ")
+
+
+def of_steps(e: c.Expr) -> bool:
+    """Whether an expression has a prime or a `taken(...)`."""
+    return any(isinstance(node, c.Prime) or is_taken(node) for node in walk(e))
+
+
 def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
-    """Type a call. `enabled(...)` becomes a generated function, unless the specification declares that name."""
-    own = isinstance(e.func, s.Name) and (e.func.name in env.names.places or e.func.name in _fields(env))
-    if not (isinstance(e.func, s.Name) and e.func.name == "enabled") or own:
+    """Type a call. `enabled(...)` and `taken(...)` become generated functions."""
+    word = builtin(e, env)
+    if word in ("always", "eventually", *FAIRNESS):
+        hint = "it belongs in a `liveness` or an `assume`, outside of any predicate"
+        raise error("E0430", f"the temporal operator `{word}` is not allowed here", e.span, hint)
+    if word not in ("enabled", "taken"):
         return _call(e, env, want)
     if len(e.args) != 1 or e.named:
-        raise error("E0424", "`enabled` takes one action", e.span, "write enabled(action) or enabled(action(x))")
+        raise error("E0424", f"`{word}` takes one action", e.span, f"write {word}(action) or {word}(action(x))")
+    if word == "taken" and not env.step:
+        raise error("E0432", "`taken` is about a step: it is allowed only where a prime is", e.span)
     (asked,) = e.args
     call = asked if isinstance(asked, s.CallExpr) else s.CallExpr(asked, (), span=asked.span)
     sig, given = _action(call.func, env)
     given |= _arguments(sig, call, given, env)
     names = [name for name, _ in sig.params if name in given]
-    full = f"{PREFIX}{sig.name}({', '.join(names)})"
+    full = f"{word} {sig.name}({', '.join(names)})"
     kinds = dict(sig.params)
     params = tuple((name, kinds[name]) for name in names)
     env.names.functions.setdefault(full, FunctionSig(sig.name, params, BOOL, sig.decl, sig.role))
-    return c.Call(BOOL, full, tuple(given[name] for name in names), span=e.span)
+    made = c.Call if word == "enabled" else c.Op
+    return made(BOOL, full, tuple(given[name] for name in names), span=e.span)
 
 
 def _fields(env: Env) -> tuple[str, ...]:
@@ -130,20 +156,31 @@ def _refuse_in_actions(out: Lowered) -> None:
 
 
 def _function(name: str, sig: FunctionSig, action: c.Action, completion: Completion, names: Names) -> c.Function:
-    """Build one `enabled` function. Omitted parameters range over their domains; given ones must be in theirs."""
+    """Build one `enabled` function."""
+    params, body = over_arguments(sig, action, names, completion.completes)
+    return c.Function(name, params, BOOL, body, f"Whether {action.name} has a step.", span=action.span)
+
+
+def over_arguments(
+    sig: FunctionSig, action: c.Action, names: Names, condition: Callable[[c.Block], c.Expr]
+) -> tuple[tuple[tuple[str, t.Type], ...], c.Expr]:
+    """The parameters and the body of a function that tests a condition on an action's statements.
+
+    Parameters that `sig` omits range over their domains; given ones must be in theirs.
+    """
     body, given = action.body, dict(sig.params)
     role = names.roles.get(action.role or "")
     node = role.decl.self_name if role is not None else ""
     if node in given and all(p.name != node for p in action.params):
         body, given = _received_by(body, node), {f"{n}..0" if n == node else n: k for n, k in given.items()}
-    found = completion.completes(body)
+    found = condition(body)
     for p in reversed(action.params):
         if p.name not in given:
             found = c.Quant(BOOL, "exists", p.name, p.domain, found, span=action.span)
         elif not (isinstance(p.domain, c.Domain) and p.domain.of == p.type):
             within = c.Op(BOOL, "set.in", (c.Local(p.type, p.name, span=p.domain.span), p.domain), span=p.domain.span)
             found = within if found is TRUE else c.Op(BOOL, "and", (within, found), span=action.span)
-    return c.Function(name, tuple(given.items()), BOOL, found, f"Whether {action.name} has a step.", span=action.span)
+    return tuple(given.items()), found
 
 
 def _received_by(body: c.Block, node: str) -> c.Block:

@@ -26,7 +26,7 @@ from pyspec.lang.typing.names import Env, Message
 
 Node = TypeVar("Node")
 #: Kinds of properties that claim progress.
-PROGRESS = ("terminal", "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to")
+PROGRESS = ("terminal", *c.LIVENESS)
 _NODES = (c.Expr, c.Stmt, c.Gen, c.IndexStep, c.Param, c.Action, c.Function, c.Property)
 
 
@@ -41,10 +41,17 @@ def forged_by_steps(out: Lowered) -> list[Message]:
     messages = forgeable(out)
     polarity = Polarity(out.functions, messages)
     found = {name for action in out.actions for name, grows in polarity.of_action(action) if not grows}
-    for formula in (x for p in out.properties if p.kind in PROGRESS for x in (p.body, p.second)):
+    for formula in (x for p in out.properties if p.kind in PROGRESS for x in _claims(p)):
         signs = polarity.of(formula)
         found |= {name for name, grows in signs if (name, not grows) in signs}
     return [m for name, m in messages.items() if name in found or m.network == "fifo"]
+
+
+def _claims(prop: c.Property) -> tuple[c.Expr | None, ...]:
+    """The parts of a property for which the worst case of forged messages is chosen separately."""
+    if prop.kind == "temporal" and prop.second is not None:
+        return (op("implies", BOOL, prop.span, prop.second, prop.body),)
+    return prop.body, prop.second
 
 
 def fault_name(name: str, out: Lowered) -> str:

@@ -10,7 +10,6 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
@@ -273,16 +272,19 @@ def lower_function(name: str, out: Lowered) -> None:
 
 
 def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
-    """Lower an invariant, step, reachable, terminal, lemma, assume, law or hint."""
+    """Lower an invariant, initially, step, reachable, terminal, lemma, assume about constants, law or hint."""
     if any(p.name == d.name for p in out.properties):
         raise error("E0201", f"property `{d.name}` is declared twice", d.span)
     env = Env(out.names, step=d.kind == "step")
     if d.kind == "assume":
         env = constant_env(out.names, "an assumption")
-    params = _bound_params(d.params, env)
+    params = bound_params(d.params, env)
     if d.kind == "law":
         env.constant, env.why_constant = True, "a law"
     doc, body = property_body(d.body, env, d.span)
+    while d.kind == "assume" and params:
+        (name, kind), params = params[-1], params[:-1]
+        body = c.Quant(BOOL, "all", name, c.Domain(t.Set(value_type(kind)), kind, span=d.span), body, span=d.span)
     premises = tuple(one.name for one in d.premises)
     out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))
 
@@ -296,24 +298,12 @@ def check_premises(d: s.PropertyDecl, decls: tuple[s.Decl, ...]) -> None:
             raise error("E0509", f"`{name}` is not an invariant, lemma or step property", span, closest(name, known))
 
 
-def _bound_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[str, t.Type], ...]:
+def bound_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[str, t.Type], ...]:
     """Bind the universally quantified parameters of a property."""
     params = param_types(decls, env.names)
     for name, kind in params:
         env.bind(s.Name(name, span=decls[0].span), value_type(kind))
     return params
-
-
-def lower_liveness(d: s.LivenessDecl, out: Lowered) -> None:
-    """Lower a `liveness` property."""
-    if any(p.name == d.name for p in out.properties):
-        raise error("E0201", f"property `{d.name}` is declared twice", d.span)
-    env = Env(out.names, step=d.shape == "eventually_always")
-    params = _bound_params(d.params, env)
-    second = boolean(d.second, env) if d.second is not None else None
-    body = boolean(d.body, env)
-    shape = "eventually_always_steps" if any(isinstance(node, c.Prime) for node in walk(body)) else d.shape
-    out.properties.append(c.Property(shape, d.name, body, second, params, d.doc, span=d.span))
 
 
 def lower_deadlock(d: s.DeadlockDecl, out: Lowered) -> None:

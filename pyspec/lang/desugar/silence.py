@@ -10,17 +10,19 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 
+from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import children
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.temporal import FAIRNESS, is_temporal
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
-from pyspec.lang.desugar.enabled import PREFIX
+from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.fairness import Fairness, Member, parameters
 from pyspec.lang.desugar.forging import (
     PROGRESS,
@@ -95,9 +97,13 @@ class _Silence:
         """
         if prop.kind == "leads_to" and prop.second is not None:
             return replace(prop, body=self._withheld(prop.body, False), second=self._withheld(prop.second, True))
+        if prop.kind == "temporal":
+            body = self._unaided_fairness(self._withheld(prop.body, True))
+            assumed = prop.second and self._unaided_fairness(self._withheld(prop.second, False))
+            return replace(prop, body=body, second=assumed)
         if prop.kind in PROGRESS:
             return replace(prop, body=self._withheld(prop.body, True))
-        if prop.kind in ("invariant", "lemma", "step"):
+        if prop.kind in ("invariant", "lemma", "step", "initially"):
             return replace(prop, body=self._withheld(prop.body, True, self.polarity.through(prop.body, PREFIX)))
         return prop
 
@@ -168,6 +174,32 @@ class _Silence:
         name = f"unaided fairness{number + 1}({', '.join(x.name for x in given)})"
         self.out.functions.append(c.Function(name, tuple((x.name, x.type) for x in given), BOOL, body, span=one.span))
         return replace(one, condition=name)
+
+    def _unaided_fairness(self, e: c.Expr) -> c.Expr:
+        """Give each `weakly_fair` and `strongly_fair` without `enabled =` the condition of an unaided step."""
+        if isinstance(e, c.Op) and e.op in FAIRNESS:
+            return e if e.args[1:] else replace(e, args=(e.args[0], self._can_take(e.args[0])))
+        if isinstance(e, c.Op) and is_temporal(e):
+            return replace(e, args=tuple(map(self._unaided_fairness, e.args)))
+        return replace(e, body=self._unaided_fairness(e.body)) if isinstance(e, c.Quant) else e
+
+    def _can_take(self, step: c.Expr) -> c.Expr:
+        """Whether some unaided step satisfies a disjunction of `taken(...)`."""
+        if isinstance(step, c.Quant) and step.kind == "exists" and not of_steps(step.domain):
+            return replace(step, body=self._can_take(step.body))
+        if isinstance(step, c.Op) and (step.op == "or" or (step.op == "and" and sum(map(of_steps, step.args)) == 1)):
+            parts = (self._can_take(x) if step.op == "or" or of_steps(x) else x for x in step.args)
+            return replace(step, args=tuple(parts))
+        if not is_taken(step) or any(map(of_steps, step.args)):
+            message = "with a Byzantine role, fairness of this formula must say when it is enabled"
+            raise error("E0432", message, step.span, "add `enabled = CONDITION`, or write it with `taken(...)`")
+        sig, name = self.out.names.functions[step.op], f"unaided {step.op.partition(' ')[2]}"
+        if all(function.name != name for function in self.out.functions):
+            action = self._unaided(self.actions[sig.name])
+            changes = partial(self.completion.changes, span=step.span)
+            params, body = over_arguments(sig, action, self.out.names, changes)
+            self.out.functions.append(c.Function(name, params, BOOL, body, span=step.span))
+        return c.Call(BOOL, name, step.args, span=step.span)
 
     def _steps_with(self, action: c.Action, member: Member, given: tuple[c.Local, ...]) -> c.Expr:
         """Whether the action changes the state by a step in which the member has these values."""

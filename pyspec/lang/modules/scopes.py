@@ -37,6 +37,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.Unary: {"op": WORD},
     s.Binary: {"op": WORD},
     s.Logic: {"op": WORD},
+    s.Temporal: {"op": WORD},
     s.Compare: {"ops": WORD},
     s.Binder: {"targets": BINDS},
     s.Quantifier: {"kind": WORD},
@@ -76,7 +77,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.RestartItem: {"word": WORD},
     s.RoleDecl: {"name": DECLARES, "sort": TYPE, "self_name": BINDS, "doc": WORD},
     s.PropertyDecl: {"kind": WORD, "name": DECLARES, "premises": OTHER},
-    s.LivenessDecl: {"name": DECLARES, "shape": WORD, "doc": WORD},
+    s.LivenessDecl: {"name": DECLARES, "doc": WORD, "assuming": OTHER},
     s.SettingDecl: {"kind": WORD, "name": SETTING, "words": EXPECTED},
     s.FlawDecl: {"name": DECLARES, "violates": OTHER, "model": OTHER, "doc": WORD},
     s.ModelDecl: {"name": DECLARES, "base": OTHER, "doc": WORD},
@@ -264,7 +265,7 @@ class Renaming:
     def _call(self, e: s.CallExpr, here: Local) -> s.Expr:
         """Rename a call. The callee may be a function of the role, a case, a type or a message."""
         func = e.func
-        if isinstance(func, s.Name) and func.name == "enabled" and "enabled" not in {*self.uses, *here}:
+        if isinstance(func, s.Name) and func.name in ("enabled", "taken") and func.name not in {*self.uses, *here}:
             return dataclasses.replace(e, args=tuple(self._action(one, here) for one in e.args))
         func = self._callee(func, here)
         args, named = self._visit(e.args, here), self._visit(e.named, here)
@@ -294,7 +295,7 @@ class Renaming:
         return dataclasses.replace(rest, message=found)  # type: ignore[no-any-return]
 
     def _action(self, e: s.Expr, here: Local) -> s.Expr:
-        """Rename the argument of `enabled`: `go`, `go(x)`, `on_Ballot`, `node.go`."""
+        """Rename the argument of `enabled` or `taken`: `go`, `go(x)`, `on_Ballot`, `node.go`."""
         if isinstance(e, s.CallExpr):
             args, named = self._visit(e.args, here), self._visit(e.named, here)
             return dataclasses.replace(e, func=self._action(e.func, here), args=args, named=named)

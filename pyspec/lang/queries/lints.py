@@ -10,10 +10,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import children, function_reads, walk
 
-_STATED = (
-    "invariant", "step", "reachable",
-    "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to",
-)  # fmt: skip
+_STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
 
 
 def _warn(code: str, message: str, span: Span, hint: str | None = None) -> Diagnostic:

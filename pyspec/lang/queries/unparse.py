@@ -9,6 +9,7 @@ from typing import Any, Final
 from pyspec.lang import core as c
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS, SIGNS
+from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, TEMPORAL
 from pyspec.lang.desugar.fairness import fairness_of
 
 NOT, ATOM, LOOSE = 4, 10, 0
@@ -67,6 +68,8 @@ def _literal(of: c.Lit) -> tuple[int, str]:
 
 
 def _op(of: c.Op) -> tuple[int, str]:
+    if of.op in TEMPORAL:
+        return _temporal(of)
     sign = OPERATORS[of.op].text
     if sign in SIGNS:
         level = SIGNS[sign]
@@ -76,6 +79,20 @@ def _op(of: c.Op) -> tuple[int, str]:
         parts = [expr_text(first, level if level > 5 else level + 1), *(expr_text(item, loose) for item in rest)]
         return level, f"{gap}{sign}{gap}".join(parts)
     return _SPECIAL[of.op](of.args) if of.op in _SPECIAL else (ATOM, f"{sign}({_list(of.args)})")
+
+
+def _temporal(of: c.Op) -> tuple[int, str]:
+    first = of.args[0]
+    if of.op in (OR_STUTTER, CHANGING):
+        return EXPRESSIONS[type(first)](first)
+    if of.op == ASSUMING:
+        return _op(replace(of, op="and"))
+    if of.op in FAIRNESS:
+        return ATOM, f"{of.op}({', enabled = '.join(map(expr_text, of.args))})"
+    if of.op == "until":
+        return LOOSE, " until ".join(expr_text(item, SIGNS["or"]) for item in of.args)
+    prefix = isinstance(first, c.Op) and first.op in ("always", "eventually")
+    return LOOSE, f"{of.op} {expr_text(first, LOOSE if prefix else NOT)}"
 
 
 #: Operators with a notation of their own.
@@ -127,7 +144,9 @@ def _call(of: c.Call) -> tuple[int, str]:
     if not given:
         return ATOM, f"{name}({_list(of.args)})"
     word, action = name.split(" ", 1)  # `enabled act(x)`: see enabled.py
-    return ATOM, f"{word}({action}({_list(of.args)}))" if of.args else f"{word}({action})"
+    named = of.name.partition("(")[2].removesuffix(")")
+    args = of.args[: named.count(",") + bool(named)]  # `taken` also gets the next state
+    return ATOM, f"{word}({action}({_list(args)}))" if args else f"{word}({action})"
 
 
 def _case(of: c.CaseExpr) -> tuple[int, str]:
@@ -258,6 +277,8 @@ def _property_lines(prop: c.Property) -> Iterator[str]:
     yield f"{prop.kind} {prop.name}({params}):" if params else f"{prop.kind} {prop.name}:"
     if prop.kind == "refines" and prop.second is not None:
         yield f"    initially {expr_text(prop.second)}"
+    if prop.kind == "temporal" and isinstance(prop.second, c.Op):
+        yield from (f"    assume {name}: {expr_text(one)}" for name, one in zip(prop.premises, prop.second.args))
     leads = f" leads to {expr_text(prop.second)}" if prop.kind == "leads_to" and prop.second is not None else ""
     yield f"    {expr_text(prop.body)}{leads}"
 

@@ -29,6 +29,7 @@ from pyspec.lang.syntax.expressions import (
     SeqDisplay,
     SetDisplay,
     Slice,
+    Temporal,
     Ternary,
     TupleDisplay,
     Unary,
@@ -268,7 +269,7 @@ class RoleDecl(Decl):
 
 @tree_node
 class PropertyDecl(Decl):
-    """invariant, step, reachable, terminal, lemma, assume, law, hint."""
+    """invariant, initially, step, reachable, terminal, lemma, assume, law, hint."""
 
     kind: str
     name: str
@@ -279,14 +280,13 @@ class PropertyDecl(Decl):
 
 @tree_node
 class LivenessDecl(Decl):
-    """`shape`: eventually, always_eventually, eventually_always, leads_to."""
+    """`assuming` names the temporal assumptions that it uses; None stands for all of them."""
 
     name: str
     params: tuple[ParamDecl, ...]
-    shape: str
     body: Expr
-    second: Expr | None
     doc: str | None
+    assuming: tuple[Name, ...] | None = None
 
 
 @tree_node
@@ -345,5 +345,5 @@ __all__ = [
     "Name", "NamedArg", "NamedPattern", "NetworkDecl", "Node", "OptionType", "ParamDecl", "PassStmt", "Pattern",
     "PrimeExpr", "ProcedureDecl", "PropertyDecl", "Quantifier", "QuorumDecl", "RecordDecl", "RefinesDecl",
     "RestartItem", "ReturnStmt", "RoleDecl", "SendStmt", "SeqDisplay", "SetDisplay", "SettingDecl", "Slice",
-    "SortDecl", "Stmt", "Suite", "Ternary", "TupleDisplay", "Unary", "UnionDecl", "Unwrap", "VarDecl", "WhenStmt",
+    "SortDecl", "Stmt", "Suite", "Temporal", "Ternary", "TupleDisplay", "Unary", "UnionDecl", "Unwrap", "VarDecl", "WhenStmt",
 ]  # fmt: skip

@@ -73,6 +73,14 @@ class Ternary(Expr):
 
 
 @tree_node
+class Temporal(Expr):
+    """`op` is "always" or "eventually", with one operand, or "until" or "leads to", with two."""
+
+    op: str
+    items: tuple[Expr, ...]
+
+
+@tree_node
 class Binder(Node):
     """`a, b in domain`; a target is a name, or a tuple of names."""
 

@@ -50,6 +50,10 @@ def _quantifier(kind: str) -> Rule:
     return lambda sp, c: s.Quantifier(kind, c[0], c[1], c[2], span=sp)
 
 
+def _temporal(op: str) -> Rule:
+    return lambda sp, c: s.Temporal(op, tuple(c), span=sp)
+
+
 def _literal(value: bool | None) -> Rule:
     return lambda sp, c: s.Literal(value, span=sp)
 
@@ -111,6 +115,10 @@ EXPRESSIONS: dict[str, Rule] = {
     "slash": _slash,
     "and_": _logic("and"),
     "or_": _logic("or"),
+    "always": _temporal("always"),
+    "eventually": _temporal("eventually"),
+    "until": _temporal("until"),
+    "leads_to": _temporal("leads to"),
     "all_": _quantifier("all"),
     "exists_": _quantifier("exists"),
     "ternary": lambda sp, c: s.Ternary(c[1], c[0], c[2], span=sp),
@@ -285,8 +293,18 @@ def _message(sp: Span, c: Items) -> s.Decl:
 
 
 def _liveness(sp: Span, c: Items) -> s.Decl:
-    name, params, doc, (shape, body, second) = c
-    return s.LivenessDecl(name.name, params or (), shape, body, second, unquote(doc), span=sp)
+    name, params, assuming, doc, body = c
+    if not _may_be_temporal(body):
+        raise error("E0110", "a liveness property needs a temporal operator", body.span, "write `eventually ...`")
+    return s.LivenessDecl(name.name, params or (), body, unquote(doc), assuming, span=sp)
+
+
+def _may_be_temporal(node: object) -> bool:
+    if isinstance(node, tuple):
+        return any(map(_may_be_temporal, node))
+    if isinstance(node, s.Temporal) or node in (s.Name("weakly_fair"), s.Name("strongly_fair")):
+        return True
+    return isinstance(node, s.Node) and any(_may_be_temporal(getattr(node, f.name)) for f in dataclasses.fields(node))
 
 
 def _setting(kind: str) -> Rule:
@@ -324,10 +342,6 @@ def _model(sp: Span, c: Items) -> s.Decl:
 def _enum(sp: Span, c: Items) -> s.EnumDecl:
     members = tuple(name for line, _ in c[1:] for name in line)
     return s.EnumDecl(c[0].name, members, next((doc for _, doc in c[1:] if doc), None), span=sp)
-
-
-def _temporal(shape: str) -> Rule:
-    return lambda sp, c: (shape, c[0], c[1] if len(c) > 1 else None)
 
 
 DECLARATIONS: dict[str, Rule] = {
@@ -384,10 +398,8 @@ DECLARATIONS: dict[str, Rule] = {
     "property": _property,
     "prop_kind": lambda sp, c: c[0].name,
     "liveness": _liveness,
-    "eventually": _temporal("eventually"),
-    "always_eventually": _temporal("always_eventually"),
-    "eventually_always": _temporal("eventually_always"),
-    "leads_to": _temporal("leads_to"),
+    "assuming": lambda sp, c: tuple(c),
+    "assume": _law("assume"),
     "deadlock": lambda sp, c: s.DeadlockDecl(span=sp),
     "law": _law("law"),
     "hint": _law("hint"),

@@ -107,6 +107,7 @@ def _body(text: str, number: int) -> str:
             "terminal",
             "lemma",
             "assume",
+            "initially",
             "liveness",
             "law",
         ):

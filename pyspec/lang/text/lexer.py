@@ -24,7 +24,7 @@ SOFT = frozenset(
     """protocol module import sort ordered enum record union type const quorum message network var ghost init def role
     action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines fair strongly
     stable volatile restart byzantine expect limit view capacity symmetry when either send reply assert pass match case
-    return procedure hint disconnect""".split()  # noqa: SIM905
+    return procedure hint disconnect initially""".split()  # noqa: SIM905
 )
 FOLLOW = {
     "ordered": {"sort"},
@@ -46,7 +46,7 @@ WITHIN = {
 #: First words of lines that open a block when the line ends with a colon.
 OPENERS = frozenset(
     """role action on if elif else for either or invariant step reachable terminal lemma assume law def model init
-    liveness fair strongly byzantine match case procedure ghost record union enum""".split()  # noqa: SIM905
+    liveness fair strongly byzantine match case procedure ghost record union enum initially""".split()  # noqa: SIM905
 )
 OPERATORS = ("..", "==", "!=", "<=", ">=", "+=", "-=", "|=", "&=", "//", "->", *"()[]{}:,.=<>+-*/%|&'?!@;^~$`\\")
 MAX_NESTING = 100
@@ -152,10 +152,30 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
                 soft = False
             soft = soft or token.text in within or (token.text == "free" and before == "deadlock")
             following = tokens[i + 1] if i + 1 < len(tokens) else None
+            if token.text == "initially" and soft:  # a name, unless it begins a declaration
+                soft = token.span.column == 1
             if token.text in HARD or (soft and not _used_as_name(token, following, first=i == 0)):
                 token = Token(token.text, token.text, token.span)
         out.append(token)
     return out
+
+
+def _mark_temporal(tokens: list[Token], functions: set[str]) -> list[Token]:
+    """Mark temporal keywords, but only where a name could not stand. `functions` are those of the file."""
+    out: list[Token] = []
+    for token, following in zip(tokens, [*(one.kind for one in tokens[1:]), ""], strict=True):
+        before, keyword = out[-1].kind if out else "", False
+        if token.kind == "name" and token.text in ("until", "leads", "assuming"):
+            keyword = before in _ENDS_OPERAND
+        elif token.kind == "name" and token.text in ("always", "eventually") and before not in (".", "assume"):
+            keyword = following in _STARTS_OPERAND or (following == "(" and token.text not in functions)
+            keyword = keyword and [one.text for one in tokens[len(out) + 1 : len(out) + 3]] != ["not", "in"]
+        out.append(Token(token.text, token.text, token.span) if keyword else token)
+    return out
+
+
+_ENDS_OPERAND = frozenset(["name", "int", ")", "]", "}", "'", "!", "true", "false", "none"])
+_STARTS_OPERAND = frozenset(["name", "int", "{", "not", "all", "exists", "let", "fold", "true", "false", "none"])
 
 
 def _used_as_name(token: Token, following: Token | None, first: bool) -> bool:
@@ -201,11 +221,15 @@ def lex(source: Source, first: int = 1) -> Lexed:
         result[-1].opens = _opens(result[-1])
     if deepest is not None:
         found.append(Diagnostic("E0105", f"brackets are nested more than {MAX_NESTING} deep", deepest.span))
-    within: set[str] = set()
+    within, head = set[str](), ""
+    functions = {line.tokens[1].text for line in result if line.tokens[0].text == "def" and line.tokens[1:]}
     for line in result:
         if line.indent == 0:
             within = WITHIN.get(line.tokens[0].text, set())
+            head = line.tokens[0].text
         line.tokens = _mark(line.tokens, within)
+        if head in ("liveness", "assume"):
+            line.tokens = _mark_temporal(line.tokens, functions)
     return Lexed(source, result, found)
 
 

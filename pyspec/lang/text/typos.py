@@ -27,7 +27,7 @@ _WORD = re.compile(r'"[^"]*"|[A-Za-z]{2,}')
 _CLAUSE = re.compile(r"\s*(?:else|elif|or|case)\b")
 _DECLARATION = re.compile(
     r"\s*(?:(?:strongly )?fair |ghost |ordered |byzantine )?(?:action|on|var|const|def|procedure|role|model|message|"
-    r"invariant|step|reachable|terminal|deadlock|liveness|enum|sort|record|union|type|network|init|flaw|lemma|law) "
+    r"initially|invariant|step|reachable|terminal|deadlock|liveness|enum|sort|record|union|type|network|init|flaw|lemma|law) "
 )
 _WORDS = sorted((HARD | SOFT).union(*WITHIN.values()))
 

@@ -175,7 +175,7 @@ def _prime(e: s.PrimeExpr, env: Env, want: Want) -> c.Expr:
     if not env.step:
         raise error(
             "E0310",
-            "a prime stands for the next state; it belongs in a `step` property or after `eventually always`",
+            "a prime stands for the next state; it belongs in a `step` property or in a temporal formula",
             e.span,
         )
     inner = env.child()

@@ -12,6 +12,7 @@ from typing import TypeVar
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.ghosts import function_reads
 from pyspec.model.instances.instance import Instance
 
 #: A name no specification can use: the number of the variant.
@@ -42,7 +43,15 @@ def combine(instances: Sequence[Instance]) -> Instance | None:
 
 def alike(one: Instance, other: Instance) -> bool:
     """Whether two instances differ only in bodies of actions and functions."""
-    return _frame(one) == _frame(other)
+    return _frame(one) == _frame(other) and _static(one) == _static(other)
+
+
+def _static(instance: Instance) -> list[core.Function]:
+    """The functions that may be evaluated before a search, to expand the quantifiers of temporal properties."""
+    if all(p.kind != "temporal" for p in instance.spec.properties):
+        return []
+    reading = function_reads(instance.spec)
+    return [f for f in instance.spec.functions if not reading[f.name]]
 
 
 def may_align(some: Sequence[Instance], other: Instance) -> bool:

@@ -19,7 +19,7 @@ from pyspec.model.interpreter.pytypes import TypeTable
 
 #: Kinds of properties whose body is a predicate of one state, or of a step.
 PREDICATES = frozenset({
-    "invariant", "step", "refines", "reachable", "terminal", "lemma",
+    "invariant", "initially", "step", "refines", "reachable", "terminal", "lemma",
     "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to", "law",
 })  # fmt: skip
 

@@ -93,6 +93,8 @@ def violates(machine: Machine, name: str, states: Sequence[State]) -> bool:
     last = states[-1]
     if prop.kind == "deadlock_free":
         return is_deadlock(machine, last)
+    if prop.kind == "initially":
+        return len(states) == 1 and not machine.holds(name, last)
     if prop.kind == "refines" and len(states) == 1:
         return not machine.second(name, last)
     if prop.kind in core.STEP_KINDS:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import pairwise
 
@@ -12,10 +13,12 @@ from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.data.values import Value
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.interpreter.machine import Args, Machine
 from pyspec.model.traces.steps import TraceData
 
+Goal = tuple[core.Expr, dict[str, Value]]  # a state predicate, and the values of its free names
 _MOST = 2_000  # the most states to search for a path to the goal
 _SECONDS = 1.0  # the time limit of that search
 
@@ -29,17 +32,18 @@ class _Waiting:
     after: State
 
 
-def advice(trace: TraceData, prop: core.Property) -> tuple[str, ...]:
-    """Hints for a lasso that exists only for lack of fairness."""
+def advice(trace: TraceData, prop: core.Property, goal: Goal | None = None) -> tuple[str, ...]:
+    """Hints for a lasso that exists only for lack of fairness. `goal` is what a "temporal" property waits for."""
     if trace.instance is None or trace.loop_start is None or not trace.instance.spec.actions:
         return ()
-    none = not fairness_of(trace.instance.spec)
+    none = not fairness_of(trace.instance.spec) and not prop.premises
     lines: tuple[str, ...] = ("no action is `fair`, so a run may stop even while steps are enabled",) * none
     try:
         machine = Machine(trace.instance)
         around = _around(machine, trace)
         lines += _only_aided(machine, around)
-        found = _starved(machine, around, trace, prop)
+        reached = _goal_test(machine, trace, prop, goal)
+        found = reached and _starved(machine, around, reached)
     except (EvaluationError, SpecError):
         return lines
     if found is None:
@@ -81,7 +85,7 @@ def _only_aided(machine: Machine, around: list[State]) -> tuple[str, ...]:
     return tuple(f"`{name}` is fair, but here it needs a Byzantine node, which may stay silent" for name in names)
 
 
-def _starved(machine: Machine, around: list[State], trace: TraceData, prop: core.Property) -> _Waiting | None:
+def _starved(machine: Machine, around: list[State], reached: Callable[[State], object]) -> _Waiting | None:
     """The starved step from which the goal is nearest, or None."""
     waiting = _waiting(machine, around)
     todo = deque((one, one.after) for one in waiting)
@@ -92,7 +96,7 @@ def _starved(machine: Machine, around: list[State], trace: TraceData, prop: core
         if state in seen or not machine.within_limits(state):
             continue
         seen.add(state)
-        if _is_goal(machine, trace, prop, state):
+        if reached(state):
             return one
         todo.extend((one, after) for _, _, after in machine.successors(state))
     return None
@@ -121,9 +125,16 @@ def _waiting(machine: Machine, around: list[State]) -> list[_Waiting]:
     return sorted(found, key=lambda one: not one.always)
 
 
-def _is_goal(machine: Machine, trace: TraceData, prop: core.Property, state: State) -> bool:
-    """Whether the goal of a liveness property holds in a state."""
+def _goal_test(
+    machine: Machine, trace: TraceData, prop: core.Property, goal: Goal | None
+) -> Callable[[State], object] | None:
+    """The test for the states that a liveness property waits for; None if it waits for no state."""
     values = tuple(value for _, value in trace.failing.params) if trace.failing is not None else ()
+    if goal is not None:
+        functions = {function.name: function for function in machine.instance.spec.functions}
+        return lambda state: evaluate(goal[0], Scope(state.values(), None, functions, dict(goal[1])))
+    if prop.kind in ("temporal", *core.OF_STEPS):
+        return None
     if prop.kind == "leads_to":
-        return machine.second(prop.name, state, values)
-    return machine.holds(prop.name, state, None, values)
+        return lambda state: machine.second(prop.name, state, values)
+    return lambda state: machine.holds(prop.name, state, None, values)

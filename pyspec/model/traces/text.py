@@ -12,9 +12,11 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import because, explain
 from pyspec.model.traces.starved import advice
 from pyspec.model.traces.steps import Failing, Step, TraceData
+from pyspec.model.traces.temporal import Explanation, Run
 
 LONG = 60  # characters of an old and a new value side by side
 
@@ -60,6 +62,8 @@ def explanation(trace: TraceData) -> list[str]:
         return ["no action is enabled, and the state is not terminal"]
     if prop.kind == "law":
         return _for_values(prop, trace.failing, trace.instance)
+    if prop.kind == "temporal":
+        return _temporal_lines(trace, trace.instance, prop, trace.failing)
     if prop.kind in LIVENESS:
         return [*_liveness_lines(prop, trace.failing), *advice(trace, prop)]
     return explain(prop, trace.states(), trace.instance)
@@ -83,6 +87,22 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
     except EvaluationError as problem:
         why = [f"its evaluation fails: {problem.message}"]
     return ["with", *values, *why]
+
+
+def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, failing: Failing) -> list[str]:
+    """The part of a temporal formula that a lasso violates, and the assumptions that it satisfies."""
+    if trace.loop_start is None:
+        return []
+    machine, found = Machine(instance, only=()), Explanation()
+    states = [machine.state(state.values()) for state in trace.states()]
+    if failing.params:
+        found.lines.append(f"with {', '.join(f'{name} = {show(value)}' for name, value in failing.params)}:")
+    run = Run(machine, states if trace.loop_start == len(trace) else states[:-1], trace.loop_start)
+    if run.values(prop.body, dict(failing.params))[0]:  # a saved trace, after the specification has changed
+        return []
+    run.why(prop.body, dict(failing.params), 0, found)
+    assumed = [f"the run satisfies the assumptions: {', '.join(prop.premises)}"] * bool(prop.premises)
+    return [*found.lines, *assumed, *advice(trace, prop, found.goal)]
 
 
 def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
 from pyspec.check.graph import LIVENESS
+from pyspec.check.ltl_formulas import TooLarge
+from pyspec.check.ltl_problem import Atom, Atoms, Problem
 from pyspec.lang import core
 from pyspec.lang.core import types as t
 from pyspec.lang.desugar.fairness import Member, fairness_of
@@ -27,23 +30,55 @@ _UNLABELLED: WeakKeyDictionary[Em, Iterator[core.Action]] = WeakKeyDictionary()
 
 @dataclass(frozen=True)
 class Lively:
-    """A liveness property and its range of formulas, one for each combination of its parameters."""
+    """A liveness property and its range of formulas, one for each combination of its parameters.
+
+    A temporal property has a `problem`, and `slots` with the kind and index of each atom. Its formulas are `tests`, the
+    state atoms that no earlier property has. Likewise `step_tests` are its new step atoms.
+    """
 
     prop: core.Property
     first: int
     count: int
+    problem: Problem | None = None
+    slots: Mapping[int, tuple[str, int]] = field(default_factory=dict)
+    tests: tuple[core.Expr, ...] = ()
+    step_tests: tuple[core.Expr, ...] = ()
 
 
 def lively(spec: core.Spec) -> tuple[Lively, ...]:
     """The liveness properties of an instance; empty when generated code would need too many formulas."""
     found, at = [], 0
+    atoms, slots = Atoms(spec), dict[int, tuple[str, int]]()
     for prop in spec.properties:
-        if prop.kind in LIVENESS:
+        if prop.kind == "temporal":
+            with suppress(TooLarge):
+                found.append(_temporal(prop, at, atoms, slots))
+                at += found[-1].count
+        elif prop.kind in LIVENESS:
             count = int(min(math.prod(cardinality(kind) for _, kind in prop.params), MOST_FORMULAS + 1))
             found.append(Lively(prop, at, count))
             at += count
     counts = Counter(member.action for one in fairness_of(spec) for member in one.members)
-    return tuple(found) if at <= MOST_FORMULAS and max(counts.values(), default=0) <= MOST_LABELS else ()
+    few = at + step_atoms(found) <= MOST_FORMULAS and max(counts.values(), default=0) <= MOST_LABELS
+    return tuple(found) if few else ()
+
+
+def _temporal(prop: core.Property, first: int, atoms: Atoms, slots: dict[int, tuple[str, int]]) -> Lively:
+    """Expands a temporal property, and adds its new atoms to `slots`. Raises TooLarge."""
+    problem, tests, step_tests = atoms.problem(prop), list[core.Expr](), list[core.Expr]()
+    steps = sum(kind == "step" for kind, _ in slots.values())
+    for (kind, expr), number in list(atoms.found.items())[len(slots) :]:
+        if kind == "enabled":
+            slots[number] = kind, slots[atoms.found[Atom("step", expr)]][1]
+        else:
+            slots[number] = kind, (first + len(tests) if kind == "state" else steps + len(step_tests))
+            (tests if kind == "state" else step_tests).append(expr)
+    return Lively(prop, first, len(tests), problem, slots, tuple(tests), tuple(step_tests))
+
+
+def step_atoms(found: Iterable[Lively]) -> int:
+    """The number of step predicates that are stored with each edge."""
+    return sum(len(one.step_tests) for one in found)
 
 
 def label(em: Em, params: list[V]) -> None:
@@ -105,9 +140,22 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
             if (one.prop.kind in core.OF_STEPS) != steps:
                 continue
             em.line("{" + em.mark(one.prop.name))
-            em.line(f"unsigned at = {one.first};")
-            _combinations(em, one.prop, 0)
+            em.line(f"unsigned at UNUSED = {one.first};")
+            if one.problem is None:
+                _combinations(em, one.prop, 0)
+            for test in one.tests:
+                em.line("{")
+                em.line(f"first[at++] = ({truth(em, test)}) != 0; }}")
             em.line("}")
+    return lines
+
+
+def step_bits(em: Em, found: tuple[Lively, ...]) -> list[str]:
+    """The body of model_live_atoms, which sets a bit for each step predicate that is true."""
+    with em.body("s") as lines:
+        for at, (one, test) in enumerate((one, test) for one in found for test in one.step_tests):
+            em.line("{" + em.mark(one.prop.name))
+            em.line(f"if ({truth(em, test)}) bits[{at // 8}] |= {1 << at % 8}; }}")
     return lines
 
 

@@ -19,7 +19,7 @@ from pyspec.native.codegen.expressions import EXPRESSIONS, emit_as
 from pyspec.native.codegen.guards import hoisted
 from pyspec.native.codegen.keys import NO_KEYS, Keys, keys_of, unmarked
 from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
-from pyspec.native.codegen.liveness import Lively, formulas, label, lively
+from pyspec.native.codegen.liveness import Lively, formulas, label, lively, step_atoms, step_bits
 from pyspec.native.codegen.operators import OPERATORS
 from pyspec.native.codegen.statements import Place, Run, Statements, put, splits_in_loop
 from pyspec.native.codegen.symmetry import Symmetry
@@ -28,7 +28,7 @@ from pyspec.native.data.ctypes import stream_bits
 
 GROUPS: dict[str, frozenset[str]] = {
     "invariant": frozenset({"invariant", "lemma"}),
-    "step": core.STEP_KINDS,
+    "step": core.STEP_KINDS | {"initially"},
     "reachable": frozenset({"reachable"}),
     "terminal": frozenset({"terminal"}),
     "deadlock_free": frozenset({"deadlock_free"}),
@@ -139,7 +139,8 @@ class Model:
             "KEEPS_RESULTS": int(bool(self.em.calls)),
             "N_MEMOS": len(self.em.memos),
             "N_LIVE": len(self.lively),
-            "N_FORMULAS": sum(one.count for one in self.lively),
+            "N_FORMULAS": max(sum(one.count for one in self.lively), 1),
+            "N_STEP_ATOMS": step_atoms(self.lively),
             "LIVE_STEPS": int(any(one.prop.kind in core.OF_STEPS for one in self.lively)),
             "CHECK_DEADLOCK": int(bool(kinds["deadlock_free"])),
             **({"N_CLASSES": len(self.classes)} if self.classes else {}),
@@ -286,8 +287,9 @@ class Model:
         checks = Checks(self.em)
         self.function("static void model_check(Cx *cx, const S *s UNUSED)", checks.states(numbered))
         numbered = [(len(invariants) + i, s) for i, s in enumerate(steps)]
-        self.functions += checks.steps(numbered)
-        self._starts([(n, p) for n, p in numbered if p.second is not None])
+        self.functions += checks.steps([(n, p) for n, p in numbered if p.kind != "initially"])
+        starts = ((n, p.body if p.kind == "initially" else p.second) for n, p in numbered)
+        self._starts([(n, claim) for n, claim in starts if claim is not None])
         self._live()
         self._predicate("static int model_terminal", [p.body for p in self.by_kind["terminal"]], "1", "0")
         self._predicate("static int model_limit", [as_call(self.em, one) for one in self.instance.limits], "0", "1")
@@ -302,14 +304,16 @@ class Model:
             "static void model_live_steps(Cx *cx UNUSED, const S *s UNUSED, const S *n UNUSED, uint8_t *broken UNUSED)"
         )
         self.function(head, self.em.kept(formulas(self.em, self.lively, steps=True)))
+        head = "static void model_live_atoms(Cx *cx UNUSED, const S *s UNUSED, const S *n UNUSED, uint8_t *bits UNUSED)"
+        self.function(head, self.em.kept(step_bits(self.em, self.lively)))
 
-    def _starts(self, numbered: list[tuple[int, core.Property]]) -> None:
-        """Emits model_start, which checks refinements in the initial states."""
+    def _starts(self, numbered: list[tuple[int, core.Expr]]) -> None:
+        """Emits model_start, which checks `initially` and refinements in the initial states."""
         em = self.em
         with em.body("s") as lines:
-            for number, prop in numbered:
-                assert prop.second is not None
-                em.line(f"if (wanted(cx, {number}) && !({truth(em, prop.second)})) found_here(cx, {number}, s);")
+            for number, claim in numbered:
+                em.line(f"if (wanted(cx, {number})) {{")
+                em.line(f"if (!({truth(em, claim)})) found_here(cx, {number}, s); }}")
         self.function("static void model_start(Cx *cx UNUSED, const S *s UNUSED)", em.kept(lines))
 
     def _predicate(self, head: str, bodies: list[core.Expr], decides: str, otherwise: str) -> None:

@@ -195,6 +195,7 @@ static void model_check(Cx *cx, const S *s);
 static int model_terminal(Cx *cx, const S *s);
 static int model_limit(Cx *cx, const S *s);
 static void model_live_steps(Cx *cx, const S *s, const S *n, uint8_t *broken) UNUSED;
+static void model_live_atoms(Cx *cx, const S *s, const S *n, uint8_t *bits) UNUSED;
 static void model_live(Cx *cx, const S *s, uint8_t *first, uint8_t *second) UNUSED;
 static void model_start(Cx *cx, const S *s);
 static U model_view(Cx *cx, const S *s);

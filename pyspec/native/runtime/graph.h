@@ -25,6 +25,8 @@ typedef struct Live {
     U *edge, edges, room; /* edge[s] .. edge[s + 1] - 1 are the edges of s */
     N *target;
     uint16_t *label;
+    uint8_t *payload, *next_payload; /* `stride` bytes for each edge, and those for the next edge that is added */
+    size_t stride;
     U *hash; /* labels by hash, and the number of each */
     N *name, labels;
     uint8_t *strong;
@@ -35,10 +37,14 @@ typedef struct Live {
     U *next;
     N last;   /* the last part number used */
     N breaks; /* the label that the run must take infinitely often, or UNFAIR */
+    int (*accepts)(struct Live *, const N *state, N m); /* a further test of components: common/product.c */
 } Live;
+
+#define NEW(field, count) ((l->field = calloc((size_t)(count) + 1, sizeof *l->field)) != NULL)
 
 uint16_t live_label(Live *l, U hash, int strong);
 void live_add(Live *l, N to, uint16_t label);
 N live_breaking(Live *l, U formula);
+int live_prepare(Live *l);
 
 #endif

@@ -3,7 +3,8 @@
  * States are numbered in log order, and their edges are computed again and stored. An edge has a target and, if the step is
  * fair, a label for its fairness condition (an action with its arguments, or a group of actions). Stuttering steps are
  * omitted. A step beyond a limit has the target BLOCKED: it is enabled but cannot be taken. A step that violates the formula
- * of an "eventually always" gets an extra edge labelled with that formula. */
+ * of an "eventually always" gets an extra edge labelled with that formula. The payload of an edge has a bit for each step
+ * predicate of the temporal properties. */
 #ifndef PYSPEC_LIVE_H
 #define PYSPEC_LIVE_H
 #include "checkpoint.h"
@@ -32,6 +33,16 @@ static void live_step(Cx *cx, N to) {
     cx->back = back;
 }
 
+/* Evaluates the step predicates of temporal properties, as the payload of the next edges. */
+static void live_atoms(Cx *cx) {
+    jmp_buf here, *back = cx->back;
+    cx->back = &here;
+    memset(cx->live->next_payload, 0, cx->live->stride);
+    if (_setjmp(here)) cx->live->fault = L_ERROR;
+    else model_live_atoms(cx, &cx->cur, &cx->nxt, cx->live->next_payload);
+    cx->back = back;
+}
+
 /* Adds the edges to a successor of the current state. */
 static void live_edge(Cx *cx) {
     Live *l = cx->live;
@@ -41,9 +52,10 @@ static void live_edge(Cx *cx) {
     I s = table_find(&l->g->table, fingerprint(w, n));
     if (REDUCED) { live_add(l, s >= 0 ? l->slot[s] : BLOCKED, FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR); return; }
     if (s < 0 && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
+    if (N_STEP_ATOMS) live_atoms(cx);
     if (LIVE_STEPS && s >= 0) live_step(cx, l->slot[s]);
     if (!FAIR[cx->item]) {
-        if (s >= 0) live_add(l, l->slot[s], UNFAIR);
+        if (s >= 0 || N_STEP_ATOMS) live_add(l, s >= 0 ? l->slot[s] : BLOCKED, UNFAIR);
         return;
     }
     for (int i = 0; i < cx->labels; i++) /* one edge for each fairness condition */
@@ -98,11 +110,11 @@ static int live_number(Live *l) {
     return l->n == g->distinct ? 0 : L_UNKNOWN_STATE;
 }
 
-#define NEW(field, count) ((l->field = calloc((size_t)(count) + 1, sizeof *l->field)) != NULL)
-
 static Live *live_open(Search *g) {
-    Live *l = calloc(1, sizeof *l);
+    Live *l = calloc(1, sizeof *l + (N_STEP_ATOMS + 7) / 8);
     if (!l) return NULL;
+    l->stride = (N_STEP_ATOMS + 7) / 8;
+    l->next_payload = (uint8_t *)(l + 1);
     l->g = g;
     l->reduced = REDUCED;
     U n = g->distinct;
@@ -132,9 +144,7 @@ static I live_build(Live *l, N most) {
         live_expand(l, l->built, in + (at - from) + 1, (unsigned)(in[at - from] & 0xffff));
     }
     if (l->fault) return l->fault;
-    if (l->built == l->n && !l->part &&
-        (!NEW(part, l->n) || !NEW(num, l->n) || !NEW(low, l->n) || !NEW(stack, l->n) || !NEW(frame, l->n) || !NEW(next, l->n)))
-        return l->fault = L_MEMORY;
+    if (l->built == l->n && !l->part && !live_prepare(l)) return l->fault = L_MEMORY;
     return l->n - l->built;
 }
 #endif

@@ -48,7 +48,7 @@ HOT void admit(register Cx *cx, register Entry *e, unsigned n) {
     push(cx, e, n, HAS_VIEW ? model_view(cx, &cx->nxt) : fingerprint(e->w, n));
 }
 
-/* Checks refinements in an initial state, stopping at an evaluation error. */
+/* Checks `initially` and refinements in an initial state, stopping at an evaluation error. */
 static void starts(Cx *cx, const S *none UNUSED, const S *s) {
     if (!cx->item) model_start(cx, s);
 }

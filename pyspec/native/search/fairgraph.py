@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes as c
 import itertools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from pyspec.lang.desugar.fairness import fairness_of
@@ -23,6 +23,7 @@ FAULTS = {
     -5: "the search had to spill to disk",
     -6: "the log of states cannot be read",
 }
+RESULTS = {"open": P, "build": I64, "path": U64, "labels": N, "breaks": N, "at": U64, "states": N, "edges": U64}
 WEAK, BREAKS = 0, 2  # kinds of labels
 BATCH = 20_000  # states between two checks of the time limit
 STATE_BYTES, EDGE_BYTES, SLOT_BYTES = 52, 6, 4  # of the graph: runtime/graph.h
@@ -58,28 +59,76 @@ def _refuse_conditions(made: Generated) -> None:
         raise NoGraph("fairness depends on Byzantine nodes")
 
 
-class FairGraph:
+class Paths:
+    """Finds paths and cycles in a graph in C: the state graph, or a product with it. Raises NoGraph without one."""
+
+    def __init__(self, lib: c.CDLL, handle: P) -> None:
+        if not handle:
+            raise NoGraph(FAULTS[-1])
+        self.lib, self.handle = lib, handle
+
+    def size(self) -> tuple[int, int]:
+        """The numbers of states and of edges."""
+        return self.lib.liveness_states(self.handle), self.lib.liveness_edges(self.handle)
+
+    def _path(self, start: int, through: int, goal: int, *, start_marks: int = 0, goal_marks: int = 0) -> list[int]:
+        room = 1 << 12
+        while True:
+            out = (N * room)()
+            length = self.lib.liveness_path(
+                self.handle, N(start), start_marks, through, N(goal), goal_marks, out, N(room)
+            )
+            if not length:
+                raise NoGraph(FAULTS[-3])
+            if length <= room:
+                return list(out[:length])[::-1]
+            room = length
+
+    def cycle(self, start: int, required: Iterable[tuple[int, int]] = ()) -> list[int]:
+        """A closed walk in the fair part that takes the `required` edges, and takes or finds disabled every fair step.
+
+        Its last state is omitted.
+        """
+        walk = [start]
+        for edge in required:
+            self._through(walk, edge)
+        breaks = self.lib.liveness_breaks(self.handle)
+        for label in range(self.lib.liveness_labels(self.handle)):
+            kind = self.lib.liveness_strong(self.handle, N(label))
+            if kind == BREAKS and label != breaks:
+                continue
+            ends = (N * 2)()
+            if self.lib.liveness_taken(self.handle, N(label), ends):
+                self._through(walk, (ends[0], ends[1]))
+            elif kind == WEAK:
+                walk += self._path(walk[-1], FAIR, ANY, goal_marks=FAIR | GOAL)[1:]
+        walk += self._path(walk[-1], FAIR, start)[1:]
+        return walk[:-1] if len(walk) > 1 else walk
+
+    def _through(self, walk: list[int], edge: tuple[int, int]) -> None:
+        if edge not in itertools.pairwise(walk):
+            walk += [*self._path(walk[-1], FAIR, edge[0])[1:], edge[1]]
+
+
+class FairGraph(Paths):
     """The states and fair steps of a finished search (a context manager)."""
 
     def __init__(self, search: Search) -> None:
         _refuse_conditions(search.made)
-        self.lib = search.lib
-        for name, kind in (("open", P), ("build", I64), ("path", U64), ("labels", N), ("breaks", N), ("at", U64)):
-            getattr(self.lib, f"liveness_{name}").restype = kind
-        self._graph = P(self.lib.liveness_open(search.handle))
-        if not self._graph:
-            raise NoGraph(FAULTS[-1])
+        for name, kind in RESULTS.items():
+            getattr(search.lib, f"liveness_{name}").restype = kind
+        super().__init__(search.lib, P(search.lib.liveness_open(search.handle)))
         self.distinct = search.progress().distinct
 
     def __enter__(self) -> FairGraph:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.lib.liveness_close(self._graph)
+        self.lib.liveness_close(self.handle)
 
     def build(self, enough: Callable[[], bool]) -> None:
         """Computes all edges. Raises NoGraph, or OutOfTime once `enough` returns true."""
-        while left := self.lib.liveness_build(self._graph, N(BATCH)):
+        while left := self.lib.liveness_build(self.handle, N(BATCH)):
             if left < 0:
                 raise NoGraph(FAULTS[left])
             if enough():
@@ -87,7 +136,7 @@ class FairGraph:
 
     def violated(self, shape: str, formula: int) -> bool:
         """Whether a fair run violates a property. Raises NoGraph."""
-        found = self.lib.liveness_decide(self._graph, SHAPES[shape], U64(formula))
+        found = self.lib.liveness_decide(self.handle, SHAPES[shape], U64(formula))
         if found < 0:
             raise NoGraph(FAULTS[found])
         return bool(found)
@@ -98,22 +147,7 @@ class FairGraph:
 
     def at(self, state: int) -> int:
         """The log position of a state."""
-        return int(self.lib.liveness_at(self._graph, N(state)))
-
-    # ---------------------------------------------------------------------------------------- lassos
-
-    def _path(self, start: int, through: int, goal: int, *, start_marks: int = 0, goal_marks: int = 0) -> list[int]:
-        room = 1 << 12
-        while True:
-            out = (N * room)()
-            length = self.lib.liveness_path(
-                self._graph, N(start), start_marks, through, N(goal), goal_marks, out, N(room)
-            )
-            if not length:
-                raise NoGraph(FAULTS[-3])
-            if length <= room:
-                return list(out[:length])[::-1]
-            room = length
+        return int(self.lib.liveness_at(self.handle, N(state)))
 
     def _lasso(self, shape: str) -> Lasso:
         """Builds a lasso: from an initial state to a start state, into the fair component, and around it."""
@@ -121,22 +155,5 @@ class FairGraph:
         entry = self._path(ANY, INSIDE, ANY, start_marks=START, goal_marks=wrong)
         lead = self._path(ANY, 0, entry[0], start_marks=INITIAL)
         prefix = [*lead, *entry[1:]]
-        cycle = self._cycle(prefix[-1])
+        cycle = self.cycle(prefix[-1])
         return Lasso((*prefix[:-1], *cycle), len(prefix) - 1)
-
-    def _cycle(self, start: int) -> list[int]:
-        """A closed walk in the fair part that takes, or finds disabled, every fair step; without its last state."""
-        walk = [start]
-        breaks = self.lib.liveness_breaks(self._graph)
-        for label in range(self.lib.liveness_labels(self._graph)):
-            kind = self.lib.liveness_strong(self._graph, N(label))
-            if kind == BREAKS and label != breaks:
-                continue
-            ends = (N * 2)()
-            if self.lib.liveness_taken(self._graph, N(label), ends):
-                if (ends[0], ends[1]) not in set(itertools.pairwise(walk)):
-                    walk += [*self._path(walk[-1], FAIR, ends[0])[1:], ends[1]]
-            elif kind == WEAK:
-                walk += self._path(walk[-1], FAIR, ANY, goal_marks=FAIR | GOAL)[1:]
-        walk += self._path(walk[-1], FAIR, start)[1:]
-        return walk[:-1] if len(walk) > 1 else walk

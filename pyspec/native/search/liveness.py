@@ -11,20 +11,24 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.graph import LIVENESS, Explored
 from pyspec.check.lasso import confirmed
+from pyspec.check.ltl_problem import unknown
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
+from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult, exhaustive
 from pyspec.model.traces.trace import Trace
 from pyspec.native.codegen.layout import decode_state
-from pyspec.native.codegen.liveness import Lively
-from pyspec.native.search.fairgraph import FairGraph, NoGraph, OutOfTime, memory
+from pyspec.native.codegen.liveness import Lively, step_atoms
+from pyspec.native.search.fairgraph import FairGraph, Lasso, NoGraph, OutOfTime, memory
 from pyspec.native.search.library import Search
+from pyspec.native.search.product import Products
 
 LARGEST = 300_000
 
@@ -70,9 +74,9 @@ def decide(
     except NoGraph as problem:
         why, late = str(problem), isinstance(problem, OutOfTime)
     if late or search.progress().distinct > LARGEST:
-        return [PropertyResult(p.name, p.kind, "unknown", f"liveness: {why}", None, p.span) for p in props]
+        return [unknown(p, f"liveness: {why}") for p in props]
     explored = Explored(Machine(instance))
-    return [_result(p, explored.violation, evidence) for p in props]
+    return [explored.verdict(p, evidence) for p in props]
 
 
 def after_reduction(props: list[core.Property], search: Search, budget: Budget) -> list[PropertyResult]:
@@ -98,12 +102,17 @@ def _result(prop: core.Property, violation: Callable[[core.Property], Trace | No
     return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
 
 
+def _memory(search: Search) -> int:
+    state = search.progress()
+    payload = (step_atoms(search.made.lively) + 7) // 8 * state.generated * 3 // 2
+    return memory(state.distinct, state.generated, state.slots) + payload
+
+
 def _graph(props: list[core.Property], search: Search, budget: Budget) -> FairGraph:
     numbered = {one.prop.name for one in search.made.lively}
     if not all(p.name in numbered for p in props):
         raise NoGraph("too many formulas" if not numbered else "it was not compiled")
-    state = search.progress()
-    needed = memory(state.distinct, state.generated, state.slots)
+    needed = _memory(search)
     if needed > budget.bytes():
         raise NoGraph(f"its graph takes about {needed / 1e6:,.0f} MB")
     return FairGraph(search)
@@ -113,10 +122,24 @@ def _natively(
     instance: Instance, props: list[core.Property], search: Search, evidence: str, budget: Budget
 ) -> list[PropertyResult]:
     numbered = {one.prop.name: one for one in search.made.lively}
+    spare = budget.bytes() - _memory(search)
     with _graph(props, search, budget) as graph:
         graph.build(budget.enough)
         lassos = Lassos(instance, search, graph)
-        return [_result(p, lambda p: lassos.violation(numbered[p.name]), evidence) for p in props]
+
+        def verdict(prop: core.Property) -> PropertyResult:
+            one = numbered[prop.name]
+            if one.problem is None:
+                return _result(prop, lambda _: lassos.violation(one), evidence)
+            products = Products(graph, one.slots, spare, budget.enough)
+            try:
+                return one.problem.decide(lassos.machine, lambda case: lassos.run(products.lasso(case)), evidence)
+            except NoGraph as problem:
+                if isinstance(problem, OutOfTime) or graph.distinct > LARGEST:  # keep the other verdicts
+                    return unknown(prop, f"liveness: {problem}")
+                raise
+
+        return list(map(verdict, props))
 
 
 class Lassos:
@@ -129,10 +152,20 @@ class Lassos:
         """A confirmed lasso that violates the property, or None."""
         combinations = itertools.product(*(values_of(kind) for _, kind in one.prop.params))
         for formula, values in enumerate(combinations, one.first):
-            found = self.graph.violation(one.prop.kind, formula)
+            found = self.run(self.graph.violation(one.prop.kind, formula))
             if found is not None:
-                machine, made = Machine(self.instance), self.search.made
-                words = [self.search.record(self.graph.at(number))[0] for number in found.states]
-                states = [machine.state(decode_state(made.em, made.layout, w)) for w in words]
-                return confirmed(machine, one.prop, values, states, found.loop)
+                return confirmed(self.machine, one.prop, values, *found)
         return None
+
+    @cached_property
+    def machine(self) -> Machine:
+        """The interpreter, which confirms lassos."""
+        return Machine(self.instance)
+
+    def run(self, found: Lasso | None) -> tuple[list[State], int] | None:
+        """The states of a lasso, and the index of the first that repeats."""
+        if found is None:
+            return None
+        made = self.search.made
+        words = [self.search.record(self.graph.at(number))[0] for number in found.states]
+        return [self.machine.state(decode_state(made.em, made.layout, w)) for w in words], found.loop

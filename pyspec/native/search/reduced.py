@@ -94,6 +94,8 @@ def _unreduced(result: CheckResult, why: str) -> CheckResult:
 
 
 def _obstacle(instance: Instance, asked: list[core.Property]) -> str | None:
+    if any(p.kind == "temporal" for p in asked):
+        return "a temporal formula or assumption needs the graph of all states (--property names others)"
     if any(p.kind in LIVENESS and (instance.limits or p.kind in core.OF_STEPS) for p in asked):
         return "liveness of steps, or within a limit, needs the graph of all states (--property names others)"
     if instance.view is not None:

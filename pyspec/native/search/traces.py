@@ -140,7 +140,7 @@ class Traces:
                 self.machine.holds(prop.name, states[-2], states[-1])
             elif prop.second is not None:
                 self.machine.second(prop.name, states[-1])
-        elif prop.kind in ("invariant", "lemma", "reachable", "terminal"):
+        elif prop.kind in ("invariant", "lemma", "reachable", "terminal", *["initially"] * (len(states) == 1)):
             self.machine.holds(prop.name, states[-1])
 
 

@@ -12,10 +12,7 @@ from pyspec.prove.conditions.ranges import inhabited
 from pyspec.prove.encoding.universe import Universe
 
 #: Kinds of properties that only the model checker decides: deadlock freedom and liveness.
-SEARCHED = (
-    "deadlock_free",
-    "eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to",
-)  # fmt: skip
+SEARCHED = ("deadlock_free", *core.LIVENESS)
 
 
 def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[str, ...]:

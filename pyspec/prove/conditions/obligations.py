@@ -221,11 +221,12 @@ class Obligations:
         yield from self.laws()
 
     def initial(self) -> Iterator[Obligation]:
-        """The obligations that initial states satisfy every conjunct and map to initial states of a refined
-        protocol."""
+        """The obligations that initial states satisfy every conjunct and every `initially`, and map to initial states of
+        a refined protocol."""
         refined = [
             Part(prop, 0, prop.second) for prop in self.spec.properties if prop.kind == "refines" and prop.second
         ]
+        refined += [part for prop in self.spec.properties if prop.kind == "initially" for part in parts_of(prop)]
         if not self.parts and not refined:
             return
         env, begin = self.start()

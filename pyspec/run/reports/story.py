@@ -15,6 +15,7 @@ KIND_WORDS = {
     "eventually_always": "eventually always",
     "eventually_always_steps": "eventually always",
     "leads_to": "leads to",
+    "temporal": "liveness",
 }
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",

@@ -18,3 +18,4 @@ FN Cx *cx_of(const Search *g, int thread) { return (Cx *)((char *)g->cx + (U)thr
 #include "api.c"
 #include "symmetry.c"
 #include "cycles.c"
+#include "product.c"

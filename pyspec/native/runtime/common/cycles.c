@@ -13,7 +13,7 @@ static void live_close(Live *l) {
     if (!l) return;
     free(l->cx); free(l->at); free(l->slot); free(l->edge); free(l->target); free(l->label); free(l->hash); free(l->name);
     free(l->strong); free(l->truth[0]); free(l->truth[1]); free(l->mark); free(l->part); free(l->num); free(l->low);
-    free(l->stack); free(l->frame); free(l->next);
+    free(l->stack); free(l->frame); free(l->next); free(l->payload);
     free(l);
 }
 
@@ -36,11 +36,19 @@ void live_add(Live *l, N to, uint16_t label) {
         if (t) l->target = t;
         uint16_t *b = realloc(l->label, room * sizeof(uint16_t));
         if (b) l->label = b;
-        if (!t || !b) { l->fault = L_MEMORY; return; }
+        uint8_t *p = realloc(l->payload, room * l->stride + 1);
+        if (p) l->payload = p;
+        if (!t || !b || !p) { l->fault = L_MEMORY; return; }
         l->room = room;
     }
+    if (l->stride) memcpy(l->payload + l->edges * l->stride, l->next_payload, l->stride);
     l->target[l->edges] = to;
     l->label[l->edges++] = label;
+}
+
+/* Allocates what the search for components needs; returns 0 if there is no memory. */
+int live_prepare(Live *l) {
+    return NEW(part, l->n) && NEW(num, l->n) && NEW(low, l->n) && NEW(stack, l->n) && NEW(frame, l->n) && NEW(next, l->n);
 }
 
 /* The label of the steps that break a formula. */
@@ -115,7 +123,9 @@ static int live_component(Live *l, N *state, N m, int must, Pending *todo, U *to
     U starved[LABEL_WORDS];
     l->last++;
     for (N i = 0; i < m; i++) l->part[state[i]] = l->last;
-    int what = live_examine(l, state, m, must, starved);
+    int what = l->accepts ? l->accepts(l, state, m) : FAIR_PART;
+    if (what == FAIR_PART) what = live_examine(l, state, m, must, starved);
+    else if (what == SPLIT) memset(starved, 0, (l->labels / 64 + 1) * sizeof(U));
     if (what == FAIR_PART) {
         for (N i = 0; i < m; i++) l->mark[state[i]] |= M_FAIR;
         return 0;
@@ -283,10 +293,12 @@ API U liveness_path(Live *l, N from, int from_marks, int through, N to, int to_m
     return live_path(l, from, from_marks, through, to, to_marks, out, room);
 }
 API int liveness_taken(Live *l, N label, N *ends) { return live_taken(l, label, ends); }
-/* Accessors: the label that the run must take infinitely often, the number of labels, a label's kind, and a state's log
- * position. */
+/* Accessors: the label that the run must take infinitely often, the number of labels, a label's kind, a state's log position,
+ * and the numbers of states and edges. */
 API N liveness_breaks(Live *l) { return l->breaks; }
 API N liveness_labels(Live *l) { return l->labels; }
 API int liveness_strong(Live *l, N label) { return l->strong[label]; }
 API U liveness_at(Live *l, N s) { return l->at[s]; }
+API N liveness_states(Live *l) { return l->n; }
+API U liveness_edges(Live *l) { return l->edges; }
 API void liveness_close(Live *l) { live_close(l); }

@@ -1,0 +1,162 @@
+"""Turns a temporal property of an instance into searches for a run, and their results into a verdict.
+
+Quantifiers are expanded, and each predicate becomes a numbered atom. An engine supplies the search for a fair run that
+satisfies one `Case`.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from pyspec.base.diagnostics import error
+from pyspec.check import ltl_formulas as ltl
+from pyspec.check.lasso import confirmed
+from pyspec.check.ltl_formulas import Case, Formula, TooLarge
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.ghosts import function_reads, reads
+from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
+from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.model.data.domains import values_of
+from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Value, ordered
+from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.walk import locals_in
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.result import PropertyResult
+
+MOST_PREDICATES = 20_000  # of one property, after its quantifiers are expanded
+Bound = dict[str, core.Lit]
+#: Finds a fair run that satisfies a case: its states, and the index of the first that repeats.
+Find = Callable[[Case], tuple[Sequence[State], int] | None]
+
+
+class Atom(NamedTuple):
+    """A predicate without free names. A "state" atom is about the state before a step. A "step" atom is about the step,
+    and false if that stutters. An "enabled" atom says that some step from the state satisfies that step atom."""
+
+    kind: str
+    expr: core.Expr
+
+
+@dataclass(frozen=True)
+class Claim:
+    """A property for some values of its parameters. `premise` is the left side if it is an implication."""
+
+    values: tuple[Value, ...]
+    formula: Formula
+    premise: Formula
+
+
+@dataclass(frozen=True)
+class Problem:
+    """A temporal property with its quantifiers expanded."""
+
+    prop: core.Property
+    assumed: Formula
+    claims: tuple[Claim, ...]
+
+    def decide(self, machine: Machine, find: Find, evidence: str) -> PropertyResult:
+        """The verdict. A counterexample is confirmed by the interpreter; assumptions must be satisfiable."""
+        prop = self.prop
+
+        def run(*formulas: Formula) -> tuple[Sequence[State], int] | None:
+            return next(filter(None, map(find, ltl.cases(ltl.joined("and", (*formulas, self.assumed))))), None)
+
+        try:
+            for claim in self.claims:
+                if (found := run(ltl.negation(claim.formula))) is not None:
+                    trace = confirmed(machine, prop, claim.values, *found)
+                    return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
+            if self.assumed != ltl.TRUE and run() is None:
+                within = " within the limit" if "limit" in evidence else ""
+                return unknown(prop, f"no fair behaviour{within} satisfies the assumptions: {', '.join(prop.premises)}")
+            premise = ltl.joined("or", (claim.premise for claim in self.claims))
+            if self.claims and premise != ltl.TRUE and run(premise) is None:
+                evidence += ", but vacuously: no fair behaviour satisfies the left side of `implies`"
+        except TooLarge as problem:
+            return unknown(prop, f"liveness: {problem}")
+        return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+
+
+def unknown(prop: core.Property, why: str) -> PropertyResult:
+    """The verdict `unknown`, with its reason."""
+    return PropertyResult(prop.name, prop.kind, "unknown", why, None, prop.span)
+
+
+class Atoms:
+    """Expands the temporal properties of an instance. `found` numbers their atoms."""
+
+    def __init__(self, spec: core.Spec) -> None:
+        self.found: dict[Atom, int] = {}
+        self._functions = {function.name: function for function in spec.functions}
+        self._reading = function_reads(spec)
+        self._left = 0
+
+    def problem(self, prop: core.Property) -> Problem:
+        """Raises TooLarge, or SpecError if the set of a quantifier is undefined."""
+        self._left = MOST_PREDICATES
+        assumed = ltl.TRUE if prop.second is None else self._formula(prop.second, {})
+        claims = []
+        for values in itertools.product(*(values_of(kind) for _, kind in prop.params)):
+            bound = {name: core.Lit(value_type(kind), v) for (name, kind), v in zip(prop.params, values, strict=True)}
+            sides = operands(prop.body, "implies")
+            premise = self._formula(sides[0], bound) if sides else ltl.TRUE
+            claims.append(Claim(values, self._formula(prop.body, bound), premise))
+        return Problem(prop, assumed, tuple(claims))
+
+    def _formula(self, e: core.Expr, bound: Bound) -> Formula:
+        if not is_temporal(e):
+            return self._atom("state", e, bound)
+        if isinstance(e, core.Quant):
+            each = (self._formula(e.body, {**bound, e.var: item}) for item in self._items(e.domain, bound))
+            return ltl.joined("and" if e.kind == "all" else "or", each)
+        assert isinstance(e, core.Op)
+        if e.op == CHANGING:
+            return self._atom("step", e.args[0], bound)
+        if e.op == OR_STUTTER:
+            return ltl.negation(self._atom("step", core.Op(BOOL, "not", e.args, span=e.span), bound))
+        if e.op in FAIRNESS:
+            return self._fairness(e, bound)
+        parts = (self._formula(part, bound) for part in e.args)  # lazy: a constant guard protects what follows it
+        if e.op in ("and", "or", ASSUMING):
+            return ltl.joined("or" if e.op == "or" else "and", parts)
+        if e.op == "implies":
+            return ltl.joined("or", itertools.chain([ltl.negation(next(parts))], parts))
+        if e.op == "until":
+            return ltl.until(*parts)
+        return {"not": ltl.negation, "always": ltl.always, "eventually": ltl.eventually}[e.op](*parts)
+
+    def _fairness(self, e: core.Op, bound: Bound) -> Formula:
+        taken = self._atom("step", e.args[0], bound)
+        enabled = self._atom("state", e.args[1], bound) if e.args[1:] else self._atom("enabled", e.args[0], bound)
+        idle = ltl.negation(enabled)
+        excused = ltl.always(ltl.eventually(idle)) if e.op == "weakly_fair" else ltl.eventually(ltl.always(idle))
+        return ltl.joined("or", (excused, ltl.always(ltl.eventually(taken))))
+
+    def _atom(self, kind: str, e: core.Expr, bound: Bound) -> Formula:
+        self._left -= 1
+        if self._left < 0:
+            raise TooLarge(f"its quantifiers expand to more than {MOST_PREDICATES:,} predicates")
+        if kind == "state" and not reads(e, self._reading):
+            return ltl.TRUE if self._constant(e, bound) else ltl.FALSE
+        used = locals_in(e)
+        for name in filter(used.__contains__, reversed(bound)):
+            e = core.LetExpr(BOOL, name, bound[name], e, span=e.span)
+        return Formula("atom", atom=self.found.setdefault(Atom(kind, e), len(self.found)))
+
+    def _items(self, domain: core.Expr, bound: Bound) -> Iterator[core.Lit]:
+        items = self._constant(domain, bound)
+        assert isinstance(items, frozenset) and isinstance(domain.type, ty.Set)
+        return (core.Lit(value_type(domain.type.item), item, span=domain.span) for item in ordered(items))
+
+    def _constant(self, e: core.Expr, bound: Bound) -> Value:
+        try:
+            return evaluate(e, Scope(functions=self._functions, locals={name: v.value for name, v in bound.items()}))
+        except EvaluationError as problem:
+            code = EVALUATION_ERRORS[problem.kind][0]
+            raise error(code, f"in a temporal formula: {problem.message}", problem.span) from None

@@ -1,0 +1,35 @@
+"""The temporal operators of the core, which occur only in properties of kind "temporal".
+
+They are `Op` nodes of type bool. Between them and the root of a formula there are only `not`, `and`, `or`, `implies`
+and quantifiers over constant sets. A subexpression without them is a state predicate.
+
+A formula is evaluated on a behaviour from which the steps that change nothing are removed. What is left either is
+infinite, or has a last state, in which it stutters forever.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from pyspec.lang import core as c
+from pyspec.lang.core.ghosts import walk
+
+#: Operators on a step predicate A: `[A]_vars` is true on a stuttering step, and `<<A>>_vars` is false on one.
+OR_STUTTER: Final = "step_or_stutter"
+CHANGING: Final = "changing_step"
+#: Fairness of a step predicate. A second operand says when it is enabled; without one, it is enabled where some action
+#: has a step that changes the state and satisfies it.
+FAIRNESS: Final = ("weakly_fair", "strongly_fair")
+#: The conjunction of a property's assumptions, with one operand for each of `Property.premises`.
+ASSUMING: Final = "assuming"
+TEMPORAL: Final = frozenset({"always", "eventually", "until", OR_STUTTER, CHANGING, ASSUMING, *FAIRNESS})
+
+
+def is_temporal(e: c.Expr) -> bool:
+    """Whether an expression contains a temporal operator."""
+    return any(isinstance(node, c.Op) and node.op in TEMPORAL for node in walk(e))
+
+
+def operands(e: c.Expr, op: str) -> tuple[c.Expr, ...]:
+    """The operands of an expression if it applies this operator, and otherwise ()."""
+    return e.args if isinstance(e, c.Op) and e.op == op else ()
