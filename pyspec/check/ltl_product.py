@@ -1,8 +1,8 @@
 """Searches the product of a state graph and an automaton for a fair, accepted run (the Python engine).
 
 A run either stutters forever in its last state, or ends in a strongly connected component of the product. The component
-must be fair to the actions (liveness.py), discharge every `until`, and meet every Streett condition. Steps with a request
-that has no response in the component are cut, and what remains is searched again.
+must be fair to the actions (liveness.py), discharge every `until`, and meet every Streett condition. Steps with a
+request that has no response in the component are cut, and what remains is searched again.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Random temporal formulas on small graphs, and an exact decision procedure that imports nothing from pyspec.
 
-The procedure works differently from the engines. It tries every set of steps that a run can take infinitely often, which
-fixes all fairness. It labels each step with the truth of every `until` (Lichtenstein and Pnueli), backwards from a cycle.
+The procedure works differently from the engines. It tries every set of steps that a run can take infinitely often,
+which fixes all fairness. It labels each step with the truth of every `until`, backwards from a cycle.
 """
 
 from __future__ import annotations

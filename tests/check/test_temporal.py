@@ -52,9 +52,7 @@ def why(result: CheckResult, name: str) -> list[str]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_random_formulas_get_the_verdicts_of_an_independent_procedure(
-    seed: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_random_formulas_agree_with_an_independent_procedure(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(liveness, "LARGEST", 0)
     text, expected = ltl_oracle.problem(seed, 40)
     instance = instantiate(load_text(text))
@@ -101,7 +99,7 @@ def test_a_counterexample_says_which_part_fails_and_when(check: Check) -> None:
         "this is false infinitely often: x == 1",
         "the run satisfies the assumptions: synchrony",
     ]
-    assert why(result, "unfair") == ["this is enabled continuously in the loop, but never taken: taken(stabilise)"]
+    assert why(result, "unfair") == ["this is enabled continuously, but never taken: taken(stabilise)"]
     assert why(result, "waits") == ["this is false after step 1: x == 0", "and this has not become true by then: gst"]
 
 

@@ -51,7 +51,7 @@ def _as_function(prop: core.Property, spec: core.Spec) -> core.Function:
 
 @dataclass(frozen=True)
 class Predicate:
-    """An "invariant", "initially", "step" or "reachable" property. `following` names what it reads in the next state."""
+    """An "invariant", "initially", "step" or "reachable" property. `following` is what it reads in the next state."""
 
     name: str
     kind: str

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
+from typing import Final
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
@@ -24,6 +25,12 @@ from pyspec.lang.typing.names import Env
 
 #: The truth value that a step predicate must give on a stuttering step; None where no step predicate may stand.
 Stutter = bool | None
+_CHAINS: Final = {
+    "eventually": ("eventually",),
+    "always_eventually": ("always", "eventually"),
+    "eventually_always": ("eventually", "always"),
+    "eventually_always_steps": ("eventually", "always", OR_STUTTER),
+}
 
 
 def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.Expr]) -> None:
@@ -51,17 +58,12 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
 
 def _shape(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
     """The kind of a property and its parts. The common shapes have kinds that are decided without an automaton."""
-    for kind, first, second in (
-        ("eventually", _under(e, "eventually"), ()),
-        ("always_eventually", _under(e, "always", "eventually"), ()),
-        ("eventually_always", _under(e, "eventually", "always"), ()),
-        ("eventually_always_steps", _under(e, "eventually", "always", OR_STUTTER), ()),
-    ):
-        if first and not is_temporal(first[0]):
-            return kind, first[0], None
-    if (first := _under(e, "always", "implies")) and (second := operands(first[1], "eventually")):  # noqa: SIM102
-        if not is_temporal(first[0]) and not is_temporal(second[0]):
-            return "leads_to", first[0], second[0]
+    for kind, chain in _CHAINS.items():
+        if (inner := _under(e, *chain)) and not is_temporal(inner[0]):
+            return kind, inner[0], None
+    sides = _under(e, "always", "implies")
+    if sides and (goal := operands(sides[1], "eventually")) and not is_temporal(sides[0]) and not is_temporal(goal[0]):
+        return "leads_to", sides[0], goal[0]
     return "temporal", e, None
 
 
@@ -121,6 +123,9 @@ class _Formulas:
         """Type a formula or a predicate."""
         if not _has_operator(e, env):
             return self._predicate(e, env, stutter)
+        return replace(self._compound(e, env, stutter), written=e)
+
+    def _compound(self, e: s.Expr, env: Env, stutter: Stutter) -> c.Expr:
         match e:
             case s.Temporal():
                 return self._temporal(e, env)

@@ -345,5 +345,6 @@ __all__ = [
     "Name", "NamedArg", "NamedPattern", "NetworkDecl", "Node", "OptionType", "ParamDecl", "PassStmt", "Pattern",
     "PrimeExpr", "ProcedureDecl", "PropertyDecl", "Quantifier", "QuorumDecl", "RecordDecl", "RefinesDecl",
     "RestartItem", "ReturnStmt", "RoleDecl", "SendStmt", "SeqDisplay", "SetDisplay", "SettingDecl", "Slice",
-    "SortDecl", "Stmt", "Suite", "Temporal", "Ternary", "TupleDisplay", "Unary", "UnionDecl", "Unwrap", "VarDecl", "WhenStmt",
+    "SortDecl", "Stmt", "Suite", "Temporal", "Ternary", "TupleDisplay", "Unary", "UnionDecl", "Unwrap",
+    "VarDecl", "WhenStmt",
 ]  # fmt: skip

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 
 from pyspec.lang import core
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal
-from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, ordered, show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.printing import with_values
 
 Bound = dict[str, Value]
 
@@ -108,7 +108,7 @@ class Run:
         elif op in ("implies", "not"):
             where = f"on step {at + 1}" if _of_a_step(args[0]) else here
             where = where if at or _of_a_step(args[0]) or not is_temporal(args[0]) else "of this run"
-            found.lines.append(f"this is true {where}: {expr_text(args[0])}")
+            found.lines.append(f"this is true {where}: {with_values(args[0], bound)}")
             for part in args[1:]:
                 self.why(part, bound, at, found)
         elif op == "always":
@@ -118,9 +118,10 @@ class Run:
             self._never(args, bound, at, found)
         elif op in FAIRNESS:
             when = "continuously" if op == "weakly_fair" else "infinitely often"
-            found.lines.append(f"this is enabled {when} in the loop, but never taken: {expr_text(args[0])}")
+            found.lines.append(f"this is enabled {when}, but never taken: {with_values(args[0], bound)}")
         else:
-            found.lines.append(f"this is false {f'on step {at + 1}' if _of_a_step(e) else here}: {expr_text(e)}")
+            where = f"on step {at + 1}" if _of_a_step(e) else here
+            found.lines.append(f"this is false {where}: {with_values(e, bound)}")
 
     def _never(self, args: tuple[core.Expr, ...], bound: Bound, at: int, found: Explanation) -> None:
         """Explain an `eventually`, with one operand, or an `until`."""
@@ -129,13 +130,13 @@ class Run:
         broken = next((n for n in self._later(at) if not left[n]), None) if args[1:] else None
         if broken is not None:
             self.why(args[0], bound, broken, found)
-            found.lines.append(f"and this has not become true by then: {expr_text(goal)}")
+            found.lines.append(f"and this has not become true by then: {with_values(goal, bound)}")
         elif isinstance(goal, core.Op) and goal.op == "always":
-            found.lines.append(f"this is false infinitely often: {expr_text(goal.args[0])}")
+            found.lines.append(f"this is false infinitely often: {with_values(goal.args[0], bound)}")
             if is_temporal(goal.args[0]):
                 self.why(goal, bound, self.loop, found)
         else:
-            found.lines.append(f"this is never true{since}: {expr_text(goal)}")
+            found.lines.append(f"this is never true{since}: {with_values(goal, bound)}")
             found.goal = None if is_temporal(goal) else (goal, bound)
 
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
@@ -14,6 +13,7 @@ from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import because, explain
+from pyspec.model.traces.printing import with_values
 from pyspec.model.traces.starved import advice
 from pyspec.model.traces.steps import Failing, Step, TraceData
 from pyspec.model.traces.temporal import Explanation, Run
@@ -109,7 +109,7 @@ def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:
     """What a lasso violates, in words."""
     bindings = f"with {', '.join(f'{n} = {show(v)}' for n, v in failing.params)}: " if failing.params else ""
     parts = [prop.body] + ([prop.second] if prop.second is not None else [])
-    return [bindings + LIVENESS[prop.kind].format(*(expr_text(part) for part in parts))]
+    return [bindings + LIVENESS[prop.kind].format(*(with_values(part, {}) for part in parts))]
 
 
 # ----------------------------------------------------------------------------------------------- labels

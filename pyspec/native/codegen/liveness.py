@@ -153,8 +153,8 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
 def step_bits(em: Em, found: tuple[Lively, ...]) -> list[str]:
     """The body of model_live_atoms, which sets a bit for each step predicate that is true."""
     with em.body("s") as lines:
-        for at, (one, test) in enumerate((one, test) for one in found for test in one.step_tests):
-            em.line("{" + em.mark(one.prop.name))
+        for at, (name, test) in enumerate((one.prop.name, expr) for one in found for expr in one.step_tests):
+            em.line("{" + em.mark(name))
             em.line(f"if ({truth(em, test)}) bits[{at // 8}] |= {1 << at % 8}; }}")
     return lines
 

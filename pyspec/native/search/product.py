@@ -77,7 +77,7 @@ class Products:
         def transitions(owed: int, letter: int, out: Any) -> int:
             try:
                 following, stops = tableau.step(owed, letter)
-            except BaseException as problem:  # an exception cannot pass through C
+            except BaseException as problem:  # noqa: BLE001  # raised again after the call: it cannot pass through C
                 raised.append(problem)
                 return -1
             for at, one in enumerate(following):
