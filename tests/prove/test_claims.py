@@ -29,6 +29,8 @@ SLOW = {
     "paxos": {"agreement", "validity", "one_value_per_ballot", "votes_safe", "promises_are_kept", "refines_voting"},
     "multi_voting": {"agreement", "one_command_per_ballot", "votes_safe"},
     "raft_core": {"election_safety", "log_matching", "leader_completeness", "state_machine_safety"},
+    "pbft_core": {"agreement", "one_certificate_a_view"},
+    "proofs/binlog_durability": {"durability"},
     "raft_membership_core": {"agreement", "election_safety", "leader_completeness"},
     "zab_core": {"primary_uniqueness", "primary_integrity", "agreement", "primary_order", "integrity"},
     "galera": {"same_verdicts", "equal_at_equal_seqno", "no_lost_update", "durability"},
