@@ -120,7 +120,7 @@ class Explored:
 
         def find(case: Case) -> tuple[list[State], int] | None:
             found = Product(self.graph, positions, row, case).lasso()
-            return found and ([self.states[number] for number in found.states], found.loop)
+            return None if found is None else ([self.states[number] for number in found.states], found.loop)
 
         return problem.decide(self.machine, find, evidence)
 

@@ -32,7 +32,6 @@ HANDLER = "role Peer of Node:\n    on Ping(k) from sender:\n        "
 REWRITTEN = [
     ("invariant i: always p", "invariant i: p"),
     ('invariant i:\n    "Why."\n    [](p or q)', "invariant i: p or q"),
-    ("liveness l: always p", "invariant l: p"),
     ("liveness l: []p", "invariant l: p"),
     ("liveness l: []<>p", "liveness l: always eventually p"),
     ("liveness l: <>[]p", "liveness l: eventually always p"),
@@ -62,10 +61,8 @@ REWRITTEN = [
 ]
 #: Input that has no one-line equivalent, or is ambiguous.
 EXPLAINED = [
-    "liveness l: not p leads to always p",
     "liveness l: p leads to []q",
     "liveness l: always p leads to q",
-    "liveness l: eventually not always p",
     "liveness l: p",
     "invariant i: p implies always q",
     "invariant i: not always p",

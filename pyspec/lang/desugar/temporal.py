@@ -35,7 +35,7 @@ _CHAINS: Final = {
 
 def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.Expr]) -> None:
     """Lower a `liveness` property under those of the `assumptions` that it uses."""
-    if d.name in assumptions or any(p.name == d.name for p in out.properties):
+    if any(p.name == d.name for p in out.properties):
         raise error("E0201", f"property `{d.name}` is declared twice", d.span)
     for name in d.assuming or ():
         if name.name not in assumptions:
@@ -44,7 +44,7 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
     used = tuple(assumptions if d.assuming is None else dict.fromkeys(name.name for name in d.assuming))
     env = Env(out.names, step=True)
     params = bound_params(d.params, env)
-    body = _Formulas(out).formula(d.body, env, None)
+    body = _Formulas(out, assumptions).formula(d.body, env, None)
     if not is_temporal(body):
         raise error("E0430", "a liveness property needs a temporal operator", d.body.span, "write `eventually ...`")
     if used:
@@ -78,9 +78,12 @@ def is_assumption(d: s.Decl, out: Lowered) -> bool:
     return isinstance(d, s.PropertyDecl) and d.kind == "assume" and _has_operator(d.body, Env(out.names))
 
 
-def lower_assumption(d: s.PropertyDecl, out: Lowered, assumptions: dict[str, c.Expr]) -> None:
+def lower_assumption(
+    d: s.PropertyDecl, decls: tuple[s.Decl, ...], out: Lowered, assumptions: dict[str, c.Expr]
+) -> None:
     """Add the formula of a temporal assumption to `assumptions`."""
-    if d.name in assumptions:
+    claims = (one for one in decls if isinstance(one, s.PropertyDecl | s.LivenessDecl) and one is not d)
+    if any(one.name == d.name for one in claims):
         raise error("E0201", f"property `{d.name}` is declared twice", d.span)
     assumptions[d.name] = c.Lit(BOOL, True)  # so that an error here causes no more errors where it is used
     _, body = suite_doc(d.body)
@@ -88,7 +91,7 @@ def lower_assumption(d: s.PropertyDecl, out: Lowered, assumptions: dict[str, c.E
         raise error("E0430", "a temporal assumption is a single formula, without statements", d.span)
     env = Env(out.names, step=True)
     params = bound_params(d.params, env)
-    formula = _Formulas(out).formula(body[0].value, env, None)
+    formula = _Formulas(out, assumptions).formula(body[0].value, env, None)
     for name, kind in reversed(params):
         every = c.Domain(t.Set(value_type(kind)), kind, span=d.span)
         formula = c.Quant(BOOL, "all", name, every, formula, span=d.span)
@@ -104,20 +107,29 @@ def _has_operator(node: object, env: Env) -> bool:
     return isinstance(node, s.Node) and any(_has_operator(getattr(node, f.name), env) for f in fields(node))
 
 
+def _undeclared(e: s.Name, env: Env) -> bool:
+    return e.name not in env.locals and env.names.place_of(e) is None
+
+
 def _opposite(stutter: Stutter) -> Stutter:
     return None if stutter is None else not stutter
 
 
-def _bare(item: s.Expr, around: s.Expr) -> bool:
+def _closes(item: s.Expr, around: s.Expr) -> bool:
     """Whether the last operand of an expression is written without parentheses."""
     return (item.span.end_line, item.span.end_column) == (around.span.end_line, around.span.end_column)
+
+
+def _opens(item: s.Expr, around: s.Expr) -> bool:
+    """Whether the first operand of an expression is written without parentheses."""
+    return (item.span.line, item.span.column) == (around.span.line, around.span.column)
 
 
 class _Formulas:
     """Types temporal formulas."""
 
-    def __init__(self, out: Lowered) -> None:
-        self.out = out
+    def __init__(self, out: Lowered, assumptions: Mapping[str, c.Expr]) -> None:
+        self.out, self.assumptions = out, assumptions
 
     def formula(self, e: s.Expr, env: Env, stutter: Stutter) -> c.Expr:
         """Type a formula or a predicate."""
@@ -150,6 +162,9 @@ class _Formulas:
         return boolean(e, env)  # raises the error for a misplaced operator
 
     def _predicate(self, e: s.Expr, env: Env, stutter: Stutter) -> c.Expr:
+        if isinstance(e, s.Name) and e.name in self.assumptions and _undeclared(e, env):
+            hint = f"write `liveness NAME assuming {e.name}: ...`"
+            raise error("E0433", f"the assumption `{e.name}` cannot be part of a formula", e.span, hint)
         found = boolean(e, env)
         if not of_steps(found):
             return found
@@ -166,13 +181,14 @@ class _Formulas:
         (item,) = e.items
         infix = isinstance(item, s.Logic | s.Binary | s.Ternary | s.Compare)
         infix = infix or (isinstance(item, s.Temporal) and len(item.items) > 1)
-        if infix and _bare(item, e) and _has_operator(item, env):
-            hint = f"write `({e.op} P) ...` for the first operand only, or `{e.op} (P ...)` for all of it"
-            raise error("E0434", f"it is not clear how far this `{e.op}` reaches", e.span, hint)
+        if infix and _closes(item, e) and _has_operator(item, env):
+            raise _unclear(e)
         return op(e.op, BOOL, e.span, self.formula(item, env, e.op == "always"))
 
     def _leads_to(self, e: s.Temporal, env: Env) -> c.Expr:
         left, right = e.items
+        if isinstance(left, s.Temporal) and len(left.items) == 1 and _opens(left, e):
+            raise _unclear(left)
         first = self.formula(left, env, False)
         try:
             goal = op("eventually", BOOL, right.span, self.formula(right, env, False))
@@ -191,6 +207,9 @@ class _Formulas:
         if len(e.args) != 1 or [one.name for one in e.named] not in ([], ["enabled"]):
             hint = f"write {name}(STEP) or {name}(STEP, enabled = CONDITION)"
             raise error("E0432", f"`{name}` takes one predicate of steps", e.span, hint)
+        step = e.args[0].func if isinstance(e.args[0], s.CallExpr) else e.args[0]
+        if isinstance(step, s.Name) and PREFIX + step.name in env.names.functions and _undeclared(step, env):
+            raise error("E0432", f"`{step.name}` is an action", step.span, f"write {name}(taken({step.name}))")
         now = env.child()
         now.step = False
         return op(name, BOOL, e.span, boolean(e.args[0], env), *(boolean(one.value, now) for one in e.named))
@@ -222,6 +241,11 @@ class _Formulas:
             hint = "quantify over the whole type and test membership: `all x in T where x in S: ...`"
             message = "a quantifier around a temporal operator needs a set that does not depend on the state"
             raise error("E0431", message, over.span, hint)
+
+
+def _unclear(e: s.Temporal) -> SpecError:
+    hint = f"write `({e.op} P) ...` for the first operand only, or `{e.op} (P ...)` for all of it"
+    return error("E0434", f"it is not clear how far this `{e.op}` reaches", e.span, hint)
 
 
 def _conditional(cond: c.Expr, then: c.Expr, other: c.Expr, span: Span) -> c.Expr:

@@ -15,6 +15,7 @@ from pyspec.lang.text.lexer import HARD, SOFT
 _JOINING = frozenset(["and", "or", "implies", "in", "is", "if", "else", "to", "from", "of", "where"])
 #: Keywords that continue an earlier statement, and the keyword of that statement.
 _CLAUSES = {"else": "if", "elif": "if", "or": "either"}
+_TEMPORAL = {"always": "always", "eventually": "eventually", "until": "until", "leads": "leads to"}
 _SHOWN = {
     "NAME": "a name",
     "INT": "a number",
@@ -84,6 +85,12 @@ def unexpected(tokens: list[LarkToken], at: int, token: LarkToken, accepts: set[
         owner = _CLAUSES[text]
         why = f"`{text}` has no matching `{owner}` above it"
         return Diagnostic("E0110", why, span, f"write the `{owner}` first, and indent both equally")
+    for word in (one for one in (token, *tokens[at - 1 : at]) if one.type == "NAME" and one in _TEMPORAL):
+        place = Span(file, word.line or 0, word.column or 0, word.end_line or 0, word.end_column or 0)
+        why = f"the temporal operator `{_TEMPORAL[word]}` is not allowed here"
+        return Diagnostic("E0430", why, place, "it belongs in a `liveness` or an `assume`")
+    if token.type == "LEADS":
+        return Diagnostic("E0434", "this `leads to` needs parentheses", span, "write `(P leads to Q)`")
     if text == "=" and accepts & {"__ANON_1", "AND", "OR"}:
         return Diagnostic("E0111", "`=` assigns; it is not allowed in an expression", span, "compare with ==")
     if text in HARD | SOFT and "NAME" in accepts and not (text in _JOINING and "INT" in accepts):
@@ -103,7 +110,7 @@ def _goes_on(tokens: list[LarkToken], at: int, accepts: set[str]) -> str | None:
 def _wanted(accepts: set[str]) -> str:
     """The `; expected ...` suffix of a message; empty if there are more than four alternatives."""
     names = [_SHOWN.get(a) or f"`{_SYMBOLS.get(a, a.lower())}`" for a in sorted(accepts) if not a.startswith("__")]
-    names = [n for n in names if n != "`_dedent`"]
+    names = [n for n in names if n not in ("`_dedent`", "`leads`")]
     return f"; expected {' or '.join(names)}" if 0 < len(names) <= 4 else ""
 
 

@@ -73,7 +73,8 @@ class Run:
         return ({**bound, e.var: item} for item in ordered(items))
 
     def _test(self, e: core.Expr, bound: Bound, state: State, after: State | None) -> bool:
-        return bool(evaluate(e, Scope(state.values(), after and after.values(), self.functions, dict(bound))))
+        following = None if after is None else after.values()
+        return bool(evaluate(e, Scope(state.values(), following, self.functions, dict(bound))))
 
     def _steps(self, e: core.Expr, bound: Bound, stutter: bool) -> list[bool]:
         steps = zip(self.states, self._following, strict=True)

@@ -62,7 +62,7 @@ def _refuse_conditions(made: Generated) -> None:
 class Paths:
     """Finds paths and cycles in a graph in C: the state graph, or a product with it. Raises NoGraph without one."""
 
-    def __init__(self, lib: c.CDLL, handle: P) -> None:
+    def __init__(self, lib: c.CDLL, handle: c.c_void_p) -> None:
         if not handle:
             raise NoGraph(FAULTS[-1])
         self.lib, self.handle = lib, handle
