@@ -64,6 +64,13 @@ def _ternary(p: Printer, e: s.Ternary) -> Text:
     return CONDITIONAL, f"{then} if {cond} else {p.text(e.other, CONDITIONAL)}"
 
 
+def _temporal(p: Printer, e: s.Temporal) -> Text:
+    if len(e.items) == 2:
+        return LOOSE, f" {e.op} ".join(p.text(item, SIGNS["or"]) for item in e.items)
+    (item,) = e.items
+    return LOOSE, f"{e.op} {p.text(item, LOOSE if isinstance(item, s.Temporal) and len(item.items) == 1 else NOT)}"
+
+
 def _fold(p: Printer, e: s.FoldExpr) -> Text:
     return LOOSE, f"fold {e.acc.name} = {p.text(e.init, CONDITIONAL + 1)}, {p.binders([e.binder])}: {p.text(e.body)}"
 
@@ -96,6 +103,7 @@ FORMS: Final[dict[type, Callable[[Printer, Any], Text]]] = {
     s.Logic: lambda p, e: (SIGNS[e.op], f" {e.op} ".join(p.text(item, SIGNS[e.op]) for item in e.items)),
     s.Compare: _compare,
     s.Ternary: _ternary,
+    s.Temporal: _temporal,
     s.Quantifier: lambda p, e: (
         LOOSE,
         f"{e.kind} {p.binders(e.binders)}{p.clause('where', e.where)}: {p.text(e.body)}",
