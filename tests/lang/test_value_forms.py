@@ -79,7 +79,7 @@ def test_evaluation_errors(body: str, code: str, words: str) -> None:
         ("when max(votes, key = by) == Vote(0, n)", "E0305"),
         ("when max(votes, key = rund) == Vote(0, n)", "E0203"),
         ("when max(votes, key = 1) == Vote(0, n)", "E0323"),
-        ("when Node[0] == n", "E0305"),
+        ("when Node[0] == n", "E0319"),
         ("cell.width = 1", "E0316"),
         ("cell = cell.with(width = 1)", "E0324"),
     ],

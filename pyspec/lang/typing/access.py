@@ -16,7 +16,6 @@ from pyspec.lang.typing.arguments import arguments
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.lang.typing.functions import result_of
 from pyspec.lang.typing.infer import Want, check, infer, needs_context, op, value_of
-from pyspec.lang.typing.lexicographic import require_order
 from pyspec.lang.typing.messaging import find_message, messages_in_network, queue_of
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.reading import role_field
@@ -138,7 +137,9 @@ def _index(e: s.Index, env: Env, want: Want) -> c.Expr:
 
 def _element(every: c.Domain, key: s.Expr, env: Env, span: Span) -> c.Expr:
     """`Node[i]`: the member of an enum or the element of an ordered sort at a position."""
-    require_order(every.of, span)
+    if isinstance(every.of, t.Sort) and not every.of.ordered:
+        hint = f"only an `ordered sort {every.of.name}` has positions"
+        raise error("E0319", f"{article(every.type)} cannot be indexed", span, hint)
     return op("set.at", every.of, span, every, place_in(every, key, env, "the index"))
 
 
