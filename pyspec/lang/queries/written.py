@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from pyspec.lang import syntax as s
+from pyspec.lang.modules import resolved
 
 LOOSE, CONDITIONAL, NOT, COMPARISON, OPERAND, MINUS, ATOM = 0, 1, 4, 5, 6, 11, 12
 SIGNS: Final = {"implies": 1, "or": 2, "and": 3, "|": 6, "&": 7, "..": 8, "+": 9, "-": 9, "*": 10, "//": 10, "%": 10}
@@ -97,6 +98,10 @@ def _comprehension(p: Printer, e: s.Comprehension) -> Text:
 
 FORMS: Final[dict[type, Callable[[Printer, Any], Text]]] = {
     s.Name: lambda p, e: (ATOM, e.name),
+    resolved.TopLevel: lambda p, e: (ATOM, e.name),
+    resolved.Member: lambda p, e: (ATOM, e.name),
+    resolved.Pool: lambda p, e: (ATOM, f"network.{e.message}"),
+    resolved.CaseValue: _call,
     s.Literal: lambda p, e: (ATOM, str(e.value).lower()),
     s.Unary: _unary,
     s.Binary: _binary,
