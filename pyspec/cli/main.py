@@ -39,6 +39,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "lsp": ("lsp", "Run the language server for editors."),
     "mcp": ("mcp", "Run the Model Context Protocol server for assistants."),
     "show": ("show", "Show a specification: summary, core, or Python."),
+    "export": ("export", "Write a specification as TLA+, for TLC."),
     "fmt": ("fmt", "Format specifications in place."),
     "list": ("list", "List the specifications that come with pyspec."),
     "new": ("new", "Create a specification from a template, or copy one to edit."),

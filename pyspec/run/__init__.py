@@ -1,5 +1,5 @@
 """The commands of pyspec as functions: `check`, `flaws`, `diff`, `prove`, `mutate`, `simulate`, `validate`,
-`observe` and `refine`.
+`observe`, `refine` and `export`.
 
 Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
 its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.diff import DiffRun as DiffRun
     from pyspec.run.verbs.diff import VerdictChange as VerdictChange
     from pyspec.run.verbs.diff import diff as diff
+    from pyspec.run.verbs.export import ExportRun as ExportRun
+    from pyspec.run.verbs.export import export as export
     from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
     from pyspec.run.verbs.flaws import flaws as flaws
     from pyspec.run.verbs.mutate import MutateRun as MutateRun
@@ -45,6 +47,7 @@ _EXPORTS = {
     "verbs.check": ("check", "CheckRun"),
     "verbs.flaws": ("flaws", "FlawsRun"),
     "verbs.diff": ("diff", "DiffRun", "VerdictChange"),
+    "verbs.export": ("export", "ExportRun"),
     "verbs.prove": ("prove", "ProveRun", "Proof"),
     "verbs.mutate": ("mutate", "MutateRun"),
     "verbs.simulate": ("simulate", "SimulateRun"),

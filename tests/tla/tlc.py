@@ -30,6 +30,7 @@ VIOLATIONS = {
     "2112": ("step", r"Action property (.*?) is violated"),
     "2114": ("deadlock", r"()"),
     "2116": ("liveness", r"Temporal propert\w+ (.*?) ?w\w+ violated"),
+    "2230": ("invariant", r"The \w+ of (\S+) is equal to FALSE"),
     "2404": ("postcondition", r"Postcondition (\S+)"),
 }
 
@@ -93,7 +94,7 @@ def read_output(output: str, finished: bool = True, cpu_seconds: float = 0.0) ->
     texts = {code: text for code, _, text in messages}
     errors = [code for code, severity, _ in messages if severity == ERROR]
     kind = violated = None
-    if errors and errors[0] in VIOLATIONS:
+    if errors and errors[0] in VIOLATIONS and "The constraint of" not in texts[errors[0]]:
         verdict, (kind, pattern) = "violated", VIOLATIONS[errors[0]]
         named = re.search(pattern, texts[errors[0]], re.DOTALL)
         violated = (named and named[1]) or None

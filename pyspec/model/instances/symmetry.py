@@ -68,7 +68,7 @@ def _order(node: object, name: str) -> str | None:
         if node.var.startswith(("min..", "max..")):  # see pyspec.lang.typing.lexicographic
             return f"`{node.var[:3]}` at {node.span} breaks ties by the order of its elements"
         return f"`choose` at {node.span} depends on the order of its elements"
-    if isinstance(node, core.Fold) and _over(node.domain, name) and not _commutes(node):
+    if isinstance(node, core.Fold) and _over(node.domain, name) and not commutes(node):
         return f"`fold` at {node.span} may depend on the order of its elements"
     if isinstance(node, core.For) and _over(node.domain, name) and not independent(node):
         return f"`for` at {node.span} may depend on the order of its elements"
@@ -82,7 +82,8 @@ def _order(node: object, name: str) -> str | None:
 _COMMUTATIVE = {"add", "mul", "and", "or", "set.union", "set.inter", "bag.add", "min2", "max2"}
 
 
-def _commutes(fold: core.Fold) -> bool:
+def commutes(fold: core.Fold) -> bool:
+    """Whether the result of a fold obviously does not depend on the order of the elements."""
     body = fold.body
     if isinstance(body, core.IfExpr) and fold.acc not in locals_in(body.cond):
         plain = [branch for branch in (body.then, body.other) if not _is_local(branch, fold.acc)]

@@ -1,0 +1,83 @@
+"""`pyspec.run.export`: writes one model of a specification as TLA+ files for TLC."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.run.reports import diagnostics
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.text import OnLine, Transcript, plain
+from pyspec.run.search.discovery import locate
+from pyspec.run.search.runner import bounds, load
+from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
+from pyspec.run.verbs.results import Result, failing_as
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class ExportRun(Result):
+    """The result of `export`."""
+
+    files: tuple[Path, ...] = ()  # the module and its configuration come first
+    omitted: tuple[str, ...] = ()  # what the files leave out, such as "property converges"
+
+
+@failing_as(ExportRun)
+def export(
+    spec: PathLike,
+    output: PathLike,
+    *,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    symmetry: bool = True,
+    force: bool = False,
+    on_line: OnLine | None = None,
+) -> ExportRun:
+    """Writes a TLA+ module and a TLC configuration into a folder, as `pyspec export` does.
+
+    It passes if nothing is left out. With one flaw and no model, it uses the model and settings that the flaw names.
+    """
+    from pyspec.model.instances.instance import choose_model
+    from pyspec.tla.export import folder, to_tla
+
+    if Path(output).exists() and not Path(output).is_dir():
+        raise UsageError(f"{output} is not a folder")
+    path, enabled = locate(spec, folders=False), as_names(flaws)
+    loaded = load(path)
+    flaw = next((one for one in loaded.flaws if model is None and enabled == (one.name,)), None)
+    block = choose_model(loaded, model) if flaw is None else bounds(loaded, choose_model(loaded, flaw.model), flaw.name)
+    made = to_tla(loaded, block, dict(as_constants(consts)), enabled, symmetry)
+    written = folder.write(made, Path(output), force)
+
+    out = Transcript(on_line)
+    out.print(plain(f"{loaded.name}, model {block.name}: wrote {', '.join(map(str, written))}"))
+    for note in made.notes:
+        out.print(f"note: {note}")
+    errors = [Diagnostic("E0041", f"not exported: {one.what}: {one.reason}", one.span) for one in made.omitted]
+    diagnostics.show(out, errors)
+    outcomes = [Outcome(path, loaded.name, "export")]
+    for one, found in zip(made.omitted, errors, strict=True):
+        outcomes.append(Outcome(path, loaded.name, one.what, found.message, code=found.code, line=one.span.line or 1))
+    result = RunResult(tuple(outcomes))
+    report = {
+        "file": path,
+        "protocol": loaded.name,
+        "model": block.name,
+        "flaws": list(enabled),
+        "module": made.module,
+        "files": list(map(str, written)),
+        "notes": list(made.notes),
+        "omitted": [{"what": one.what, **diagnostics.to_json(d)} for one, d in zip(made.omitted, errors, strict=True)],
+        "exit_code": result.exit_code,
+        **result.to_json(),
+    }
+    return ExportRun(
+        exit_code=result.exit_code,
+        text=out.text,
+        outcomes=result.outcomes,
+        _json=report,
+        files=tuple(written),
+        omitted=tuple(one.what for one in made.omitted),
+    )
