@@ -148,7 +148,7 @@ class Run:
 
         with warnings.catch_warnings():
             warnings.filterwarnings("always", UNAWAITED.pattern, RuntimeWarning)
-            warnings.showwarning = note  # type: ignore[assignment]
+            warnings.showwarning = note  # type: ignore[assignment]  # Python passes the arguments by position
             yield
 
     def _advance(self, until: float) -> None:

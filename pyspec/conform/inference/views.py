@@ -164,7 +164,8 @@ class _Decoder:
     def extended(self, known: Shown, value: Any, of: ty.Seq) -> Pattern:
         """Return the pattern for a list that begins with the items of a known one. Logs usually only grow."""
         self.needs = dict(known.needs)
-        old: Any = known.pattern if known.exact else known.pattern.parts  # type: ignore[attr-defined]
+        pattern: Any = known.pattern
+        old = pattern if known.exact else pattern.parts
         new = [self.decode(item, of.item) for item in value[len(old) :]]
         self._need(of, len(value))
         return (*old, *new) if known.exact and all(map(is_exact, new)) else Partial("seq", (*old, *new))
