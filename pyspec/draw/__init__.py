@@ -8,8 +8,8 @@
     draw.state_graph("specs/raft.pspec", by="s in Server: s.mode", TERMS=1).save("modes.svg")
     draw.message_chart(model.check(only=("split_vote",)).properties[0].trace).save("split.svg")
 
-Every diagram can be saved as SVG, which follows the reader's light or dark mode, or as PNG, DOT, Mermaid or PlantUML.
-Notebooks display it inline.
+Every diagram can be saved as SVG, which follows the reader's light or dark mode, or as PDF, TikZ, PNG, DOT, Mermaid or
+PlantUML. `diagram.compact()` fits it into a column of a paper. Notebooks display it inline.
 """
 
 from pyspec.draw.api import message_chart, protocol_map, refinement_chain, state_graph, state_machines, state_picture

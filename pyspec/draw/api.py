@@ -9,6 +9,7 @@ from typing import Protocol
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import find
 from pyspec.draw.analysis.explored import Explored, explore
+from pyspec.draw.analysis.fields import fields_of
 from pyspec.draw.analysis.observed import observe
 from pyspec.draw.diagrams import chain, chart, machine, quotient, snapshot
 from pyspec.draw.diagrams import protocol_map as map_
@@ -23,6 +24,8 @@ from pyspec.model.traces.trace import Step, Trace
 
 #: The default limits for exploring a state graph.
 MOST_STATES, MOST_SECONDS = 200_000, 120.0
+#: Names of variables and message fields, as a list or separated by commas.
+Names = str | Iterable[str] | None
 
 
 class HasInstance(Protocol):
@@ -40,18 +43,18 @@ class NotExact(Exception):
         super().__init__(f"the {what} limit was reached after {len(explored.states):,} states")
 
 
-def state_machines(model: HasInstance | Instance, *, look: bool = True) -> list[Diagram]:
-    """The state machine of each enum variable. With `look`, the model is explored to decide which transitions
-    occur."""
+def state_machines(model: HasInstance | Instance, *, look: bool = True, fields: Names = None) -> list[Diagram]:
+    """The state machine of each enum variable, or of those among `fields`. With `look`, the model is explored to
+    decide which transitions occur."""
     instance = model if isinstance(model, Instance) else model.instance
-    return machines_of(instance.spec, instance, look=look, flaws=instance.flaws)
+    return machines_of(instance.spec, instance, look=look, flaws=instance.flaws, fields=fields)
 
 
 def machines_of(
-    spec: core.Spec, instance: Instance | None, *, look: bool = True, flaws: tuple[str, ...] = ()
+    spec: core.Spec, instance: Instance | None, *, look: bool = True, flaws: tuple[str, ...] = (), fields: Names = None
 ) -> list[Diagram]:
     """Like `state_machines`, for a specification that need not have a model."""
-    found = machine.mode_vars(spec)
+    found = list(filter(fields_of(spec, fields).shows, machine.mode_vars(spec)))
     observed = None
     if look and instance is not None and found:
         possible = {var.name: {move.seen for move in machine.moves_in(instance, var)} for var in found}
@@ -72,26 +75,33 @@ def protocol_map(model: HasInstance | Instance | core.Spec) -> Diagram:
     return _named(map_.protocol_map(spec), "map", spec)
 
 
-def message_chart(trace: Trace | None, title: str | None = None, name: str | None = None) -> Diagram:
-    """The message chart of a trace that has an instance, as those from searches do. Raises SpecError."""
+def message_chart(
+    trace: Trace | None, title: str | None = None, name: str | None = None, *, fields: Names = None
+) -> Diagram:
+    """The message chart of a trace that has an instance, as those from searches do. `fields` chooses the
+    variables and message fields to show. Raises SpecError."""
     if trace is None or trace.instance is None or not trace.steps:
         raise error("E0803", "there is no trace to draw")
     spec = trace.instance.spec
     heading = title or (f"{spec.name}: {trace.failing.name} is violated" if trace.failing else f"{spec.name}: a run")
-    return Diagram(name or f"{spec.name}-trace", chart.chart(trace, name or f"{spec.name}-trace", heading))
+    name = name or f"{spec.name}-trace"
+    return Diagram(name, chart.chart(trace, name, heading, fields_of(spec, fields)))
 
 
-def state_picture(model: HasInstance | Instance, state: State | Step, before: State | None = None) -> Diagram:
+def state_picture(
+    model: HasInstance | Instance, state: State | Step, before: State | None = None, *, fields: Names = None
+) -> Diagram:
     """A diagram of one state: each node's variables, the messages in flight and, with `before`, what changed."""
     instance = model if isinstance(model, Instance) else model.instance
     step = state if isinstance(state, Step) else Step(None, (), state)
-    content = snapshot.snapshot(instance, step, before)
+    content = snapshot.snapshot(instance, step, before, fields_of(instance.spec, fields))
     return Diagram(content.name, content)
 
 
 def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None) -> Diagram:
     """The refinement chain around a specification, or all chains of a folder. `among` lists the files to read, in the
-    folder or below it; by default, those directly in it. Raises SpecError."""
+    folder or below it; by default, those beside a specification, or those of a folder and its subfolders. Raises
+    SpecError."""
     content = chain.refinement_chain(find(path), among)
     return Diagram(content.name, content)
 

@@ -16,7 +16,7 @@ from pyspec.run.reports import exits
 if TYPE_CHECKING:
     from pyspec.run.verbs.diagrams import Wanted
 
-FORMS = ("svg", "png", "dot", "mermaid", "plantuml")
+FORMS = ("svg", "png", "pdf", "tikz", "dot", "mermaid", "plantuml")
 
 
 @click.command("diagram")
@@ -38,6 +38,9 @@ FORMS = ("svg", "png", "dot", "mermaid", "plantuml")
 @click.option(
     "--theme", type=click.Choice(["auto", "light", "dark"]), default="auto", help="auto: follow the viewer's theme."
 )
+@click.option("--compact", is_flag=True, help="For a column of a paper: no title or explanation, text of 7 pt.")
+@click.option("--width", metavar="WIDTH", help="The column's width (8.5cm), in cm, mm, in or pt. Implies --compact.")
+@click.option("--fields", metavar="NAMES", help='Show only these variables and message fields: "mode, Vote.term".')
 @click.option("--check", is_flag=True, help="Write nothing; exit 1 if a file is out of date or missing.")
 @click.option("--witness", metavar="DIR", help="With --by or --graph: link each edge to a chart of a run, in DIR.")
 @click.option("--stutter", is_flag=True, help="With --by: also draw stuttering steps.")
@@ -75,6 +78,8 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
         print(json.dumps(drawn.report()))
     elif drawn.printed is not None:
         click.echo(drawn.printed, nl=False)
+        for note in drawn.notes:
+            click.echo(note, err=True)
     else:
         console = make_console()
         for note in drawn.notes:

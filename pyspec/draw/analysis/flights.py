@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
 
 from pyspec.draw.analysis.parties import GLOBAL
-from pyspec.draw.analysis.readings import looks
+from pyspec.draw.analysis.readings import reads_of
+from pyspec.draw.analysis.witnesses import Read, Witnesses
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
@@ -24,6 +27,7 @@ class Message:
     sender: str | None
     receiver: str | None
     var: str
+    record: Rec | None = field(default=None, compare=False)
 
 
 class Flights:
@@ -31,6 +35,7 @@ class Flights:
 
     def __init__(self, spec: core.Spec) -> None:
         self._spec = spec
+        self._witnesses = Witnesses(spec)
         self._consumed = {info.var: info.network != "set" for info in spec.messages}
         self._infos = {info.type.name: info for info in spec.messages}
         self._open: dict[Message, list[Sent]] = {}
@@ -41,6 +46,20 @@ class Flights:
         """Starts at the first state of the trace. Messages already in the network count as sent by step 0."""
         found = self.content(state) if state is not None else Counter[Message]()
         self._open = {message: [(0, message.sender or GLOBAL)] * count for message, count in found.items()}
+
+    def prefer_needed(self, steps: Sequence[Step]) -> None:
+        """Notes the forged messages that some step cannot do without. A step that accepts any of several then shows
+        one of these, so that a Byzantine node sends no more than it must."""
+        for last, step in pairwise(steps):
+            action = next((one for one in self._spec.actions if one.name == step.action), None)
+            if action is not None and action.kind != "fault" and last.state is not None:
+                found = self._reads(action, step, last.state)
+                self._witnesses.preferred |= {read.message for read in found if read.forged and read.needed}
+
+    def _reads(self, action: core.Action, step: Step, before: State) -> tuple[Read, ...]:
+        if step.state is None:
+            return ()
+        return reads_of(self._spec, self._witnesses, action, dict(step.args), before.values(), step.state.values())
 
     def content(self, state: State) -> Counter[Message]:
         """The messages in the network."""
@@ -59,11 +78,12 @@ class Flights:
         found: list[tuple[Message, Sent | None, str]] = []
         if message is not None:
             found.append((message, self._take(message, self._consumed[message.var]), "received"))
-        if step.state is not None:
-            for var, record in looks(self._spec, action, dict(step.args), before.values(), step.state.values()):
-                seen = _of_record(var, record)
-                if seen != message:
-                    found.append((seen, self._take(seen, False), "read"))
+        for read in self._reads(action, step, before):
+            seen = _of_case(read.var, read.ends, read.message) if read.ends else _of_record(read.var, read.message)
+            if read.forged:
+                self._witnesses.preferred.add(read.message)
+            if seen != message:
+                found.append((seen, self._take(seen, False), "read"))
         return found
 
     def _take(self, message: Message, consumed: bool) -> Sent | None:
@@ -125,12 +145,12 @@ def _messages(var: str, value: Value) -> Counter[Message]:
 def _of_record(var: str, message: Rec) -> Message:
     ends = [message[word] if word in message._names else None for word in ("from", "to")]
     sender, receiver = (one.name if isinstance(one, Atom) else None for one in ends)
-    return Message(bare(message), sender, receiver, var)
+    return Message(bare(message), sender, receiver, var, message)
 
 
 def _of_case(var: str, ends: tuple[Value, ...], message: Value) -> Message:
     assert isinstance(message, Rec) and isinstance(ends[0], Atom) and isinstance(ends[1], Atom)
-    return Message(bare(message), ends[0].name, ends[1].name, var)
+    return Message(bare(message), ends[0].name, ends[1].name, var, message)
 
 
 def _channel(action: core.Action, consumed: dict[str, bool]) -> str | None:

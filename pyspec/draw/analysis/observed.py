@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import cache
 
 from pyspec.draw.analysis.explored import SMALL, interpret
+from pyspec.draw.analysis.loops import Probes, Seen, with_probes
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom, Map
 from pyspec.model.instances.instance import Instance
@@ -15,16 +16,14 @@ from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import CannotBuild
 from pyspec.native.search.explore import explore
 
-Seen = tuple[str, str, str]  # before, after, action
-
 #: The maximum number of states to expand. It is not a time limit, so the diagram is the same on any machine.
 MOST = 60_000
 
 
 @dataclass
 class Observed:
-    """The observed transitions of each variable; a value that a step leaves as it is counts as a self-loop. If
-    `complete`, all steps were explored, so no other transition occurs."""
+    """The observed transitions of each variable. If `complete`, all steps were explored, so no other transition
+    occurs. Self-loops are recorded only if they were asked for."""
 
     met: dict[str, set[Seen]] = field(default_factory=dict)
     complete: bool = False
@@ -41,6 +40,7 @@ class Observed:
 def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen]]) -> Observed:
     """Explores an instance until every wanted change was seen, the model is exhausted, or MOST states are expanded."""
     found = Observed({name: set() for name in names})
+    instance, probes = with_probes(instance, wanted)
     try:
         small = interpret(instance, SMALL, float("inf"))
     except EvaluationError:
@@ -49,18 +49,19 @@ def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen
     states = [state.values() for state in small.states]
     for name in names:
         steps = {(states[source][name], states[target][name], action) for source, action, target in small.transitions()}
-        found.met[name].update((p, q, actions[action]) for old, new, action in steps for p, q in _pairs(old, new))
+        for old, new, action in steps:
+            found.met[name].update(_transitions(name, old, new, actions[action], probes))
     found.complete = small.complete
     if found.complete or found.covers(wanted):
         return found
     try:
-        _native(instance, found, wanted)
+        _native(instance, found, wanted, probes)
     except (CannotBuild, CannotEmit):
         return found
     return found
 
 
-def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]]) -> None:
+def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], probes: Probes) -> None:
     """Observes with the native engine, with symmetry reduction: all states of an orbit have the same changes."""
     whole = dataclasses.replace(instance, view=None)
     with explore(whole, symmetry=True, max_states=MOST + 1) as graph:
@@ -69,11 +70,19 @@ def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]]) -
             if number >= MOST:
                 return
             for before, edge in steps:
-                for met, old, new in zip(found.met.values(), values(before), values(edge.words)):
-                    met.update((p, q, edge.action) for p, q in _pairs(old, new))
+                for (name, met), old, new in zip(found.met.items(), values(before), values(edge.words)):
+                    met.update(_transitions(name, old, new, edge.action, probes))
             if number % 512 == 0 and found.covers(wanted):
                 return
         found.complete = graph.complete
+
+
+def _transitions(name: str, old: object, new: object, action: str, probes: Probes) -> list[Seen]:
+    """The transitions of a variable that one step shows."""
+    if action in probes:
+        var, loop = probes[action]
+        return [loop] if var == name else []
+    return [(p, q, action) for p, q in changed(old, new)]
 
 
 def changed(old: object, new: object) -> Iterator[tuple[str, str]]:

@@ -8,6 +8,7 @@ from functools import lru_cache
 from pathlib import Path, PurePosixPath
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.folders import files_in
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap
 from pyspec.draw.measures.sizes import DETAIL, LABEL
@@ -22,13 +23,15 @@ _parsed = lru_cache(maxsize=128)(parse)
 
 def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None) -> Graph:
     """The chain around a specification, or all chains of a folder. `among` lists the files to read, in the folder or
-    below it; by default, those directly in it. Files that cannot be read or parsed are named in a note.
-    Raises SpecError if there is none."""
+    below it; by default, those beside a specification, or those of a folder and its subfolders. Files that cannot be
+    read or parsed are named in a note. Raises SpecError if there is none."""
     start = Path(path)
     folder = start if start.is_dir() else start.parent
     files: dict[str, s.File] = {}
     broken: list[str] = []
-    for file in sorted(folder.glob("*.pspec") if among is None else map(Path, among)):
+    if among is None:
+        among = files_in(str(folder)) if start.is_dir() else folder.glob("*.pspec")
+    for file in sorted(map(Path, among)):
         relative = file.relative_to(folder)
         try:
             files[relative.with_suffix("").as_posix()] = _parsed(read(file))
@@ -71,9 +74,8 @@ def _around(name: str, pairs: list[tuple[str, str]]) -> set[str]:
 
 def _node(name: str, file: s.File | None, strong: bool) -> Node:
     about = _about(file) if file is not None else "(not in this folder)"
-    return Node(
-        name, (name,), tuple(wrap(about, DETAIL, ABOUT_WIDTH)), "protocol", "blue" if strong else "grey", strong=strong
-    )
+    detail = tuple(wrap(about, DETAIL, ABOUT_WIDTH))
+    return Node(name, (name,), detail, "protocol", "blue" if strong else "grey", strong=strong, brief=())
 
 
 def _about(file: s.File) -> str:

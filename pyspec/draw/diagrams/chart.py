@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import pairwise
 
+from pyspec.draw.analysis.fields import Fields
 from pyspec.draw.analysis.flights import Flights, Message
 from pyspec.draw.analysis.parties import GLOBAL, Parties, action_text, actors, nodes, parties
 from pyspec.draw.diagrams.protocol_map import variables_read
@@ -16,7 +17,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value, show
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.text import changes, label
+from pyspec.model.traces.text import changes, label, message_of
 from pyspec.model.traces.trace import Step, Trace
 
 
@@ -26,18 +27,25 @@ class Lane:
 
     name: str
     hue: str
+    byzantine: bool = False
+
+    @property
+    def title(self) -> str:
+        """The text at the top of the lane."""
+        return f"{self.name} (Byzantine)" if self.byzantine else self.name
 
 
 @dataclass(frozen=True)
 class Arrow:
-    """A message that arrives in a row. `sent_in` is the number of the sending step; None if it was sent before the
-    trace or forged. `kind` is "received", "read" (by a guard) or "lost"."""
+    """A message that arrives in a row. `sent_in` is the number of the sending step; None if no step sent it. `kind`
+    is "received", "read" (by a guard) or "lost". A `forged` message comes from a Byzantine node."""
 
     text: str
     source: str
     target: str
     sent_in: int | None
     kind: str = "received"
+    forged: bool = False
 
 
 @dataclass(frozen=True)
@@ -68,30 +76,36 @@ class Chart:
     notes: tuple[str, ...] = field(default=())
 
 
-def chart(trace: Trace, name: str, title: str) -> Chart:
+def chart(trace: Trace, name: str, title: str, fields: Fields | None = None) -> Chart:
     """The chart of a trace, which must have an instance."""
-    return _Builder(trace, name, title).chart()
+    return _Builder(trace, name, title, fields or Fields()).chart()
 
 
 class _Builder:
     """Builds the chart of one trace in a single pass."""
 
-    def __init__(self, trace: Trace, name: str, title: str) -> None:
+    def __init__(self, trace: Trace, name: str, title: str, fields: Fields) -> None:
         assert trace.instance is not None
-        self.trace, self.name, self.title = trace, name, title
+        self.trace, self.name, self.title, self.fields = trace, name, title, fields
         self.instance: Instance = trace.instance
         self.parties: Parties = parties(self.instance.spec)
         self.nodes = nodes(self.instance, self.parties)
         self.flights = Flights(self.instance.spec)
-        self.ghosts = _silent_ghosts(trace, self.instance)
-        kinds = ("pool", "channel", "budget", "up")
-        self.hidden = {v.name for v in self.instance.spec.vars if v.kind in kinds or v.name in self.ghosts}
-        self.hidden_prefixes = tuple(name + end for name in self.hidden for end in (":", "[", " ", "."))
+        self.ghosts = _silent_ghosts(trace, self.instance) if fields.variables is None else ()
+        kinds = ("pool", "channel", "budget", "up", "byzantine")
+        variables = self.instance.spec.vars
+        hidden = [v for v in variables if not fields.shows(v, v.kind not in kinds and v.name not in self.ghosts)]
+        self.hidden = {var.name for var in hidden}
+        paths = (path for var in hidden for path in _paths(var, self.instance))
+        self.hidden_prefixes = tuple(path + end for path in paths for end in (":", "[", " ", "."))
+        self.byzantine = _byzantine(self.instance.spec, trace.steps[0].state)
         self.actions = {action.name: action for action in self.instance.spec.actions}
 
     def chart(self) -> Chart:
         steps = self.trace.steps
         self.flights.begin(steps[0].state)
+        if self.byzantine:
+            self.flights.prefer_needed(steps)
         drafts = [*self._start(steps[0].state)]
         for number, step in enumerate(steps[1:], 1):
             drafts += self._rows(number, steps[number - 1], step)
@@ -111,7 +125,7 @@ class _Builder:
         used |= {end for row in rows for arrow in row.arrows for end in (arrow.source, arrow.target)}
         roles = {role.sort for role in self.instance.spec.roles}
         used |= {name for sort in roles for name in self.instance.sort(sort).elements or ()}
-        lanes = [Lane(node, hue) for node, hue in self.nodes.items() if node in used]
+        lanes = [Lane(node, hue, node in self.byzantine) for node, hue in self.nodes.items() if node in used]
         return (*lanes, Lane(GLOBAL, self.parties.hue(GLOBAL))) if GLOBAL in used or not lanes else tuple(lanes)
 
     def _start(self, state: State | None) -> Iterator[Row]:
@@ -132,7 +146,7 @@ class _Builder:
         for message, count in self.flights.content(state).items():
             to = f" to {message.receiver}" if message.receiver else ""
             times = f" ({count} times)" if count > 1 else ""
-            news.append((self._source(message, None), f"has sent {message.text}{to}{times}"))
+            news.append((self._source(message, None), f"has sent {self._label(message)}{to}{times}"))
         if news:
             yield Row(0, news[0][0], self.trace.start, "start", (), (), tuple(news))
 
@@ -154,16 +168,20 @@ class _Builder:
             news = tuple(self._changes(before, step.state, lane))
         found = tuple(
             Arrow(
-                m.text,
+                self._label(m),
                 self._source(m, sent),
                 lane if kind != "lost" else self._target(m, lane),
                 sent and sent[0],
                 kind,
+                m.sender in self.byzantine,
             )
             for m, sent, kind in arrows
         )
         kind = "failed" if step.state is None else _kind(action)
         yield Row(number, lane, self._text(action, step, bool(found)), kind, found, (), news)
+
+    def _label(self, message: Message) -> str:
+        return self.fields.label(message.record, message.text)
 
     def _source(self, message: Message, sent: tuple[int, str] | None) -> str:
         if sent is not None and sent[1] in (*self.nodes, GLOBAL):
@@ -180,6 +198,8 @@ class _Builder:
                 return str(message.receiver)
             if kind == "lost":
                 return sent[1] if sent else message.sender or GLOBAL
+        if (forger := self._forger(action, step)) is not None:
+            return forger
         values = dict(step.args)
         for param in actors(action):
             value = values.get(param.name)
@@ -187,11 +207,18 @@ class _Builder:
                 return value.name
         return GLOBAL
 
+    def _forger(self, action: core.Action, step: Step) -> str | None:
+        """The Byzantine node that sends a message in this step, if the step forges one."""
+        message = message_of(list(step.args))
+        forges = action.kind == "fault" and action.name.rpartition(".")[2].startswith("forge_")
+        return show(message["from"]) if forges and message is not None else None
+
     def _text(self, action: core.Action, step: Step, arrives: bool) -> str:
         if action.kind == "handler" and arrives:
             return action_text(action)
         if action.kind == "fault":
-            return action_text(action) if _kind(action) in ("crash", "restart") or arrives else label(self.trace, step)
+            brief = _kind(action) in ("crash", "restart") or arrives or self._forger(action, step)
+            return action_text(action) if brief else label(self.trace, step)
         shown = {param.name for param in action.params if param.shown}
         lane_args = [(n, v) for n, v in step.args if n in shown and n != "self"]
         first = next((p.name for p in actors(action) if isinstance(dict(step.args).get(p.name), Atom)), None)
@@ -208,8 +235,22 @@ class _Builder:
         texts = []
         for message in self.flights.unreceived(row.number):
             to = f" to {message.receiver}" if message.receiver else ""
-            texts.append(f"{message.text}{to}")
+            texts.append(f"{self._label(message)}{to}")
         return Row(row.number, row.lane, row.text, row.kind, row.arrows, tuple(texts), row.changes)
+
+
+def _paths(var: core.Var, instance: Instance) -> list[str]:
+    """The names under which a trace lists the changes of a variable: `Server1.mode` for `Server.mode`."""
+    key = var.type.key if var.kind == "field" and isinstance(var.type, ty.Map) else None
+    owners = instance.sort(key.name).elements or () if isinstance(key, ty.Sort) else ()
+    return [f"{owner}.{var.name.partition('.')[2]}" for owner in owners] or [var.name]
+
+
+def _byzantine(spec: core.Spec, state: State | None) -> set[str]:
+    """The names of the Byzantine nodes."""
+    values = state.values() if state is not None else {}
+    chosen = (values.get(var.name) for var in spec.vars if var.kind == "byzantine")
+    return {show(node) for group in chosen if isinstance(group, frozenset) for node in group}
 
 
 def _kind(action: core.Action) -> str:
@@ -260,8 +301,10 @@ def _legend(rows: list[Row]) -> Iterator[str]:
     arrows = [arrow for row in rows for arrow in row.arrows]
     if any(arrow.kind == "read" for arrow in arrows):
         yield "Dotted: a message that the step reads in the network."
-    if any(arrow.sent_in is None for arrow in arrows):
+    if any(arrow.sent_in is None and not arrow.forged for arrow in arrows):
         yield "Dashed: a message that no step of this run sent."
+    if any(arrow.sent_in is None and arrow.forged for arrow in arrows):
+        yield "A Byzantine node can send any message at any time, so a box without a number is not a step."
 
 
 def _pretty(line: str) -> str:

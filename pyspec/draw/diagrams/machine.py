@@ -143,10 +143,16 @@ def machine(
         name=f"{spec.name}-{var.name}",
         title=f"{spec.name}: {title}",
         about=f"State machine of {var.name} in the protocol {spec.name}.",
-        nodes=tuple(Node(m, (m,), hue=GREY if m in lost else hue, initial=m in start) for m in enum.members),
+        nodes=tuple(
+            Node(m, (m,), hue=GREY, brief=("never reached",))
+            if m in lost
+            else Node(m, (m,), hue=hue, initial=m in start)
+            for m in enum.members
+        ),
         edges=tuple(_edges(spec, kept, set(doubtful))),
         kind="machine",
         notes=tuple(_notes(doubtful, lost, instance if kept != list(every) else None)),
+        key=("dashed: not found in the explored states",) if doubtful else (),
     )
 
 

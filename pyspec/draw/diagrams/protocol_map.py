@@ -4,6 +4,7 @@ gets a map of its actions and the variables they share."""
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from pyspec.draw.analysis.parties import GLOBAL, Parties, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -26,6 +27,9 @@ def protocol_map(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Graph:
     hues = {node.hue for node in drawn if node.shape != "message"}
     used = {name for name in (*who.names, GLOBAL) if who.hue(name) in hues}
     legend = [(name if name != GLOBAL else "outside any role", hue) for name, hue in who.legend(used)]
+    if len(legend) > 1:  # the compact style has no legend, and may be printed without colour
+        owners = {hue: (name,) for name, hue in who.legend(used - {GLOBAL})}
+        drawn = [replace(node, brief=owners.get(node.hue, ())) for node in drawn]
     return Graph(
         name=f"{spec.name}-map",
         title=f"{spec.name}: {_title(spec, reads_drawn)}",
@@ -35,6 +39,7 @@ def protocol_map(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Graph:
         kind="map",
         legend=tuple(legend),
         notes=tuple(_notes(spec, reads_drawn)),
+        key=("dashed: reads",) if reads_drawn else (),
     )
 
 
@@ -151,7 +156,7 @@ def _message(info: core.MessageInfo) -> Node:
     lines += [f"{info.network}, {', '.join(faults)}"] if faults else []
     types = "\n".join(f"{name}: {type_text(kind)}" for name, kind in fields.items())
     tip = "\n\n".join(part for part in (info.doc, types) if part)
-    return Node(f"message {info.type.name}", (info.type.name,), tuple(lines), "message", "grey", tip=tip)
+    return Node(f"message {info.type.name}", (info.type.name,), tuple(lines), "message", "grey", tip=tip, brief=())
 
 
 # ----------------------------------------------------------------------------------------------- variables
@@ -181,11 +186,8 @@ def _variables(spec: core.Spec, who: Parties) -> tuple[list[Node], list[Edge]]:
         text = tuple(
             wrap(type_text(var.type.value if own and isinstance(var.type, ty.Map) else var.type), DETAIL, DETAIL_WIDTH)
         )
-        drawn.append(
-            Node(
-                f"var {name}", (name.rpartition(".")[2],), text, "variable", who.hue(who.of_var(var)), tip=var.doc or ""
-            )
-        )
+        title, hue = (name.rpartition(".")[2],), who.hue(who.of_var(var))
+        drawn.append(Node(f"var {name}", title, text, "variable", hue, tip=var.doc or "", brief=()))
     return drawn, edges
 
 

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from pyspec.draw.analysis.fields import Fields
 from pyspec.draw.analysis.flights import Flights, Message
 from pyspec.draw.analysis.parties import GLOBAL, actors, nodes, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -83,18 +84,18 @@ def _times(letter: Letter) -> str:
     return letter.text + (f" ({letter.count} times)" if letter.count > 1 else "")
 
 
-def snapshot(instance: Instance, step: Step, before: State | None = None) -> Snapshot:
+def snapshot(instance: Instance, step: Step, before: State | None = None, fields: Fields | None = None) -> Snapshot:
     """The snapshot of the state that a step leads to; `before` is the previous state."""
-    return _Builder(instance, step, before).snapshot()
+    return _Builder(instance, step, before, fields or Fields()).snapshot()
 
 
 class _Builder:
     """Builds the snapshot of one state and the step that led to it."""
 
-    def __init__(self, instance: Instance, step: Step, before: State | None) -> None:
+    def __init__(self, instance: Instance, step: Step, before: State | None, fields: Fields) -> None:
         assert step.state is not None
         self.instance, self.step, self.before, self.state = instance, step, before, step.state
-        self.spec = instance.spec
+        self.spec, self.fields = instance.spec, fields
         self.parties = parties(self.spec)
         self.nodes = nodes(instance, self.parties)
         self.flights = Flights(self.spec)
@@ -105,7 +106,7 @@ class _Builder:
         """The whole snapshot."""
         entries: dict[str, list[Entry]] = {name: [] for name in (*self.nodes, GLOBAL)}
         for var in self.spec.vars:
-            if var.kind in ("var", "field", "budget") and not var.ghost:
+            if self.fields.shows(var, var.kind in ("var", "field", "budget") and not var.ghost):
                 for owner, entry in self._entries(var):
                     entries[owner].append(entry)
         letters = self._letters()
@@ -174,7 +175,8 @@ class _Builder:
             fresh = count > old[message]
             if fresh and sender is None:
                 sender = self.actor
-            found.setdefault(str(owner), []).append(Letter(message.text, sender, message.receiver, count, fresh))
+            text = self.fields.label(message.record, message.text)
+            found.setdefault(str(owner), []).append(Letter(text, sender, message.receiver, count, fresh))
         for letters in found.values():
             letters.sort(key=lambda letter: (letter.sender or "", letter.text))
         return found

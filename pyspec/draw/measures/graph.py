@@ -12,7 +12,8 @@ Style = Literal["solid", "dashed", "dotted"]
 
 @dataclass(frozen=True)
 class Node:
-    """`title` is drawn large, `detail` small below it; `hue` is a name in `theme.HUES`; `tip` shows on hovering."""
+    """`title` is drawn large, `detail` small below it; `hue` is a name in `theme.HUES`; `tip` shows on hovering.
+    In the compact style, `brief` replaces `detail`."""
 
     id: str
     title: tuple[str, ...]
@@ -23,6 +24,7 @@ class Node:
     strong: bool = False
     tip: str = ""
     link: str = ""
+    brief: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True)
@@ -41,7 +43,7 @@ class Edge:
 @dataclass(frozen=True)
 class Graph:
     """A graph to draw. Of the allowed `directions`, the one that fits a page best is used. `legend` names the hues, and
-    `notes` are drawn below the graph."""
+    `notes` are drawn below the graph. A `compact` graph has small boxes, and a short `key` instead of both."""
 
     name: str
     title: str
@@ -52,3 +54,5 @@ class Graph:
     directions: tuple[Literal["TB", "LR"], ...] = ("TB", "LR")
     legend: tuple[tuple[str, str], ...] = ()
     notes: tuple[str, ...] = ()
+    key: tuple[str, ...] = ()
+    compact: bool = False

@@ -6,6 +6,7 @@ clipped, and layouts do not depend on the installed fonts.
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -28,6 +29,7 @@ _BOLD: Final = (
     365, 712, 838,
 )  # fmt: skip
 GLUE: Final = "\N{NO-BREAK SPACE}"
+BREAKS: Final = f",./|&([{{={GLUE}"
 OTHER: Final = 850  # letters with accents, arrows
 
 
@@ -53,19 +55,20 @@ def widest(lines: Iterable[str], size: float, bold: bool = False) -> float:
     return max((width(line, size, bold) for line in lines), default=0.0)
 
 
-def wrap(text: str, size: float, most: float, bold: bool = False) -> list[str]:
-    """Wraps text to lines no wider than `most`: at spaces, or else after punctuation, or else anywhere."""
+def wrap(text: str, size: float, most: float, bold: bool = False, *, underscores: bool = False) -> list[str]:
+    """Wraps text to lines no wider than `most`: at spaces, or else after punctuation, which with `underscores` includes
+    `_`. A word is never cut, so a line with a longer one is wider."""
     lines: list[str] = []
     line = ""
     for word in _words(text):
-        if line and width(line + word.rstrip(), size, bold) > most:
-            lines.append(line.rstrip())
-            line = ""
-        line += word
-        while width(line.rstrip(), size, bold) > most:
-            cut = _fitting(line, size, most, bold)
-            lines.append(line[:cut].rstrip())
-            line = line[cut:]
+        pieces = [word] if width(word.rstrip(), size, bold) <= most else _pieces(word)
+        if underscores:
+            pieces = [part for piece in pieces for part in _parts(piece, width(piece.rstrip(), size, bold) > most)]
+        for piece in pieces:
+            if line.strip() and width(line + piece.rstrip(), size, bold) > most:
+                lines.append(line.rstrip())
+                line = ""
+            line += piece
     return [*lines, line.rstrip()] if line.strip() or not lines else lines
 
 
@@ -85,13 +88,21 @@ def _words(text: str) -> Iterator[str]:
     yield word
 
 
-def _fitting(line: str, size: float, most: float, bold: bool) -> int:
-    """Where to break a word that is too wide."""
-    best = good = 1
-    for end in range(1, len(line)):
-        if width(line[:end], size, bold) > most:
-            break
-        best = end
-        if line[end - 1] in ",._/|&([{":
-            good = end
-    return good if good > 2 else best
+def _pieces(word: str) -> list[str]:
+    """Splits a word after punctuation, and after the characters of scripts that use no spaces."""
+    pieces = [""]
+    for character in word:
+        last = pieces[-1][-1:]
+        if last and (last in BREAKS or unicodedata.east_asian_width(last) in "WF") and character not in " ,)]}":
+            pieces.append("")
+        pieces[-1] += character
+    return pieces
+
+
+def _parts(piece: str, split: bool) -> list[str]:
+    return re.split(r"(?<=[^_]_)(?=[^_ ])", piece) if split else [piece]
+
+
+def longest_word(texts: Iterable[str], size: float, bold: bool = False) -> float:
+    """The least width to which these texts can be wrapped."""
+    return widest((line for text in texts for line in wrap(text, size, 0, bold)), size, bold)

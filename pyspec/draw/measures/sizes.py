@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from pyspec.draw.measures.graph import Node
 from pyspec.draw.measures.metrics import widest
@@ -17,11 +17,28 @@ PAD_X: Final = 14.0
 PAD_Y: Final = 9.0
 
 
-def node_size(node: Node) -> tuple[float, float]:
+class Spacing(NamedTuple):
+    """The size of a node's title, the heights of its lines, and its padding."""
+
+    title: float
+    title_line: float
+    detail_line: float
+    pad_x: float
+    pad_y: float
+
+
+def spacing(compact: bool) -> Spacing:
+    """The spacing of nodes in the compact or the full style."""
+    return Spacing(DETAIL, 14.0, 13.5, 6.0, 4.0) if compact else Spacing(TITLE, TITLE_LINE, DETAIL_LINE, PAD_X, PAD_Y)
+
+
+def node_size(node: Node, compact: bool = False) -> tuple[float, float]:
     """Width and height in pixels."""
-    w = max(widest(node.title, TITLE, bold=True), widest(node.detail, DETAIL))
-    h = len(node.title) * TITLE_LINE + len(node.detail) * DETAIL_LINE
-    return max(w + 2 * PAD_X, 56.0), h + 2 * PAD_Y
+    of = spacing(compact)
+    w = max(widest(node.title, of.title, bold=True), widest(node.detail, DETAIL))
+    h = len(node.title) * of.title_line + len(node.detail) * of.detail_line
+    ornament = 8.0 if compact and node.shape in ("message", "variable") else 0.0
+    return max(w + 2 * of.pad_x + ornament, 4 * of.pad_x), h + 2 * of.pad_y
 
 
 def label_size(lines: tuple[str, ...]) -> tuple[float, float]:

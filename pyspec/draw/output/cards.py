@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from pyspec.draw.diagrams.snapshot import Card, Entry, Letter, Snapshot
-from pyspec.draw.measures.metrics import width, wrap
+from pyspec.draw.measures.metrics import longest_word, widest, width, wrap
 from pyspec.draw.output import scene as sc
 
 MARGIN: Final = 6.0
@@ -17,7 +17,7 @@ NARROWEST, WIDEST = 216.0, 330.0  # of a card
 LINE: Final = 16.0
 TEXT: Final = 12.0
 NAME: Final = 14.0
-WIDEST_NAME: Final = 96.0
+WIDEST_NAME: Final = 96.0  # kept for earlier releases, and has no effect
 MOST_LINES, MOST_LETTERS = 3, 8
 
 
@@ -32,16 +32,20 @@ class Placed:
     height: float
 
 
-def draw(snapshot: Snapshot, room: float = 860.0) -> sc.Scene:
+def draw(snapshot: Snapshot, room: float = 860.0, narrowest: float = NARROWEST) -> sc.Scene:
     """Draws a snapshot at most `room` pixels wide, provided that one card fits."""
-    inner = max(room - 2 * MARGIN, NARROWEST)
-    columns = max(1, min(len(snapshot.cards) or 1, int((inner + GAP) // (NARROWEST + GAP))))
+    needed = max(map(_least_width, snapshot.cards), default=0.0)
+    inner = max(room - 2 * MARGIN, narrowest)
+    columns = max(1, min(len(snapshot.cards) or 1, int((inner + GAP) // (max(narrowest, needed) + GAP))))
     rows = -(-len(snapshot.cards) // columns)
     side = BAND if rows > 1 else 0.0
     inner -= side
+    if columns > 1 and columns * (needed + GAP) - GAP > inner:
+        rows = -(-len(snapshot.cards) // (columns - 1))
     columns = -(-len(snapshot.cards) // rows) if rows else 1
-    wide = min(WIDEST, (inner - (columns - 1) * GAP) / columns)
+    wide = max(needed, min(WIDEST, (inner - (columns - 1) * GAP) / columns))
     inner = columns * wide + (columns - 1) * GAP if snapshot.cards else min(inner, 2 * WIDEST)
+    inner = max(inner, _least_width(snapshot.shared))
     placed, y = list[Placed](), MARGIN
     for first in range(0, len(snapshot.cards), columns):
         row = snapshot.cards[first : first + columns]
@@ -70,11 +74,18 @@ def _lines(entry: Entry, room: float) -> list[str]:
 
 def _names(card: Card) -> float:
     """The width of the column of variable names."""
-    return max((min(width(entry.name, TEXT), WIDEST_NAME) for entry in card.entries), default=0.0) + 10
+    return widest((entry.name for entry in card.entries), TEXT) + 10
+
+
+def _least_width(card: Card) -> float:
+    """The width that a card needs for its name and its longest words."""
+    values = longest_word((entry.value for entry in card.entries), TEXT, bold=True)
+    letters = longest_word((letter.text for letter in card.letters), TEXT, bold=True)
+    return max(width(card.name, NAME, bold=True) + 60, _names(card) + values + 24, letters + 44)
 
 
 def _few(text: str, room: float, bold: bool) -> list[str]:
-    lines = wrap(text, TEXT, max(room, 60.0), bold)
+    lines = wrap(text, TEXT, room, bold)
     return lines if len(lines) <= MOST_LINES else [*lines[: MOST_LINES - 1], lines[MOST_LINES - 1] + " …"]
 
 
@@ -102,21 +113,17 @@ def _card(one: Placed) -> list[sc.Mark]:
         sc.Text(one.x + 12, one.y + 21, card.name, NAME, f"{hue}.text", bold=True),
     ]
     text = " · ".join([*(["acts"] if card.acts else []), *([] if card.up else ["down"])])
-    marks += [sc.Text(one.x + one.width - 12, one.y + 21, text, 11, f"{hue}.text", anchor="end")] if text else []
+    marks += [sc.Text(one.x + one.width - 12, one.y + 21, text, TEXT, f"{hue}.text", anchor="end")] if text else []
     y, names = one.y + 32, _names(card)
     for entry in card.entries:
         lines = _lines(entry, one.width - 24 - names)
         tall = len(lines) * LINE
         if entry.before is not None:
             marks.append(sc.Box(one.x + 6, y, one.width - 12, tall + 1, "paper", f"{hue}.line", 4, 1.0))
-        marks.append(sc.Text(one.x + 12, y + 12.5, _cut(entry.name), TEXT, "muted"))
+        marks.append(sc.Text(one.x + 12, y + 12.5, entry.name, TEXT, "muted"))
         marks += _text(lines, one.x + 12 + names, y, f"{hue}.text", entry.before is not None)
         y += tall + 3
     return marks + _letters(one, y + 4)
-
-
-def _cut(name: str) -> str:
-    return name if width(name, TEXT) <= WIDEST_NAME else wrap(name, TEXT, WIDEST_NAME - 12)[0] + "…"
 
 
 def _text(lines: list[str], x: float, y: float, ink: str, bold: bool) -> list[sc.Mark]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from pyspec.draw.measures.graph import Edge, Graph, Node
-from pyspec.draw.measures.metrics import width, wrap
-from pyspec.draw.measures.sizes import DETAIL, DETAIL_LINE, LABEL, LABEL_LINE, TITLE, TITLE_LINE, node_size
+from pyspec.draw.measures.metrics import longest_word, width, wrap
+from pyspec.draw.measures.sizes import DETAIL, LABEL, LABEL_LINE, node_size, spacing
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.layout import Layout, Route
 
@@ -20,23 +20,22 @@ _RADIUS: Final = {"state": 12.0, "action": 7.0, "message": 2.0, "variable": 2.0,
 def compose(graph: Graph, layout: Layout) -> sc.Scene:
     """The drawing of a graph."""
     inner = max(layout.width, NARROWEST, width(graph.title, HEAD, True) if len(graph.title) < 60 else 0)
+    inner = max(inner, longest_word([graph.title], HEAD, bold=True), longest_word(graph.notes, SMALL))
     marks: list[sc.Mark] = []
     top = head(graph.title, graph.legend, inner, marks)
-    left = MARGIN + (inner - layout.width) / 2
-    marks += [_edge(edge, route, left, top) for edge, route in zip(graph.edges, layout.edges)]
-    for number, (place, route) in layout.starts.items():
-        marks.append(sc.Dot(place[0] + left, place[1] + top, 5, "line"))
-        marks += _line(route, left, top, "line", "")
-        assert graph.nodes[number].initial
-    marks += [_node(node, x + left, y + top) for node, (x, y) in zip(graph.nodes, layout.nodes)]
-    marks += [
-        mark
-        for edge, route in zip(graph.edges, layout.edges)
-        if route.label
-        for mark in [_label(edge, route, left, top)]
-    ]
+    marks += body(graph, layout, MARGIN + (inner - layout.width) / 2, top)
     bottom = foot(graph.notes, inner, top + layout.height + 14, marks)
     return sc.Scene(inner + 2 * MARGIN, bottom + MARGIN - 6, graph.title, graph.about, tuple(marks))
+
+
+def body(graph: Graph, layout: Layout, left: float, top: float) -> list[sc.Mark]:
+    """The edges, nodes and labels of a graph."""
+    marks = [_edge(edge, route, left, top) for edge, route in zip(graph.edges, layout.edges)]
+    for place, route in layout.starts.values():
+        marks.append(sc.Dot(place[0] + left, place[1] + top, 5, "line"))
+        marks += _line(route, left, top, "line", "")
+    marks += [_node(node, x + left, y + top, graph.compact) for node, (x, y) in zip(graph.nodes, layout.nodes)]
+    return marks + [_label(edge, route, left, top) for edge, route in zip(graph.edges, layout.edges) if route.label]
 
 
 def head(title: str, legend: tuple[tuple[str, str], ...], inner: float, marks: list[sc.Mark]) -> float:
@@ -66,20 +65,22 @@ def foot(notes: tuple[str, ...], inner: float, y: float, marks: list[sc.Mark]) -
     return y
 
 
-def _node(node: Node, x: float, y: float) -> sc.Mark:
-    w, h = node_size(node)
+def _node(node: Node, x: float, y: float, compact: bool) -> sc.Mark:
+    w, h = node_size(node, compact)
+    of = spacing(compact)
     left, top = x - w / 2, y - h / 2
     thick = 2.4 if node.strong else 1.3
     marks: list[sc.Mark] = [
-        sc.Box(left, top, w, h, f"{node.hue}.fill", f"{node.hue}.line", _RADIUS[node.shape], thick),
+        sc.Box(left, top, w, h, f"{node.hue}.fill", f"{node.hue}.line", min(_RADIUS[node.shape], h / 2.5), thick),
         *_ornament(node, left, top, w, h),
     ]
-    baseline = y - (len(node.title) * TITLE_LINE + len(node.detail) * DETAIL_LINE) / 2
+    baseline = y - (len(node.title) * of.title_line + len(node.detail) * of.detail_line) / 2
     for line in node.title:
-        baseline += TITLE_LINE
-        marks.append(sc.Text(x, baseline - 4.5, line, TITLE, f"{node.hue}.text", bold=True, anchor="middle"))
+        baseline += of.title_line
+        place = baseline - of.title_line / 4
+        marks.append(sc.Text(x, place, line, of.title, f"{node.hue}.text", bold=True, anchor="middle"))
     for line in node.detail:
-        baseline += DETAIL_LINE
+        baseline += of.detail_line
         marks.append(sc.Text(x, baseline - 3.5, line, DETAIL, f"{node.hue}.text", anchor="middle"))
     return sc.Group(tuple(marks), node.tip, node.link) if node.tip or node.link else sc.Group(tuple(marks))
 

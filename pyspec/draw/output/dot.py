@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -66,16 +67,18 @@ def _escaped(text: str) -> str:
     return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
-def request(graph: Graph, direction: str) -> str:
-    """The graph with the sizes of its nodes and labels instead of their text, for Graphviz to position."""
+def request(graph: Graph, direction: str, after: Iterable[tuple[int, int]] = ()) -> str:
+    """The graph with the sizes of its nodes and labels instead of their text, for Graphviz to position. For each pair
+    of node indices in `after`, the second node is put into a later rank than the first."""
+    apart = "nodesep=0.14, ranksep=0.28" if graph.compact else "nodesep=0.35, ranksep=0.45"
     lines = [
         "digraph {",
-        f"  graph [rankdir={direction}, nodesep=0.35, ranksep=0.45, splines=true];",
+        f"  graph [rankdir={direction}, {apart}, splines=true];",
         '  node [shape=box, fixedsize=true, label=""];',
         "  edge [arrowsize=0.9];",
     ]
     for number, node in enumerate(graph.nodes):
-        w, h = node_size(node)
+        w, h = node_size(node, graph.compact)
         lines.append(f"  n{number} [width={w / 72:.4f}, height={h / 72:.4f}];")
         if node.initial:
             lines.append(f"  i{number} [shape=circle, width=0.14, height=0.14];")
@@ -83,6 +86,7 @@ def request(graph: Graph, direction: str) -> str:
     ids = {node.id: number for number, node in enumerate(graph.nodes)}
     for number, edge in enumerate(graph.edges):
         lines.append(f'  n{ids[edge.source]} -> n{ids[edge.target]} [id="e{number}"{_space(edge)}];')
+    lines += [f'  n{first} -> n{second} [id="after", style=invis, weight=0];' for first, second in after]
     return "\n".join([*lines, "}"]) + "\n"
 
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from pyspec.draw.diagrams.chart import Arrow, Chart, Row
-from pyspec.draw.measures.metrics import GLUE, widest, width, wrap
+from pyspec.draw.measures.metrics import GLUE, longest_word, widest, width, wrap
 from pyspec.draw.output import scene as sc
-from pyspec.draw.output.compose import MARGIN, foot, head
+from pyspec.draw.output.compose import HEAD, MARGIN, foot, head
 
 TEXT: Final = 12.5  # font sizes
 SMALL: Final = 11.0
@@ -46,22 +46,25 @@ class Drawing:
         gaps = self._gaps()
         room = (PAGE - MARGIN - GUTTER - sum(gaps)) / len(chart.lanes)
         self.box = max(NARROW, min(WIDE, room)) if len(chart.lanes) > 1 else 320.0
+        self.box = max(self.box, _least_box(chart))
         self.gaps = gaps
         self.hues = {lane.name: lane.hue for lane in chart.lanes}
         self.below: list[sc.Mark] = []  # lines, under the boxes
         self.above: list[sc.Mark] = []
         self.bottoms: dict[int, float] = {}  # number of a row -> where its box ends
+        self.forged: dict[tuple[str, str], float] = {}  # sender and text of a forged message -> where its box ends
         self.right = self._x_of(len(chart.lanes) - 1) + self.box / 2
 
     def scene(self) -> sc.Scene:
         """The drawing."""
-        inner = max(self.right - MARGIN, 420.0)
+        words = longest_word((self.chart.title, *self.chart.verdict, *self.chart.notes), HEAD, bold=True)
+        inner = max(self.right - MARGIN, 420.0, words)
         heading: list[sc.Mark] = []
         top = head(self.chart.title, (), inner, heading)
         self.top = top + HEAD_HEIGHT
         y = self.top + 12
         for row in self.chart.rows:
-            y = self._row(row, y) + GAP
+            y = self._row(row, self._forgeries(row, y)) + GAP
         y = max(y, self.top + 30)
         self._lifelines(top, y)
         self._loop(y)
@@ -79,8 +82,8 @@ class Drawing:
         for row in self.chart.rows:
             for arrow in row.arrows:
                 source, target = self.column[arrow.source], self.column[arrow.target]
-                if source != target:
-                    at = target - 1 if source < target else target
+                at = target - 1 if source < target else target
+                if at < len(found) and not _reads_its_own(arrow):
                     found[at] = max(found[at], widest(self._label(arrow), SMALL) + 38)
         return found
 
@@ -89,18 +92,32 @@ class Drawing:
 
     # ------------------------------------------------------------------------------------------------- rows
 
+    def _forgeries(self, row: Row, y: float) -> float:
+        """Draws a box for each forged message that a row is the first to use; returns where they end."""
+        for arrow in row.arrows:
+            if arrow.forged and arrow.sent_in is None and (arrow.source, arrow.text) not in self.forged:
+                cell = Cell(("forge",), tuple((*line, "") for line in change_lines(arrow.text, self.box - 2 * PAD)))
+                self._cell(Row(row.number, arrow.source, "", "fault"), arrow.source, cell, y, y + cell.height)
+                self.forged[arrow.source, arrow.text] = y + cell.height
+                y += cell.height + GAP / 2
+        return y
+
     def _row(self, row: Row, y: float) -> float:
-        """Draws one row from `y` on; returns where it ends."""
-        labels = [self._label(arrow) for arrow in row.arrows]
-        first = max(0.0, len(labels[0]) * SMALL_LINE - 12) if labels else 0.0
-        top = y + first
-        heights = [len(label) * SMALL_LINE + 6 for label in labels]
+        """Draws one row from `y` on; returns where it ends. Equal messages from several nodes share a line."""
+        groups: dict[tuple[str, str], list[Arrow]] = {}
+        for arrow in row.arrows:
+            if not _reads_its_own(arrow):
+                groups.setdefault((arrow.kind, arrow.text), []).append(arrow)
+        labels = [self._label(group[0]) for group in groups.values()]
+        top = y + (max(0.0, len(labels[0]) * SMALL_LINE - 12) if labels else 0.0)
         cells = self._cells(row)
         bottom = top + max((cell.height for cell in cells.values()), default=20.0)
         at = top + 14
-        for arrow, label, height in zip(row.arrows, labels, heights):
-            at += height - SMALL_LINE if arrow is not row.arrows[0] else 0.0
-            self._arrow(row, arrow, label, at)
+        for number, (group, label) in enumerate(zip(groups.values(), labels)):
+            at += (len(label) - 1) * SMALL_LINE + 6 if number else 0.0
+            sides = [self._x(arrow.source) < self._x(arrow.target) for arrow in group]
+            for place, arrow in enumerate(group):
+                self._arrow(arrow, label, at, labelled=sides[place] not in sides[:place])
             at += SMALL_LINE
         lowest = at - 4 + (8 if len(labels) > 1 else 0) if labels else 0.0
         bottom = max(bottom, lowest)
@@ -120,6 +137,8 @@ class Drawing:
         for lane, text in row.changes:
             changed.setdefault(lane, []).extend((*line, "") for line in change_lines(text, room))
         own = changed.pop(row.lane, [])
+        for arrow in filter(_reads_its_own, row.arrows):
+            own += [(*line, "muted") for line in change_lines(f"reads its own {arrow.text}", room)]
         for text in row.unreceived:
             own += [(*line, "muted") for line in change_lines(f"sends {text}", room)]
         if row.kind == "failed":
@@ -153,7 +172,7 @@ class Drawing:
         most = {2: 170.0, 3: 116.0}.get(len(self.chart.lanes), 94.0)
         return wrap(f"{arrow.text} is lost" if arrow.kind == "lost" else arrow.text, SMALL, most)
 
-    def _arrow(self, row: Row, arrow: Arrow, label: list[str], y: float) -> None:
+    def _arrow(self, arrow: Arrow, label: list[str], y: float, labelled: bool) -> None:
         if arrow.source == arrow.target:
             self._own(arrow, label, y)
             return
@@ -163,19 +182,20 @@ class Drawing:
         room = widest(label, SMALL) + 16
         elbow = edge - direction * room
         lost = arrow.kind == "lost"
-        ink = "bad" if lost else f"{self.hues[arrow.source]}.line"
-        dash = "6 4" if arrow.sent_in is None else "2 3" if arrow.kind == "read" else ""
+        ink = "bad" if lost or arrow.forged else f"{self.hues[arrow.source]}.line"
+        sent = arrow.sent_in is not None or arrow.forged
+        dash = "6 4" if not sent else "2 3" if arrow.kind == "read" else ""
         bend = start[0] + direction * 7  # the corner of a line that has no room to slant
         points = (start, (elbow, y)) if (elbow - bend) * direction > 0 else (start, (bend, start[1] + 7), (bend, y))
         end = (edge - direction * (16 if lost else 9), y)
         self.below.append(sc.Stroke((*points, end), ink, arrow=None if lost else (edge, y), dash=dash))
         self.above += cross(*end) if lost else []
-        self.below += [sc.Dot(*start, 2.6, ink)] if arrow.sent_in is not None else []
-        self._beside(label, edge - direction * (room / 2 + 2), y, arrow.kind)
+        self.below += [sc.Dot(*start, 2.6, ink)] if sent else []
+        self._beside(label if labelled else [], edge - direction * (room / 2 + 2), y, arrow.kind)
 
     def _start(self, arrow: Arrow, direction: float) -> sc.Point:
         """The start of a message's line: the bottom of the sending step's box."""
-        low = self.bottoms.get(arrow.sent_in) if arrow.sent_in is not None else None
+        low = self.forged.get((arrow.source, arrow.text)) if arrow.sent_in is None else self.bottoms.get(arrow.sent_in)
         if low is None:
             return self._x(arrow.source), self.top + 4
         return self._x(arrow.source) + direction * self.box / 2, low - 9
@@ -210,10 +230,11 @@ class Drawing:
                 lines.append(sc.Stroke(((x, begin), (x, stop)), "bad", thick=1.2, dash="2 5"))
                 y = stop
             lines.append(sc.Stroke(((x, y), (x, end)), "faint", thick=1.6))
-            box = max(min(self.box, width(lane.name, TEXT, True) + 40), 90.0)
-            look = (f"{lane.hue}.fill", f"{lane.hue}.line")
+            box = max(min(self.box, width(lane.title, TEXT, True) + 40), 90.0)
+            look = ("bad.fill", "bad") if lane.byzantine else (f"{lane.hue}.fill", f"{lane.hue}.line")
+            ink = "bad" if lane.byzantine else f"{lane.hue}.text"
             self.above.append(sc.Box(x - box / 2, top, box, HEAD_HEIGHT, *look, 5, 1.6))
-            self.above.append(sc.Text(x, top + 18.5, lane.name, TEXT, f"{lane.hue}.text", bold=True, anchor="middle"))
+            self.above.append(sc.Text(x, top + 18.5, lane.title, TEXT, ink, bold=True, anchor="middle"))
         self.below[:0] = lines
 
     def _down(self, lane: str, end: float) -> list[tuple[float, float]]:
@@ -251,6 +272,19 @@ class Drawing:
             ink = "bad" if bold else "text"
             self.above.append(sc.Text(MARGIN + 12 + x, place, line, SMALL + 0.5, ink, bold=bold))
         return y + height + 8
+
+
+def _reads_its_own(arrow: Arrow) -> bool:
+    return arrow.kind == "read" and arrow.source == arrow.target
+
+
+def _least_box(chart: Chart) -> float:
+    """The width that a box needs for the longest word in any box, or for the name of a lane."""
+    small = [text for row in chart.rows for text in (*row.unreceived, *(text for _, text in row.changes))]
+    small += [arrow.text for row in chart.rows for arrow in row.arrows if arrow.forged or _reads_its_own(arrow)]
+    headings = longest_word((row.text for row in chart.rows), TEXT, bold=True)
+    names = widest((lane.title for lane in chart.lanes), TEXT, bold=True)
+    return max(longest_word(small, SMALL) + 10, headings, names) + 2 * PAD
 
 
 def hang(text: str, room: float) -> list[tuple[float, str]]:

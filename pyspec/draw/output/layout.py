@@ -7,6 +7,7 @@ import json
 import shutil
 import subprocess
 import sysconfig
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -81,8 +82,13 @@ def run(source: str, form: str, engine: str = "dot") -> bytes:
 
 def lay_out(graph: Graph, page: float = 860.0) -> Layout:
     """The layout that fits a page best, among the directions that the graph allows."""
-    found = [_read(graph, json.loads(run(request(graph, direction), "json0"))) for direction in graph.directions]
+    found = [positions(graph, direction) for direction in graph.directions]
     return min(found, key=lambda one: (max(0.0, one.width - page), one.width * one.height))
+
+
+def positions(graph: Graph, direction: str, after: Iterable[tuple[int, int]] = ()) -> Layout:
+    """The layout in one direction; see `request` for `after`."""
+    return _read(graph, json.loads(run(request(graph, direction, after), "json0")))
 
 
 def _read(graph: Graph, made: dict[str, Any]) -> Layout:
@@ -94,7 +100,7 @@ def _read(graph: Graph, made: dict[str, Any]) -> Layout:
         return float(x), height - float(y)
 
     places = {one["name"]: point(one["pos"]) for one in names.values()}
-    routes = {one["id"]: _route(one, point) for one in made.get("edges", ())}
+    routes = {one["id"]: _route(one, point) for one in made.get("edges", ()) if one["id"] != "after"}
     nodes = tuple(places[f"n{number}"] for number in range(len(graph.nodes)))
     edges = tuple(routes[f"e{number}"] for number in range(len(graph.edges)))
     starts = {n: (places[f"i{n}"], routes[f"i{n}"]) for n, node in enumerate(graph.nodes) if node.initial}

@@ -65,7 +65,7 @@ def chart_mermaid(chart: Chart) -> str:
     """A sequence diagram; messages are drawn where they are received."""
     ids = {lane.name: f"L{number}" for number, lane in enumerate(chart.lanes)}
     lines = [_front_matter(chart.title), "sequenceDiagram"]
-    lines += [f"    participant {ids[lane.name]} as {text_of(lane.name)}" for lane in chart.lanes]
+    lines += [f"    participant {ids[lane.name]} as {text_of(lane.title)}" for lane in chart.lanes]
     looping = False
     for row in chart.rows:
         if not looping and chart.loop_start is not None and row.number > chart.loop_start:

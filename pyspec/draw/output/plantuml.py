@@ -40,7 +40,7 @@ def chart_plantuml(chart: Chart) -> str:
     ids = {lane.name: f"L{number}" for number, lane in enumerate(chart.lanes)}
     lines = ["@startuml", f"title {_text(chart.title)}", "hide footbox"]
     lines += [
-        f'participant "{_text(lane.name)}" as {ids[lane.name]} {colour(lane.hue + ".fill")}' for lane in chart.lanes
+        f'participant "{_text(lane.title)}" as {ids[lane.name]} {colour(lane.hue + ".fill")}' for lane in chart.lanes
     ]
     looping = False
     for row in chart.rows:

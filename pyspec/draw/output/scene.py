@@ -1,7 +1,8 @@
-"""The drawing primitives that SVG and PNG are written from: boxes, lines and text with positions in pixels."""
+"""The drawing primitives that all image formats are written from: boxes, lines and text with positions in pixels."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -75,13 +76,20 @@ Mark = Box | Stroke | Dot | Text | Group
 
 @dataclass(frozen=True)
 class Scene:
-    """A whole drawing; later marks are drawn over earlier ones."""
+    """A whole drawing; later marks are drawn over earlier ones. In print, a pixel has the size of `points`."""
 
     width: float
     height: float
     title: str
     about: str
     marks: tuple[Mark, ...] = field(default=())
+    points: float = 0.75
+
+
+def flat(marks: Iterable[Mark]) -> Iterator[Box | Stroke | Dot | Text]:
+    """The marks without their groups, in drawing order."""
+    for mark in marks:
+        yield from flat(mark.marks) if isinstance(mark, Group) else (mark,)
 
 
 def arrow_head(tip: Point, tail: Point, length: float = 9.0, half: float = 3.6) -> tuple[Point, Point, Point]:

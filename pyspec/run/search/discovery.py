@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import os
-from collections import deque
-from collections.abc import Iterable, Sequence
-from fnmatch import fnmatchcase
+from collections.abc import Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import error
+from pyspec.base.folders import ENVIRONMENT, SKIPPED, distinct, files_in
 from pyspec.base.library import find, library
 from pyspec.run.search import sources
 
-#: Folders that are searched only if they are named: `__pycache__` and pytest's default `norecursedirs`.
-SKIPPED = (".*", "*.egg", "__pycache__", "_darcs", "build", "CVS", "dist", "node_modules", "venv", "{arch}")
-#: Files that mark a virtual environment.
-ENVIRONMENT = ("pyvenv.cfg", "conda-meta/history")
+__all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate", "specifications"]
 
 
 def locate(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
@@ -29,46 +25,6 @@ def locate(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
     near = name if name in known else nearest(name, known)
     hint = f"did you mean `{known[near]}`?" if near else "`pyspec list` shows those that come with pyspec"
     raise error("E0001", f"there is no file and no specification {name}", hint=hint)
-
-
-def files_in(folder: str) -> list[str]:
-    """All .pspec files in a folder and its subfolders, sorted, each once. Raises OSError if a folder cannot be read."""
-    found: list[Path] = []
-    # Links to the folder or to one above it are loops.
-    seen = set(Path(os.path.realpath(folder)).parents)
-    pending = deque([Path(folder)])
-    while pending:
-        current = pending.popleft()
-        real = Path(os.path.realpath(current))
-        if real in seen:
-            continue
-        seen.add(real)
-        for entry in sorted(current.iterdir()):
-            if not os.path.isdir(entry):
-                found += [entry] if _is_specification(entry) else []
-            elif not _is_skipped(entry):
-                # Links come last, so that a folder is known by its own name if it has one here.
-                (pending.append if entry.is_symlink() else pending.appendleft)(entry)
-    return sorted(distinct(map(str, sorted(found, key=Path.is_symlink))))
-
-
-def _is_specification(path: Path) -> bool:
-    """A broken link counts, so that it is reported; a hidden one is an editor's lock file."""
-    broken = not os.path.exists(path) and not path.name.startswith(".")
-    return path.suffix == ".pspec" and (os.path.isfile(path) or broken)
-
-
-def _is_skipped(folder: Path) -> bool:
-    named = any(fnmatchcase(folder.name, pattern) for pattern in SKIPPED)
-    return named or any(os.path.isfile(folder / marker) for marker in ENVIRONMENT)
-
-
-def distinct(paths: Iterable[str]) -> list[str]:
-    """Removes paths that name the same file as an earlier one."""
-    first: dict[str, str] = {}
-    for path in paths:
-        first.setdefault(os.path.realpath(path), path)
-    return list(first.values())
 
 
 def specifications(names: Sequence[str]) -> list[str]:

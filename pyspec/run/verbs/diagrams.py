@@ -13,44 +13,27 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.files import write_whole
 from pyspec.base.source import Span
 from pyspec.draw import api, saved
-from pyspec.draw.output.diagram import FORMS, Diagram, form_of
+from pyspec.draw.analysis.fields import fields_of
+from pyspec.draw.measures import page
+from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
-from pyspec.run.search.discovery import files_in
 from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
     from pyspec.draw.measures.theme import Theme
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.trace import Trace
     from pyspec.run.search.runner import Request
 
 CURRENT = "up to date"
 SMALL = 30  # --all includes a state graph of at most this many states
 #: Suffixes of image formats that pyspec cannot write. As the value of -o, they are not meant as a folder's name.
-UNSUPPORTED = frozenset(
-    [
-        ".avif",
-        ".bmp",
-        ".emf",
-        ".eps",
-        ".gif",
-        ".heic",
-        ".ico",
-        ".jpeg",
-        ".jpg",
-        ".pdf",
-        ".pgf",
-        ".ps",
-        ".svgz",
-        ".tex",
-        ".tif",
-        ".tiff",
-        ".tikz",
-        ".webp",
-        ".wmf",
-    ]
-)
+UNSUPPORTED = frozenset([
+    ".avif", ".bmp", ".emf", ".eps", ".gif", ".heic", ".ico", ".jpeg", ".jpg", ".pgf", ".ps", ".svgz", ".tif", ".tiff",
+    ".webp", ".wmf",
+])  # fmt: skip
 
 
 class BudgetSpent(Exception):
@@ -83,6 +66,9 @@ class Wanted:
     max_states: int | None = None
     max_seconds: float | None = None
     check: bool = False
+    compact: bool = False
+    width: str | None = None
+    fields: str | None = None
 
     @classmethod
     def of(cls, spec: str, asked: dict[str, Any]) -> Wanted:
@@ -98,7 +84,17 @@ class Wanted:
             raise UsageError("the suffix of -o selects the format; omit -f, or name a folder")
         if made.check and made.output == "-":
             raise UsageError("--check compares files; name a file or a folder with -o")
+        forms = [form_of(Path(str(made.output)))] if made.single_file else made.forms
+        if made.column is not None and not set(forms) <= set(IMAGES):
+            raise UsageError(f"the compact style needs one of the formats {', '.join(IMAGES)}")
+        if made.fields is not None and made.static and not (made.machine or made.charts):
+            raise UsageError("--fields applies to message charts and state machines; project a state graph with --by")
         return made
+
+    @property
+    def column(self) -> str | None:
+        """The width of the compact style; None for the full style."""
+        return self.width if self.width is not None or not self.compact else page.COLUMN
 
     @property
     def static(self) -> bool:
@@ -109,6 +105,11 @@ class Wanted:
     def picked(self) -> bool:
         """Whether any diagram was asked for by its own option."""
         return self.static or bool(self.goals or self.properties or self.traces)
+
+    @property
+    def charts(self) -> bool:
+        """Whether a message chart was asked for by an option other than --flaw."""
+        return bool(self.goals or self.properties or self.traces or self.witness)
 
     @property
     def single_file(self) -> bool:
@@ -155,6 +156,7 @@ def draw(wanted: Wanted) -> Drawn:
         raise error("E0808", f"there is nothing to draw of {maker.name}", hint="try --map, or --by with an expression")
     if wanted.output == "-":
         drawn.printed = _printed(pictures, wanted)
+        drawn.notes += print_notes(pictures[0], wanted.forms[0] if wanted.forms else "svg")
         return drawn
     if wanted.single_file and len(pictures) > 1:
         names = ", ".join(picture.name for picture in pictures)
@@ -168,9 +170,19 @@ def draw(wanted: Wanted) -> Drawn:
         else:
             write_whole(path, content)
         drawn.files.append((str(path), picture.title))
+        drawn.notes += [f"{path}: {note}" for note in print_notes(picture, form_of(path))]
     if wanted.check and wanted.all_to is not None:
         _add_obsolete(drawn, Path(wanted.all_to))
     return drawn
+
+
+def print_notes(picture: Diagram, form: str | None) -> Iterator[str]:
+    """What keeps a diagram from being printed as it is."""
+    for_print = form in ("pdf", "tikz")
+    if (for_print or (picture.column is not None and form in IMAGES)) and (why := picture.misfit()):
+        yield f"does not fit: {why}"
+    if for_print and (missing := picture.unprintable(str(form))):
+        yield f"the font lacks {missing!r}, so `?` is written instead; SVG has all characters"
 
 
 def _status(path: Path, content: bytes) -> str:
@@ -200,7 +212,7 @@ def _check_suffix(output: str) -> None:
 
 def _printed(pictures: list[Diagram], wanted: Wanted) -> str:
     form = wanted.forms[0] if wanted.forms else "svg"
-    if len(pictures) > 1 or len(wanted.forms) > 1 or form == "png":
+    if len(pictures) > 1 or len(wanted.forms) > 1 or form in ("png", "pdf"):
         raise error("E0806", "standard output takes one diagram in one text format", hint="name a folder with -o")
     try:
         return pictures[0].bytes(form, wanted.theme).decode()
@@ -243,6 +255,8 @@ class Maker:
     def __init__(self, wanted: Wanted) -> None:
         self.wanted = wanted
         self.notes: list[str] = []
+        if wanted.column is not None:
+            page.points(wanted.column)  # a wrong width is reported before any search
         self.folder = Path(wanted.spec).is_dir()
         self.name = Path(wanted.spec).resolve().name if self.folder else ""
         if not self.folder:
@@ -256,6 +270,7 @@ class Maker:
         from pyspec.model.instances.instance import choose_model
 
         choose_model(self.spec, self.wanted.model)
+        fields_of(self.spec, self.wanted.fields)
         goals = [p.name for p in self.spec.properties if p.kind == "reachable"]
         others = [p.name for p in self.spec.properties if p.kind not in ("reachable", "assume", "terminal", "hint")]
         for name in self.wanted.goals:
@@ -267,11 +282,15 @@ class Maker:
 
     def pictures(self) -> Iterator[Diagram]:
         """Every diagram, in order."""
+        column = self.wanted.column
+        return (picture if column is None else picture.compact(column) for picture in self._pictures())
+
+    def _pictures(self) -> Iterator[Diagram]:
         wanted = self.wanted
         if self.folder:
             if wanted.picked and not wanted.chain:
                 raise error("E0002", f"{wanted.spec} is a folder", Span(wanted.spec), "name one specification in it")
-            yield api.refinement_chain(wanted.spec, files_in(wanted.spec))
+            yield api.refinement_chain(wanted.spec)
             return
         if wanted.flaw_charts:
             yield from map(self.flaw_chart, wanted.flaws)
@@ -333,10 +352,11 @@ class Maker:
             if self.wanted.model or self.wanted.consts:
                 raise
             instance = None
-        found = api.machines_of(self.spec, instance, flaws=self.wanted.flaws)
+        found = api.machines_of(self.spec, instance, flaws=self.wanted.flaws, fields=self.wanted.fields)
         if not found and required:
             hint = 'state machines are drawn for variables and fields of an enum type; for others use --by "EXPR"'
-            raise error("E0808", f"{self.name} has no variable of an enum type", hint=hint)
+            among = " among the chosen fields" if self.wanted.fields is not None else ""
+            raise error("E0808", f"{self.name} has no variable of an enum type{among}", hint=hint)
         yield from found
 
     def chain(self, required: bool) -> Iterator[Diagram]:
@@ -362,12 +382,15 @@ class Maker:
             runs = graphing.witnesses(stutter=wanted.stutter, most=wanted.max_nodes)
             for number, (pair, trace) in enumerate(runs.items(), 1):
                 edge = f"{self.name}-edge-{number:03}"
-                chart = api.message_chart(trace, f"{self.name}: a shortest run to an edge of the graph", edge)
+                chart = self._chart(trace, f"{self.name}: a shortest run to an edge of the graph", edge)
                 yield dataclasses.replace(chart, name=f"{wanted.witness}/{edge}" if wanted.witness != "." else edge)
                 links[pair] = f"{wanted.witness}/{edge}.svg"
         yield graphing.picture(stutter=wanted.stutter, most=wanted.max_nodes, links=links)
 
     # --------------------------------------------------------------------------------------------- charts
+
+    def _chart(self, trace: Trace, title: str, name: str) -> Diagram:
+        return api.message_chart(trace, title, name, fields=self.wanted.fields)
 
     def flaw_chart(self, name: str) -> Diagram:
         """Draws the counterexample of a flaw."""
@@ -376,17 +399,17 @@ class Maker:
         model = self.wanted.model or flaw.model
         trace = self._search(prop, (name,), model, name if flaw.overrides else None, "violated")
         title = f"{self.name} with the flaw {name}: {prop} is violated"
-        return api.message_chart(trace, title, f"{self.name}-flaw-{name}")
+        return self._chart(trace, title, f"{self.name}-flaw-{name}")
 
     def goal_chart(self, name: str) -> Diagram:
         """Draws a run to a goal."""
         trace = self._search(name, self.wanted.flaws, self.wanted.model, None, "holds")
-        return api.message_chart(trace, f"{self.name}: {name}", f"{self.name}-reach-{name}")
+        return self._chart(trace, f"{self.name}: {name}", f"{self.name}-reach-{name}")
 
     def property_chart(self, name: str) -> Diagram:
         """Draws the counterexample of a property."""
         trace = self._search(name, self.wanted.flaws, self.wanted.model, None, "violated")
-        return api.message_chart(trace, f"{self.name}: {name} is violated", f"{self.name}-violates-{name}")
+        return self._chart(trace, f"{self.name}: {name} is violated", f"{self.name}-violates-{name}")
 
     def _search(self, prop: str, flaws: tuple[str, ...], model: str | None, bounds_of: str | None, verdict: str) -> Any:
         from pyspec.model.instances.instance import choose_model, instantiate
@@ -453,7 +476,7 @@ class Maker:
                 raise
             sized = instantiate(self.spec, model, dict(found.sizes), flaws)
             trace = saved.trace_of(found.trace, sized, path)
-        return api.message_chart(trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
+        return self._chart(trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
 
 
 def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = "E0803") -> None:

@@ -1,0 +1,54 @@
+"""Lists the specification files of a folder and its subfolders, skipping the folders that pytest skips."""
+
+from __future__ import annotations
+
+import os
+from collections import deque
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+#: Folders that are searched only if they are named: `__pycache__` and pytest's default `norecursedirs`.
+SKIPPED = (".*", "*.egg", "__pycache__", "_darcs", "build", "CVS", "dist", "node_modules", "venv", "{arch}")
+#: Files that mark a virtual environment.
+ENVIRONMENT = ("pyvenv.cfg", "conda-meta/history")
+
+
+def files_in(folder: str) -> list[str]:
+    """All .pspec files in a folder and its subfolders, sorted, each once. Raises OSError if a folder cannot be read."""
+    found: list[Path] = []
+    # Links to the folder or to one above it are loops.
+    seen = set(Path(os.path.realpath(folder)).parents)
+    pending = deque([Path(folder)])
+    while pending:
+        current = pending.popleft()
+        real = Path(os.path.realpath(current))
+        if real in seen:
+            continue
+        seen.add(real)
+        for entry in sorted(current.iterdir()):
+            if not os.path.isdir(entry):
+                found += [entry] if _is_specification(entry) else []
+            elif not _is_skipped(entry):
+                # Links come last, so that a folder is known by its own name if it has one here.
+                (pending.append if entry.is_symlink() else pending.appendleft)(entry)
+    return sorted(distinct(map(str, sorted(found, key=Path.is_symlink))))
+
+
+def _is_specification(path: Path) -> bool:
+    """A broken link counts, so that it is reported; a hidden one is an editor's lock file."""
+    broken = not os.path.exists(path) and not path.name.startswith(".")
+    return path.suffix == ".pspec" and (os.path.isfile(path) or broken)
+
+
+def _is_skipped(folder: Path) -> bool:
+    named = any(fnmatchcase(folder.name, pattern) for pattern in SKIPPED)
+    return named or any(os.path.isfile(folder / marker) for marker in ENVIRONMENT)
+
+
+def distinct(paths: Iterable[str]) -> list[str]:
+    """Removes paths that name the same file as an earlier one."""
+    first: dict[str, str] = {}
+    for path in paths:
+        first.setdefault(os.path.realpath(path), path)
+    return list(first.values())

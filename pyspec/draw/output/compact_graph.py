@@ -1,0 +1,86 @@
+"""Draws a graph in the compact style: without title and notes, and as narrow as a column if it can be."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from pyspec.draw.measures.graph import Edge, Graph, Node
+from pyspec.draw.measures.metrics import wrap, wrap_names
+from pyspec.draw.measures.sizes import DETAIL, LABEL, LABEL_LINE, node_size
+from pyspec.draw.output import scene as sc
+from pyspec.draw.output.compose import body
+from pyspec.draw.output.layout import Layout, positions
+
+MARGIN: Final = 2.0
+LABEL_WIDTHS: Final = (150.0, 90.0)
+ROUNDS: Final = 6  # of moving nodes out of wide ranks
+
+Attempt = tuple[Graph, Layout]
+
+
+def draw(graph: Graph, room: float) -> sc.Scene:
+    """The drawing, `room` pixels wide, or as narrow as it gets."""
+    graph, layout = _fitted(graph, room - 2 * MARGIN)
+    wide = max(room, layout.width + 2 * MARGIN)
+    marks = body(graph, layout, (wide - layout.width) / 2, MARGIN)
+    key = [*graph.key, *(["dotted: a fault"] if any(edge.ink == "bad" for edge in graph.edges) else [])]
+    y = MARGIN + layout.height + (4 if key else 0)
+    for line in wrap("; ".join(key), LABEL, wide) if key else ():
+        y += LABEL_LINE
+        marks.append(sc.Text(wide / 2, y - 3, line, LABEL, "muted", italic=True, anchor="middle"))
+    return sc.Scene(wide, y + MARGIN, graph.title, graph.about, tuple(marks))
+
+
+def _fitted(graph: Graph, room: float) -> Attempt:
+    """The lowest layout of the first group that has one within the room, or else the narrowest of all."""
+    tried: list[Attempt] = []
+    for group in _attempts(graph, room):
+        tried += group
+        fitting = [one for one in group if one[1].width <= room]
+        if fitting:
+            return min(fitting, key=lambda one: one[1].height)
+    return min(tried, key=lambda one: one[1].width)
+
+
+def _attempts(graph: Graph, room: float) -> Iterator[list[Attempt]]:
+    """Groups of layouts, each narrower and usually higher than the one before."""
+    for small in dict.fromkeys(_reduced(graph, most) for most in LABEL_WIDTHS):
+        group = [(small, positions(small, direction)) for direction in dict.fromkeys(("TB", *graph.directions))]
+        yield group
+    small, layout = group[0]
+    after: list[tuple[int, int]] = []
+    for _ in range(ROUNDS):
+        more = _split_widest_rank(small, layout)
+        if not more or layout.width > 3 * room:
+            return
+        after += more
+        layout = positions(small, "TB", after)
+        yield [(small, layout)]
+
+
+def _split_widest_rank(graph: Graph, layout: Layout) -> list[tuple[int, int]]:
+    """Pairs of nodes that move every second node of the widest rank below its left neighbour."""
+    ranks: dict[int, list[int]] = {}
+    for number in sorted(range(len(graph.nodes)), key=lambda number: layout.nodes[number][0]):
+        ranks.setdefault(round(layout.nodes[number][1]), []).append(number)
+    shared = [rank for rank in ranks.values() if len(rank) > 1]
+    widest = max(shared, key=lambda rank: sum(node_size(graph.nodes[n], True)[0] for n in rank), default=[])
+    return list(zip(widest[::2], widest[1::2]))
+
+
+def _reduced(graph: Graph, most: float) -> Graph:
+    """The graph with brief nodes, labels wrapped to `most` pixels, and no meaning in colour alone."""
+    nodes = tuple(_node(node, most) for node in graph.nodes)
+    return replace(graph, nodes=nodes, edges=tuple(_edge(edge, most) for edge in graph.edges), compact=True)
+
+
+def _node(node: Node, most: float) -> Node:
+    detail = node.detail if node.brief is None else node.brief
+    return replace(node, detail=tuple(part for line in detail for part in wrap(line, DETAIL, 1.5 * most)))
+
+
+def _edge(edge: Edge, most: float) -> Edge:
+    label = tuple(wrap_names(" ".join(edge.label).split(", "), LABEL, most)) if edge.label else ()
+    return replace(edge, label=label, style="dotted" if edge.ink == "bad" else edge.style)
