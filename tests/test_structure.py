@@ -45,7 +45,7 @@ LAYERS: dict[str, set[str]] = {
     "tla": {"base", "lang", "model", "check", "native"},
 }
 LAYERS["run"] = set(LAYERS)
-LAYERS["lsp"] = LAYERS["mcp"] = set(LAYERS)
+LAYERS["lsp"] = LAYERS["mcp"] = LAYERS["ext"] = set(LAYERS)
 LAYERS["cli"] = set(LAYERS)
 MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "setdefault", "update"}
 MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Counter", "OrderedDict"}

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 project = "pyspec"
 version = release = pyspec.__version__
-extensions = ["myst_parser", "sphinx.ext.autodoc"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "pyspec.ext.sphinx"]
 source_suffix = {".md": "markdown"}
 exclude_patterns = ["files", "decisions/README.md"]
 default_role = "code"

@@ -11,6 +11,10 @@ ROOT = Path(__file__).resolve().parents[2]
 LINK = re.compile(r"(!?\[(?:[^\[\]]|\[[^\]]*\])*\])\(([^)\s]+)\)")
 PAGE = re.compile(r"\[(?:docs/)?[\w-]+(?:\.md|/)\]")
 SPEC_BLOCK = re.compile(r"^(<!-- (?:file|append|in) \S+\.pspec\b.*? -->\n```)text$", re.MULTILINE)
+#: An image below a comment that says how to draw it. A git host shows the image, and the site runs the directive.
+FIGURE = re.compile(
+    r"^<!-- pyspec-diagram (?P<spec>\S+)(?P<options>.*?) -->\n!\[(?P<alt>.*)\]\((?P<image>\S+)\)$", re.MULTILINE
+)
 FENCE = re.compile(r"^(```.*?^```|~~~.*?^~~~)", re.MULTILINE | re.DOTALL)
 
 
@@ -19,6 +23,18 @@ def write(path: Path, text: str) -> None:
     if not path.exists() or path.read_text(encoding="utf-8") != text:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
+
+
+def options_of(figure: re.Match[str]) -> dict[str, str]:
+    """The options in the comment of a figure."""
+    parts = re.split(r" :([a-z-]+):(?= |$)", figure["options"])
+    return {name: value.strip() for name, value in zip(parts[1::2], parts[2::2])}
+
+
+def _directive(figure: re.Match[str]) -> str:
+    options = {**options_of(figure), "alt": figure["alt"], "class": "picture"}
+    lines = (f':{name}: "{value}"' if value else f":{name}:" for name, value in options.items())
+    return "\n".join([f"```{{pyspec-diagram}} /files/{figure['spec']}", *lines, "```"])
 
 
 class Stage:
@@ -43,8 +59,8 @@ class Stage:
             shutil.copyfile(source, target)
 
     def document(self, source: Path, name: str, more: str = "") -> None:
-        """Stage a page of the repository, with its links rewritten for the site."""
-        text = SPEC_BLOCK.sub(r"\1pspec", source.read_text(encoding="utf-8"))
+        """Stage a page of the repository, with its links rewritten for the site and its figures as directives."""
+        text = FIGURE.sub(_directive, SPEC_BLOCK.sub(r"\1pspec", source.read_text(encoding="utf-8")))
         parts = FENCE.split(text)
         done = [part if FENCE.match(part) else self._linked(part, source, name) for part in parts]
         self.page(name, "".join(done) + more)

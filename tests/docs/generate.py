@@ -6,7 +6,9 @@ docs/exploring.md (from the specifications), and the editors' grammar (from the 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -74,16 +76,16 @@ def grammar() -> str:
     return grammar_text()
 
 
-def picture(name: str, **asked: Any) -> Callable[[], str]:
-    """The SVG that `pyspec diagram` draws of a specification of the library."""
+def figures(page: Path) -> dict[str, Callable[[], str]]:
+    """The images of a page that have a comment with their options, each with the function that draws it."""
+    from docs.site.stage import FIGURE, options_of
 
-    def make() -> str:
-        from pyspec.run.verbs.diagrams import Maker, Wanted
+    def drawn(found: re.Match[str]) -> str:
+        from pyspec.ext.blocks import Block
 
-        wanted = Wanted.of(str(ROOT / "specs" / f"{name}.pspec"), asked)
-        return next(Maker(wanted).pictures()).svg()
+        return Block(found["spec"], options_of(found), ROOT, ROOT).figure().svg
 
-    return make
+    return {f"docs/{one['image']}": partial(drawn, one) for one in FIGURE.finditer(page.read_text(encoding="utf-8"))}
 
 
 def state_picture() -> str:
@@ -96,11 +98,7 @@ def state_picture() -> str:
 
 #: The diagrams of docs/diagrams.md and docs/exploring.md.
 PICTURES: dict[str, Callable[[], str]] = {
-    "docs/images/raft-machine.svg": picture("raft", machine=True),
-    "docs/images/paxos-map.svg": picture("paxos", as_map=True),
-    "docs/images/two_phase_commit-by.svg": picture("two_phase_commit", by="r in RM: phase[r], decision"),
-    "docs/images/raft-flaw-votes_twice.svg": picture("raft", flaws=("votes_twice",)),
-    "docs/images/paxos-chain.svg": picture("paxos", chain=True),
+    **figures(ROOT / "docs" / "diagrams.md"),
     "docs/images/raft-state.svg": state_picture,
 }
 

@@ -304,7 +304,7 @@ def _legend(rows: list[Row]) -> Iterator[str]:
     if any(arrow.sent_in is None and not arrow.forged for arrow in arrows):
         yield "Dashed: a message that no step of this run sent."
     if any(arrow.sent_in is None and arrow.forged for arrow in arrows):
-        yield "A Byzantine node can send any message at any time, so a box without a number is not a step."
+        yield "A Byzantine node can send any message at any time; each is shown where a step first uses it."
 
 
 def _pretty(line: str) -> str:

@@ -29,7 +29,7 @@ _BOLD: Final = (
     365, 712, 838,
 )  # fmt: skip
 GLUE: Final = "\N{NO-BREAK SPACE}"
-BREAKS: Final = f",./|&([{{={GLUE}"
+BREAKS: Final = ",./|&([{"
 OTHER: Final = 850  # letters with accents, arrows
 
 

@@ -86,7 +86,9 @@ def _least_width(card: Card) -> float:
 
 def _few(text: str, room: float, bold: bool) -> list[str]:
     lines = wrap(text, TEXT, room, bold)
-    return lines if len(lines) <= MOST_LINES else [*lines[: MOST_LINES - 1], lines[MOST_LINES - 1] + " …"]
+    if len(lines) <= MOST_LINES + 1:
+        return lines
+    return [*lines[:MOST_LINES], "…"]
 
 
 def _letter_lines(letter: Letter, wide: float) -> list[str]:
@@ -158,19 +160,20 @@ def _arrows(snapshot: Snapshot, placed: dict[str, Placed]) -> list[sc.Mark]:
     came = {(sender, receiver) for sender, receiver, _ in snapshot.arrived} - sent
     pairs = [(pair, "") for pair in sorted(sent)] + [(pair, "5 4") for pair in sorted(came)]
     return [
-        _arrow(placed[source], placed[target], dash)
+        _arrow(placed[source], placed[target], dash, max(one.x + one.width for one in placed.values()))
         for (source, target), dash in pairs
         if source != target and source in placed and target in placed
     ]
 
 
-def _arrow(source: Placed, target: Placed, dash: str) -> sc.Mark:
+def _arrow(source: Placed, target: Placed, dash: str, right: float) -> sc.Mark:
     """Routes an arrow: above the cards within a row, straight down to the next row, or else around the right side."""
     ink = f"{source.card.hue}.line"
     route = _over if source.y == target.y else _down if _next(source, target) else _past
-    points, tip = route(source, target)
+    blocked = route is _past and min(source.x + source.width, target.x + target.width) < right - 1
+    points, tip = _between(source, target, right, 6.0 if dash else 0.0) if blocked else route(source, target)
     text = f"{source.card.name} {'to' if dash == '' else 'has sent to'} {target.card.name}"
-    return sc.Group((sc.Stroke(points, ink, curve=True, arrow=tip, thick=1.8, dash=dash),), text)
+    return sc.Group((sc.Stroke(points, ink, curve=not blocked, arrow=tip, thick=1.8, dash=dash),), text)
 
 
 Route = tuple[tuple[sc.Point, ...], sc.Point]
@@ -194,6 +197,14 @@ def _down(source: Placed, target: Placed) -> Route:
     tip = (min(max(middle, target.x + 20), target.x + target.width - 20), target.y - 2)
     last = (tip[0], tip[1] - 8)
     return (start, (start[0], last[1]), (last[0], start[1]), last), tip
+
+
+def _between(source: Placed, target: Placed, right: float, shift: float) -> Route:
+    """A route with corners through the gaps above both cards, for those that have another card on their right."""
+    begin, end = (one.x + one.width * 0.75 - 2 * shift for one in (source, target))
+    leaves, enters, far = source.y - 11 - shift, target.y - 11 - shift, right + 10 + shift
+    corners = (begin, source.y - 1), (begin, leaves), (far, leaves), (far, enters), (end, enters), (end, target.y - 9)
+    return corners, (end, target.y - 1)
 
 
 def _past(source: Placed, target: Placed) -> Route:

@@ -45,6 +45,7 @@ class Drawing:
         self.width = max(room, ends + _pitch(heads, self.levels) * (len(heads) - 1))
         pitch = (self.width - ends) / max(len(heads) - 1, 1)
         self.x = {lane.name: self.left + heads[0] / 2 + number * pitch for number, lane in enumerate(self.lanes)}
+        self.bars: list[sc.Mark] = []
         self.blanks: list[sc.Mark] = []  # hide the lifelines behind text
         self.marks: list[sc.Mark] = []
         self.extents: dict[int, tuple[float, float]] = {}  # number of a row -> its top and bottom
@@ -59,18 +60,22 @@ class Drawing:
             y = self.extents[row.number][1] + GAP
         frame = [mark for number, lane in enumerate(self.lanes) for mark in self._lane(lane, number, height, y)]
         y = self._key(self._loop(y) + 2)
-        return sc.Scene(self.width, y + 2, self.chart.title, self.chart.about, (*frame, *self.blanks, *self.marks))
+        marks = (*frame, *self.bars, *self.blanks, *self.marks)
+        return sc.Scene(self.width, y + 2, self.chart.title, self.chart.about, marks)
 
     def _write(self, text: sc.Text) -> None:
         long = width(text.text, TEXT, text.bold)
         left = text.x - {"start": 0.0, "middle": long / 2, "end": long}[text.anchor]
         self.overflow = max(self.overflow, left + long - self.width, self.left - left - 1)
-        self.blanks.append(sc.Box(left - 1, text.y - 10.5, long + 2, LINE + 0.5, "paper", None))
+        self.blanks.append(sc.Box(left - 4, text.y - 10.5, long + 8, LINE + 0.5, "paper", None))
         self.marks.append(text)
 
     def _side(self, lane: str) -> tuple[float, Anchor, float]:
         """The side of a lifeline that has more room for text: its direction, the anchor, and that room."""
         before, after = self.x[lane] - self.left - BESIDE, self.width - self.x[lane] - BESIDE
+        if len(self.lanes) > 1 and lane in (self.lanes[0].name, self.lanes[-1].name):
+            between = self.x[self.lanes[-1].name] - self.x[self.lanes[0].name] - BESIDE - 5
+            before, after = min(before, between), min(after, between)
         return (1.0, "start", after) if after >= before - 24 else (-1.0, "end", before)
 
     # ------------------------------------------------------------------------------------------------- rows
@@ -80,10 +85,11 @@ class Drawing:
         groups: dict[tuple[str, str], list[Arrow]] = {}
         for arrow in row.arrows:
             groups.setdefault((arrow.kind, arrow.text), []).append(arrow)
-        top = y
+        levels = []
         for group in groups.values():
-            top = self._message(group, y)
-            y = top + TAG
+            levels.append(self._message(group, y + 1))
+            y = levels[-1] + TAG + 1.5
+        top = levels[0] if levels else y
         direction, anchor, room = self._side(row.lane)
         lines = _lines(row, room)
         bad = row.kind in ("crash", "failed", "fault")
@@ -91,12 +97,12 @@ class Drawing:
             ink = "bad" if bad and kind == "heading" else "text"
             place = self.x[row.lane] + direction * BESIDE, y + number * LINE - 3
             self._write(sc.Text(*place, text, TEXT, ink, kind == "heading", kind == "sends", anchor))
-        bottom = y + len(lines) * LINE
+        bottom = y + len(lines) * LINE if lines else y - 2
         if lines or any(arrow.kind != "lost" for arrow in row.arrows):
             hue = self.hues[row.lane]
             look = ("bad", "bad") if bad else (f"{hue}.fill", f"{hue}.line")
             begin = top - 3 if groups else top
-            self.blanks.append(sc.Box(self.x[row.lane] - BAR, begin, 2 * BAR, bottom - begin, *look, 1.0, 1.0))
+            self.bars.append(sc.Box(self.x[row.lane] - BAR, begin, 2 * BAR, bottom - begin, *look, 1.0, 1.0))
         baseline = y + LINE - 3 if lines and lines[0][1] == "heading" else top + (4 if groups else LINE - 3)
         self.marks.append(sc.Text(self.numbers, baseline, str(row.number), TEXT, "muted", anchor="end"))
         return bottom
@@ -147,7 +153,7 @@ class Drawing:
         events = [row for row in self.chart.rows if restarts and row.lane == lane.name]
         turns = [(self.extents[row.number][0], row.kind) for row in events if row.kind in ("crash", "restart")]
         marks: list[sc.Mark] = [
-            sc.Stroke(((x, begin), (x, stop)), "line", thick=0.7, dash="2 4" if kind == "crash" else "")
+            sc.Stroke(((x, begin), (x, stop)), "line", thick=0.5, dash="2 4" if kind == "crash" else "")
             for (begin, kind), (stop, _) in pairwise([(top + height, ""), *turns, (end, "")])
         ]
         look = ("bad.fill", "bad") if lane.byzantine else (f"{lane.hue}.fill", f"{lane.hue}.line")

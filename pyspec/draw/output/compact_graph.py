@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from pyspec.draw.measures.graph import Edge, Graph, Node
-from pyspec.draw.measures.metrics import wrap, wrap_names
+from pyspec.draw.measures.metrics import width, wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, LABEL_LINE, node_size
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import body
@@ -27,7 +27,7 @@ def draw(graph: Graph, room: float) -> sc.Scene:
     marks = body(graph, layout, (wide - layout.width) / 2, MARGIN)
     key = [*graph.key, *(["dotted: a fault"] if any(edge.ink == "bad" for edge in graph.edges) else [])]
     y = MARGIN + layout.height + (4 if key else 0)
-    for line in wrap("; ".join(key), LABEL, wide) if key else ():
+    for line in wrap_names(key, LABEL, wide) if key else ():
         y += LABEL_LINE
         marks.append(sc.Text(wide / 2, y - 3, line, LABEL, "muted", italic=True, anchor="middle"))
     return sc.Scene(wide, y + MARGIN, graph.title, graph.about, tuple(marks))
@@ -46,7 +46,10 @@ def _fitted(graph: Graph, room: float) -> Attempt:
 
 def _attempts(graph: Graph, room: float) -> Iterator[list[Attempt]]:
     """Groups of layouts, each narrower and usually higher than the one before."""
-    for small in dict.fromkeys(_reduced(graph, most) for most in LABEL_WIDTHS):
+    variants = [_reduced(graph, most) for most in LABEL_WIDTHS]
+    if graph.kind != "chain":
+        variants += [_reduced(_numbered(graph, most), LABEL_WIDTHS[-1]) for most in (LABEL_WIDTHS[-1], 0.0)]
+    for small in dict.fromkeys(variants):
         group = [(small, positions(small, direction)) for direction in dict.fromkeys(("TB", *graph.directions))]
         yield group
     small, layout = group[0]
@@ -70,6 +73,22 @@ def _split_widest_rank(graph: Graph, layout: Layout) -> list[tuple[int, int]]:
     return list(zip(widest[::2], widest[1::2]))
 
 
+def _numbered(graph: Graph, most: float) -> Graph:
+    """The graph with numbers for the actions in each label wider than `most` pixels, and their names in its key."""
+    numbers: dict[str, int] = {}
+    edges = []
+    for edge in graph.edges:
+        if width(" ".join(edge.label), LABEL) > most:
+            own = sorted(numbers.setdefault(name, len(numbers) + 1) for name in _actions(edge))
+            edge = replace(edge, label=(", ".join(map(str, own)),))
+        edges.append(edge)
+    return replace(graph, edges=tuple(edges), key=(*(f"{n}: {name}" for name, n in numbers.items()), *graph.key))
+
+
+def _actions(edge: Edge) -> list[str]:
+    return " ".join(edge.label).split(", ") if edge.label else []
+
+
 def _reduced(graph: Graph, most: float) -> Graph:
     """The graph with brief nodes, labels wrapped to `most` pixels, and no meaning in colour alone."""
     nodes = tuple(_node(node, most) for node in graph.nodes)
@@ -82,5 +101,5 @@ def _node(node: Node, most: float) -> Node:
 
 
 def _edge(edge: Edge, most: float) -> Edge:
-    label = tuple(wrap_names(" ".join(edge.label).split(", "), LABEL, most)) if edge.label else ()
+    label = tuple(wrap_names(_actions(edge), LABEL, most)) if edge.label else ()
     return replace(edge, label=label, style="dotted" if edge.ink == "bad" else edge.style)

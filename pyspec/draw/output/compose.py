@@ -30,7 +30,7 @@ def compose(graph: Graph, layout: Layout) -> sc.Scene:
 
 def body(graph: Graph, layout: Layout, left: float, top: float) -> list[sc.Mark]:
     """The edges, nodes and labels of a graph."""
-    marks = [_edge(edge, route, left, top) for edge, route in zip(graph.edges, layout.edges)]
+    marks = [_edge(edge, route, left, top, graph.compact) for edge, route in zip(graph.edges, layout.edges)]
     for place, route in layout.starts.values():
         marks.append(sc.Dot(place[0] + left, place[1] + top, 5, "line"))
         marks += _line(route, left, top, "line", "")
@@ -89,15 +89,16 @@ def _ornament(node: Node, left: float, top: float, w: float, h: float) -> list[s
     """The marks that distinguish a message (a folded corner) and a variable (a double line) from other nodes."""
     line = f"{node.hue}.line"
     if node.shape == "message":
-        fold = ((left + w - 10, top), (left + w - 10, top + 10), (left + w, top + 10))
+        side = min(10.0, h / 3.5)
+        fold = ((left + w - side, top), (left + w - side, top + side), (left + w, top + side))
         return [sc.Stroke(fold, line, thick=1.0)]
     if node.shape == "variable":
         return [sc.Stroke(((left + 5, top), (left + 5, top + h)), line, thick=1.0)]
     return []
 
 
-def _edge(edge: Edge, route: Route, left: float, top: float) -> sc.Mark:
-    dash = {"solid": "", "dashed": "6 4", "dotted": "2 3"}[edge.style]
+def _edge(edge: Edge, route: Route, left: float, top: float, compact: bool) -> sc.Mark:
+    dash = {"solid": "", "dashed": "4 2.5" if compact else "6 4", "dotted": "1.3 2"}[edge.style]
     return sc.Group(tuple(_line(route, left, top, edge.ink, dash)), edge.tip, edge.link)
 
 

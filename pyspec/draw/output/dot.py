@@ -70,7 +70,7 @@ def _escaped(text: str) -> str:
 def request(graph: Graph, direction: str, after: Iterable[tuple[int, int]] = ()) -> str:
     """The graph with the sizes of its nodes and labels instead of their text, for Graphviz to position. For each pair
     of node indices in `after`, the second node is put into a later rank than the first."""
-    apart = "nodesep=0.14, ranksep=0.28" if graph.compact else "nodesep=0.35, ranksep=0.45"
+    apart = "nodesep=0.14, ranksep=0.32" if graph.compact else "nodesep=0.35, ranksep=0.45"
     lines = [
         "digraph {",
         f"  graph [rankdir={direction}, {apart}, splines=true];",

@@ -52,7 +52,7 @@ class Drawing:
         self.below: list[sc.Mark] = []  # lines, under the boxes
         self.above: list[sc.Mark] = []
         self.bottoms: dict[int, float] = {}  # number of a row -> where its box ends
-        self.forged: dict[tuple[str, str], float] = {}  # sender and text of a forged message -> where its box ends
+        self.forged: dict[tuple[str, str], float] = {}  # sender and text of a forged message -> where its line begins
         self.right = self._x_of(len(chart.lanes) - 1) + self.box / 2
 
     def scene(self) -> sc.Scene:
@@ -64,7 +64,7 @@ class Drawing:
         self.top = top + HEAD_HEIGHT
         y = self.top + 12
         for row in self.chart.rows:
-            y = self._row(row, self._forgeries(row, y)) + GAP
+            y = self._row(row, y) + GAP
         y = max(y, self.top + 30)
         self._lifelines(top, y)
         self._loop(y)
@@ -92,15 +92,16 @@ class Drawing:
 
     # ------------------------------------------------------------------------------------------------- rows
 
-    def _forgeries(self, row: Row, y: float) -> float:
+    def _forgeries(self, row: Row, top: float) -> float:
         """Draws a box for each forged message that a row is the first to use; returns where they end."""
+        ends: dict[str, float] = {}
         for arrow in row.arrows:
             if arrow.forged and arrow.sent_in is None and (arrow.source, arrow.text) not in self.forged:
+                y = ends[arrow.source] + GAP / 2 if arrow.source in ends else top
                 cell = Cell(("forge",), tuple((*line, "") for line in change_lines(arrow.text, self.box - 2 * PAD)))
                 self._cell(Row(row.number, arrow.source, "", "fault"), arrow.source, cell, y, y + cell.height)
-                self.forged[arrow.source, arrow.text] = y + cell.height
-                y += cell.height + GAP / 2
-        return y
+                self.forged[arrow.source, arrow.text], ends[arrow.source] = y + 14, y + cell.height
+        return max(ends.values(), default=top)
 
     def _row(self, row: Row, y: float) -> float:
         """Draws one row from `y` on; returns where it ends. Equal messages from several nodes share a line."""
@@ -112,6 +113,7 @@ class Drawing:
         top = y + (max(0.0, len(labels[0]) * SMALL_LINE - 12) if labels else 0.0)
         cells = self._cells(row)
         bottom = top + max((cell.height for cell in cells.values()), default=20.0)
+        forged = self._forgeries(row, top)
         at = top + 14
         for number, (group, label) in enumerate(zip(groups.values(), labels)):
             at += (len(label) - 1) * SMALL_LINE + 6 if number else 0.0
@@ -128,7 +130,7 @@ class Drawing:
                 low = self.bottoms[row.number] = max(low, lowest)
             self._cell(row, lane, cell, top, low)
         self.above.append(sc.Text(MARGIN + GUTTER - 14, top + 17, str(row.number), SMALL, "muted", anchor="end"))
-        return bottom
+        return max(bottom, forged)
 
     def _cells(self, row: Row) -> dict[str, Cell]:
         cells: dict[str, Cell] = {}
@@ -195,7 +197,9 @@ class Drawing:
 
     def _start(self, arrow: Arrow, direction: float) -> sc.Point:
         """The start of a message's line: the bottom of the sending step's box."""
-        low = self.forged.get((arrow.source, arrow.text)) if arrow.sent_in is None else self.bottoms.get(arrow.sent_in)
+        if arrow.sent_in is None and arrow.forged:
+            return self._x(arrow.source) + direction * self.box / 2, self.forged[arrow.source, arrow.text]
+        low = self.bottoms.get(arrow.sent_in) if arrow.sent_in is not None else None
         if low is None:
             return self._x(arrow.source), self.top + 4
         return self._x(arrow.source) + direction * self.box / 2, low - 9
@@ -284,7 +288,7 @@ def _least_box(chart: Chart) -> float:
     small += [arrow.text for row in chart.rows for arrow in row.arrows if arrow.forged or _reads_its_own(arrow)]
     headings = longest_word((row.text for row in chart.rows), TEXT, bold=True)
     names = widest((lane.title for lane in chart.lanes), TEXT, bold=True)
-    return max(longest_word(small, SMALL) + 10, headings, names) + 2 * PAD
+    return max(longest_word(small, SMALL) + 10 + width("→ ", SMALL), headings, names) + 2 * PAD
 
 
 def hang(text: str, room: float) -> list[tuple[float, str]]:

@@ -81,7 +81,7 @@ class Pinned:
             yield f'  {name} [shape=point, style=invis, width=0.01, height=0.01, pos="{self._at(x, y)}"];'
         tip = f"e,{self._at(*mark.arrow)} " if mark.arrow is not None else ""
         path = " ".join(self._at(x, y) for x, y in points)
-        style = "dotted" if mark.dash.startswith("2 ") else "dashed" if mark.dash else "solid"
+        style = "dotted" if mark.dash.startswith(("1", "2")) else "dashed" if mark.dash else "solid"
         yield (
             f'  {ends[0]} -- {ends[1]} [pos="{tip}{path}", style={style}, color="{self._ink(mark.line)}",'
             f" penwidth={_number(mark.thick)}, dir={'forward' if tip else 'none'}, arrowsize=0.8];"

@@ -14,11 +14,11 @@ from pyspec.draw.output.svg import number
 BASE: Final = 8
 #: The characters that TeX would interpret, join into ligatures, or print as another in the encoding OT1.
 SIGNS: Final = {
-    **{sign: f"\\{sign}" for sign in "#$%&"},
+    **{sign: f"\\{sign}" for sign in "#%&"},
     **{sign: f"{{{sign}}}" for sign in "-,'!?:;"},
-    "_": r"\pyspecunderscore{}", "{": r"\textbraceleft{}", "}": r"\textbraceright{}", "\\": r"\textbackslash{}",
-    "^": r"\textasciicircum{}", "~": r"\textasciitilde{}", "<": r"\textless{}", ">": r"\textgreater{}",
-    "|": r"\textbar{}", '"': r"{\ttfamily\char34}", "`": r"\`{}", "\xa0": "~", "…": r"\dots{}", "–": "{--}",
+    "_": r"\pyspecunderscore{}", "{": r"$\{$", "}": r"$\}$", "\\": r"$\backslash$", "$": r"{\char36}",
+    "^": r"\textasciicircum{}", "~": r"\textasciitilde{}", "<": "$<$", ">": "$>$",
+    "|": "$|$", '"': r"{\ttfamily\char34}", "`": r"\`{}", "\xa0": "~", "…": r"\dots{}", "–": "{--}",
     "—": "{---}", "‘": "{`}", "’": "{'}", "“": "{``}", "”": "{''}", "ß": r"\ss{}", "ø": r"\o{}", "Ø": r"\O{}",
     "æ": r"\ae{}", "Æ": r"\AE{}", "ł": r"\l{}", "Ł": r"\L{}", "→": r"$\rightarrow$", "×": r"$\times$",
     "·": r"$\cdot$", "≤": r"$\leq$", "≥": r"$\geq$", "≠": r"$\neq$",

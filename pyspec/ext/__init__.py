@@ -1,0 +1,1 @@
+"""Extensions for documentation generators: `pyspec.ext.sphinx`, and the MkDocs plugin `pyspec`."""
