@@ -166,3 +166,15 @@ def test_a_cluster_serves_its_client(installed: Path, tmp_path: Path, protocol: 
         assert python(installed, tmp_path, code) == "True\n"
     finally:
         run(installed, tmp_path, "cluster", "down")
+
+
+@pytest.mark.parametrize("command", ["sphinx -qW docs site", "mkdocs build -qs"])
+def test_a_documentation_site_is_built(installed: Path, tmp_path: Path, command: str) -> None:
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs" / "index.md").write_text("# Paxos\n\n```{pyspec-diagram} paxos\n:map:\n```\n")
+    (tmp_path / "docs" / "conf.py").write_text('extensions = ["myst_parser", "pyspec.ext.sphinx"]\n')
+    (tmp_path / "mkdocs.yml").write_text("site_name: paxos\nplugins: [pyspec]\n")
+    line = [sys.executable, "-P", "-m", *command.split()]
+    subprocess.run(line, cwd=tmp_path, env=environment_of(installed), check=True)
+    images = [path.name for path in (tmp_path / "site").rglob("paxos-map-*.svg")]
+    assert images and images[0] in (tmp_path / "site" / "index.html").read_text()

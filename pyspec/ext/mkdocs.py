@@ -32,7 +32,11 @@ OURS: Final = re.compile(r"\s*\{(pyspec-[\w-]*)\}(.*)")
 FOLDER: Final = "assets/pyspec"
 
 
-class Plugin(BasePlugin[Config]):  # type: ignore[no-untyped-call]
+class Settings(Config):  # type: ignore[no-untyped-call]
+    """The plugin has no settings, so MkDocs warns of any."""
+
+
+class Plugin(BasePlugin[Settings]):  # type: ignore[no-untyped-call]
     """Replaces the blocks in each page, and has `mkdocs serve` watch their inputs."""
 
     def __init__(self) -> None:

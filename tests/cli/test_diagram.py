@@ -172,9 +172,15 @@ def test_an_error_in_a_projection_shows_its_location(here: Path, capsys: pytest.
         (["--map", "--check", "-o", "-"], 2, "--check compares files"),
         (["--witness", "out"], 2, "--witness needs"),
         (["--map", "-o", "x.svg", "-f", "dot"], 2, "omit -f"),
-        (["--map", "-o", "figure.pdf"], 2, "E0806: cannot write figure.pdf"),
+        (["--map", "-o", "figure.eps"], 2, "E0806: cannot write figure.eps"),
+        (["--map", "-o", "-", "-f", "pdf"], 2, "one text form"),
+        (["--map", "--width", "wide"], 2, "E0809"),
+        (["--map", "--compact", "-o", "map.mmd"], 2, "the compact style needs"),
+        (["--map", "--fields", "door"], 2, "--fields applies to"),
+        (["--machine", "--fields", "dor"], 2, "did you mean door?"),
+        (["--machine", "--fields", "floor"], 2, "among the chosen fields"),
         (["-o", "paper/figure.JPG", "-f", "png"], 2, "E0806: cannot write figure.JPG"),
-        (["--map", "-o", "figure.tikz"], 2, ".svg, .png, .dot, .mmd, .puml"),
+        (["--map", "-o", "figure.pgf"], 2, ".svg, .png, .pdf, .tex, .dot, .mmd, .puml"),
         (["--map", "-o", "lift.pspec/sub"], 2, "lift.pspec"),
         (["--by", "floor + true"], 2, "E03"),
         (["--by", "[0, 1][floor]"], 2, "E06"),
@@ -247,3 +253,20 @@ def test_the_program_dot_serves_as_well(here: Path, monkeypatch: pytest.MonkeyPa
     assert diagram("lift.pspec", "--map", "-f", "svg", "-f", "png") == 0
     ET.parse(here / "lift-map.svg")
     assert (here / "lift-map.png").read_bytes().startswith(b"\x89PNG")
+
+
+@pytest.mark.parametrize("name", ["chart.pdf", "chart.tex", "chart.tikz"])
+def test_figures_for_print_are_checked(here: Path, name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    arguments = ("lift.pspec", "--flaw", "moves_open", "-o", name)
+    assert diagram(*arguments) == 0
+    assert f"{name}: does not fit" in capsys.readouterr().out
+    assert diagram(*arguments, "--compact", "--check") == 1
+    assert diagram(*arguments, "--compact") == 0
+    assert "does not fit" not in capsys.readouterr().out
+    assert diagram(*arguments, "--width", "85mm", "--check") == 0
+    assert diagram(*arguments, "--compact", "--fields", "door", "--check") == 1
+
+
+def test_fields_choose_a_state_machine(here: Path) -> None:
+    assert diagram("lift.pspec", "--machine", "--fields", "door") == 0
+    assert written(here) == {"lift-machine-door.svg"}

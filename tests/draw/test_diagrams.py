@@ -72,11 +72,6 @@ def test_png(diagrams: list[draw.Diagram]) -> None:
         assert abs(wide - 2 * diagram.scene().width) < 8, "two dots for each pixel, nothing cut off"
 
 
-def flat(marks: tuple[sc.Mark, ...]) -> Iterator[sc.Mark]:
-    for mark in marks:
-        yield from flat(mark.marks) if isinstance(mark, sc.Group) else (mark,)
-
-
 def sides(text: sc.Text) -> tuple[float, float]:
     long = width(text.text, text.size, text.bold)
     left = text.x - {"start": 0.0, "middle": long / 2, "end": long}[text.anchor]
@@ -87,7 +82,7 @@ def test_no_text_is_clipped(diagrams: list[draw.Diagram]) -> None:
     """Every text lies within the diagram, and one that begins in a box ends in it."""
     for diagram in diagrams:
         scene = diagram.scene()
-        marks = list(flat(scene.marks))
+        marks = list(sc.flat(scene.marks))
         boxes = [mark for mark in marks if isinstance(mark, sc.Box)]
         for text in (mark for mark in marks if isinstance(mark, sc.Text)):
             left, right = sides(text)
@@ -110,3 +105,13 @@ def test_text_forms(diagrams: list[draw.Diagram]) -> None:
         head, plant = diagram.mermaid(), diagram.plantuml()
         assert re.match(r'---\ntitle: ".*"\n---\n(flowchart (TB|LR)|sequenceDiagram)\n', head)
         assert plant.startswith("@startuml\n") and plant.endswith("@enduml\n")
+
+
+def test_the_chain_of_a_folder_has_its_subfolders(tmp_path: Path) -> None:
+    for folder in ("inner", "node_modules"):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "low.pspec").write_text("protocol low\nrefines high\n")
+        (tmp_path / folder / "high.pspec").write_text("protocol high\n")
+    graph = draw.refinement_chain(tmp_path).content
+    assert isinstance(graph, draw.Graph)
+    assert [(edge.source, edge.target) for edge in graph.edges] == [("inner/low", "inner/high")]

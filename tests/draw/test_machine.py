@@ -168,3 +168,33 @@ def test_what_a_partial_search_did_not_find_is_dashed(monkeypatch: pytest.Monkey
     monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 1)
     monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 1)
     assert door({"crashes": "0"}) == {"push": "solid", "force": "dashed", "knock": "dashed"}
+
+
+RETRY = """protocol retry
+enum Stage: idle, trying, done
+role Node:
+    stage: Stage = idle
+    tries: 0..2 = 0
+    action attempt:
+        when stage != done and tries < LIMIT
+        stage = trying
+        tries += 1
+    action finish:
+        when stage == trying
+        stage = done
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize("small", [1, 1000], ids=["native", "interpreter"])
+@pytest.mark.parametrize(("limit", "loops"), [("1", []), ("2", ["trying"])])
+def test_a_self_loop_needs_the_acting_node(
+    limit: str, loops: list[str], small: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One node stays `trying` while the other makes its only attempt, which is no self-loop."""
+    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", small)
+    spec = load_text(RETRY.replace("LIMIT", limit))
+    graph = machines_of(spec, instantiate(spec))[0].content
+    assert isinstance(graph, Graph)
+    assert [edge.source for edge in graph.edges if edge.source == edge.target] == loops
+    assert {edge.style for edge in graph.edges} == {"solid"}

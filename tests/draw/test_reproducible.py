@@ -34,7 +34,7 @@ DRAW = """
 import pyspec
 from pyspec.cli.main import guarded
 
-forms = [word for form in ("svg", "dot", "mermaid", "plantuml") for word in ("-f", form)]
+forms = [word for form in ("svg", "pdf", "tikz", "dot", "mermaid", "plantuml") for word in ("-f", form)]
 for arguments in (
     "../outcome.pspec --machine -f png",
     "../vote.pspec --all all",
@@ -43,8 +43,9 @@ for arguments in (
     ".. -o folder",
 ):
     assert guarded(["diagram", *arguments.split(), *forms]) == 0
+assert guarded(["diagram", "../queue.pspec", "--all", "compact", "--compact", "-f", "pdf"]) == 0
 state = pyspec.explore("../queue.pspec").take(1).take(1).diagram()
-for suffix in ("svg", "dot", "mmd", "puml"):
+for suffix in ("svg", "pdf", "tex", "dot", "mmd", "puml"):
     state.save(f"one-state.{suffix}")
 """
 

@@ -1,0 +1,209 @@
+"""A chart shows the messages on which a step rests, however its guard is written."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+import pyspec
+from pyspec import draw
+from pyspec.draw.diagrams.chart import Chart
+from pyspec.model.traces.text import label
+from pyspec.model.traces.trace import Step, Trace
+
+VOTES = """protocol votes
+network NETWORK
+message Vote(yes: bool) from Voter
+quorum Q of Voter
+def voted(p: Voter): Vote(yes = true, from = p) in network
+def senders(some: set[Vote]): {m.from for m in some if m.yes}
+role Voter:
+    sent: bool = false
+    action vote(yes: bool):
+        when not sent
+        sent = true
+        send Vote(yes)
+var done: bool = false
+action decide:
+    GUARD
+    done = true
+model m:
+    Voter = {a, b, c, d, e}
+"""
+#: Guards that need a quorum, which is three of the four votes for yes.
+QUORUM = [
+    "when exists q in Q: all p in q: Vote(yes = true, from = p) in network",
+    "when exists q in Q: all p in q: voted(p)",
+    "when exists q in Q: all p in q: exists m in network.Vote: m.from == p and m.yes",
+    "when exists q in Q: q <= {m.from for m in network.Vote if m.yes}",
+    "when exists q in Q: q <= senders(network.Vote)",
+    "when exists q in Q: not exists p in q: not voted(p)",
+    "when exists q in Q: all p in Voter: p in q implies voted(p)",
+    "let yes = {m for m in network.Vote if m.yes}\n    when exists q in Q: all p in q: exists m in yes: m.from == p",
+    "any q in Q where all p in q: voted(p)",
+    "any q in Q\n    for p in q:\n        when voted(p)",
+    "any some in subsets(network.Vote) where len(some) == 3 and all m in some: m.yes",
+]
+#: Guards that count all votes for yes.
+COUNTS = [
+    "when majority({p for p in Voter if voted(p)})",
+    "when len({m for m in network.Vote if m.yes}) >= 3",
+    "when count(m in network.Vote where m.yes) >= 3",
+    "when count(p in Voter where voted(p)) >= 3",
+    "when sum(1 if m.yes else 0 for m in network.Vote) >= 3",
+    "when all m in network.Vote: m.yes implies m.from.sent",
+]
+
+
+def run(text: str, *steps: str) -> Trace:
+    """The trace that takes the first step whose label contains each of these texts."""
+    model = pyspec.load(text=text)
+    trace = model.replay([model.initial()[0]])
+    for wanted in steps:
+        after = (Step(one.action, one.args, to) for one, to in model.successors(trace.states()[-1]))
+        trace = replace(trace, steps=(*trace.steps, next(step for step in after if wanted in label(trace, step))))
+    return trace
+
+
+def chart_of(trace: Trace, fields: str | None = None) -> Chart:
+    content = draw.message_chart(trace, fields=fields).content
+    assert isinstance(content, Chart)
+    return content
+
+
+def read_by(guard: str, network: str = "set") -> list[str]:
+    """The voters whose votes the chart shows for `decide`, after a voted no and the others yes."""
+    text = VOTES.replace("GUARD", guard).replace("NETWORK", network)
+    trace = run(text, "a.vote(false)", *(f"{name}.vote(true)" for name in "bcde"), "decide")
+    arrows = chart_of(trace).rows[-1].arrows
+    assert all(arrow.kind == "read" and arrow.sent_in == "abcde".index(arrow.source) + 1 for arrow in arrows)
+    return sorted(arrow.source for arrow in arrows)
+
+
+@pytest.mark.parametrize("guard", QUORUM)
+def test_a_quorum_guard_shows_one_quorum(guard: str) -> None:
+    voters = read_by(guard)
+    assert len(voters) == 3 and "a" not in voters
+
+
+@pytest.mark.parametrize("guard", COUNTS)
+def test_a_count_shows_what_it_counts(guard: str) -> None:
+    assert read_by(guard) == list("bcde")
+
+
+def test_votes_in_a_bag() -> None:
+    assert len(read_by(QUORUM[1], "bag")) == 3
+    assert read_by(COUNTS[2], "bag") == list("bcde")
+
+
+@pytest.mark.parametrize(
+    ("guard", "voters"),
+    [
+        ("when not exists m in network.Vote: not m.from.sent", ""),
+        ("when not done or exists m in network.Vote: m.yes", ""),
+        ("when not all m in network.Vote: m.yes", "a"),
+        ("when only({m for m in network.Vote if not m.yes}).from.sent", "a"),
+        ("when (choose m in network.Vote where not m.yes).from.sent", "a"),
+        ("when (exists m in network.Vote: not m.yes) or only(network.Vote).yes", "a"),
+    ],
+)
+def test_other_guards(guard: str, voters: str) -> None:
+    assert read_by(guard) == list(voters)
+
+
+def test_a_queue_that_a_guard_reads() -> None:
+    text = """protocol peek
+network fifo
+message Ping(n: 0..1) from Node to Node
+role Node:
+    seen: bool = false
+    action ping(other in Node - {self}, n: 0..1):
+        send Ping(n) to other
+    action peek(other: Node):
+        when len(network.Ping[other, self]) == 2
+        seen = true
+    on Ping(n):
+        seen = false
+model m:
+    Node = {a, b}
+"""
+    rows = chart_of(run(text, "a.ping(other=b, n=0)", "a.ping(other=b, n=1)", "b.peek", "b.on_Ping")).rows
+    shown = [[(arrow.kind, arrow.text, arrow.sent_in) for arrow in row.arrows] for row in rows]
+    assert shown == [[], [], [("read", "Ping(n=0)", 1), ("read", "Ping(n=1)", 2)], [("received", "Ping(n=0)", 1)]]
+
+
+SPLIT = """protocol split
+network set
+message Vote(value: bool) from Node
+quorum Q of Node
+byzantine role Node:
+    vote: bool? = none
+    decision: bool? = none
+    waited: bool = false
+    action cast(v: bool):
+        when vote == none
+        vote = v
+        send Vote(v)
+    action wait:
+        when exists q in Q: all p in q: exists m in network.Vote: m.from == p
+        waited = true
+    action decide(v: bool):
+        when GUARD
+        decision = v
+model m:
+    Node = {a, b, c}
+    byzantine = 1
+"""
+FORGING = [
+    "exists q in Q: all p in q: Vote(value = v, from = p) in network",
+    "exists q in Q: q <= {m.from for m in network.Vote if m.value == v}",
+    "majority({m.from for m in network.Vote if m.value == v})",
+]
+
+
+def votes(chart: Chart) -> list[set[tuple[str, str, bool]]]:
+    return [{(arrow.source, arrow.text, arrow.forged) for arrow in row.arrows} for row in chart.rows]
+
+
+@pytest.mark.parametrize("guard", FORGING)
+def test_both_votes_of_a_byzantine_node(guard: str) -> None:
+    trace = run(SPLIT.replace("GUARD", guard), "b.cast(true)", "c.cast(false)", "b.decide(true)", "c.decide(false)")
+    chart = chart_of(trace)
+    assert [lane.title for lane in chart.lanes] == ["a (Byzantine)", "b", "c"]
+    assert votes(chart)[2:] == [
+        {("a", "Vote(value=true)", True), ("b", "Vote(value=true)", False)},
+        {("a", "Vote(value=false)", True), ("c", "Vote(value=false)", False)},
+    ]
+    assert draw.message_chart(trace).svg().count(">forge<") == 2
+
+
+def test_no_more_is_forged_than_the_run_needs() -> None:
+    text = SPLIT.replace("GUARD", FORGING[0])
+    honest = votes(chart_of(run(text, "b.cast(true)", "c.cast(true)", "b.decide(true)")))
+    assert {source for source, _, _ in honest[-1]} == {"b", "c"}
+    for value in ("true", "false"):  # `wait` accepts either vote, and shows the one that a later step needs
+        rows = votes(chart_of(run(text, f"b.cast({value})", "b.wait", f"b.decide({value})")))
+        assert rows[1] == rows[2]
+
+
+def test_a_step_that_forges_is_on_the_lane_of_its_node() -> None:
+    guard = f"({FORGING[0]}) and Vote(value = not v, from = self) not in network"
+    chart = chart_of(run(SPLIT.replace("GUARD", guard), "b.cast(true)", "true) from a is forged", "b.decide(true)"))
+    assert (chart.rows[1].lane, chart.rows[1].text) == ("a", "forge Vote")
+    assert {(arrow.source, arrow.sent_in) for arrow in chart.rows[2].arrows} == {("a", 2), ("b", 1)}
+
+
+@pytest.mark.parametrize(
+    ("fields", "changed", "text"),
+    [
+        (None, ["vote", "decision"], "Vote(value=true)"),
+        ("decision", ["decision"], "Vote(value=true)"),
+        ("Node.vote, Vote", ["vote"], "Vote"),
+        ("Vote.value", [], "Vote(value=true)"),
+    ],
+)
+def test_chosen_fields(fields: str | None, changed: list[str], text: str) -> None:
+    chart = chart_of(run(SPLIT.replace("GUARD", FORGING[0]), "b.cast(true)", "b.decide(true)"), fields)
+    assert [one.partition(":")[0] for row in chart.rows for _, one in row.changes] == changed
+    assert {arrow.text for arrow in chart.rows[1].arrows} == {text}
