@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from pyspec.lang import syntax as s
+from pyspec.lang.modules import resolved
 
 LOOSE, CONDITIONAL, NOT, COMPARISON, OPERAND, MINUS, ATOM = 0, 1, 4, 5, 6, 11, 12
 SIGNS: Final = {"implies": 1, "or": 2, "and": 3, "|": 6, "&": 7, "..": 8, "+": 9, "-": 9, "*": 10, "//": 10, "%": 10}
@@ -64,6 +65,13 @@ def _ternary(p: Printer, e: s.Ternary) -> Text:
     return CONDITIONAL, f"{then} if {cond} else {p.text(e.other, CONDITIONAL)}"
 
 
+def _temporal(p: Printer, e: s.Temporal) -> Text:
+    if len(e.items) == 2:
+        return LOOSE, f" {e.op} ".join(p.text(item, SIGNS["or"]) for item in e.items)
+    (item,) = e.items
+    return LOOSE, f"{e.op} {p.text(item, LOOSE if isinstance(item, s.Temporal) and len(item.items) == 1 else NOT)}"
+
+
 def _fold(p: Printer, e: s.FoldExpr) -> Text:
     return LOOSE, f"fold {e.acc.name} = {p.text(e.init, CONDITIONAL + 1)}, {p.binders([e.binder])}: {p.text(e.body)}"
 
@@ -90,12 +98,17 @@ def _comprehension(p: Printer, e: s.Comprehension) -> Text:
 
 FORMS: Final[dict[type, Callable[[Printer, Any], Text]]] = {
     s.Name: lambda p, e: (ATOM, e.name),
+    resolved.TopLevel: lambda p, e: (ATOM, e.name),
+    resolved.Member: lambda p, e: (ATOM, e.name),
+    resolved.Pool: lambda p, e: (ATOM, f"network.{e.message}"),
+    resolved.CaseValue: _call,
     s.Literal: lambda p, e: (ATOM, str(e.value).lower()),
     s.Unary: _unary,
     s.Binary: _binary,
     s.Logic: lambda p, e: (SIGNS[e.op], f" {e.op} ".join(p.text(item, SIGNS[e.op]) for item in e.items)),
     s.Compare: _compare,
     s.Ternary: _ternary,
+    s.Temporal: _temporal,
     s.Quantifier: lambda p, e: (
         LOOSE,
         f"{e.kind} {p.binders(e.binders)}{p.clause('where', e.where)}: {p.text(e.body)}",

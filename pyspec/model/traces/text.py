@@ -6,15 +6,17 @@ from collections.abc import Callable, Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import because, explain
+from pyspec.model.traces.printing import with_values
 from pyspec.model.traces.starved import advice
 from pyspec.model.traces.steps import Failing, Step, TraceData
+from pyspec.model.traces.temporal import Explanation, Run
 
 LONG = 60  # characters of an old and a new value side by side
 
@@ -60,6 +62,8 @@ def explanation(trace: TraceData) -> list[str]:
         return ["no action is enabled, and the state is not terminal"]
     if prop.kind == "law":
         return _for_values(prop, trace.failing, trace.instance)
+    if prop.kind == "temporal":
+        return _temporal_lines(trace, trace.instance, prop, trace.failing)
     if prop.kind in LIVENESS:
         return [*_liveness_lines(prop, trace.failing), *advice(trace, prop)]
     return explain(prop, trace.states(), trace.instance)
@@ -85,11 +89,27 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
     return ["with", *values, *why]
 
 
+def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, failing: Failing) -> list[str]:
+    """The part of a temporal formula that a lasso violates, and the assumptions that it satisfies."""
+    if trace.loop_start is None:
+        return []
+    machine, found = Machine(instance, only=()), Explanation()
+    states = [machine.state(state.values()) for state in trace.states()]
+    if failing.params:
+        found.lines.append(f"with {', '.join(f'{name} = {show(value)}' for name, value in failing.params)}:")
+    run = Run(machine, states if trace.loop_start == len(trace) else states[:-1], trace.loop_start)
+    if run.values(prop.body, dict(failing.params))[0]:  # a saved trace, after the specification has changed
+        return []
+    run.why(prop.body, dict(failing.params), 0, found)
+    assumed = [f"the run satisfies the assumptions: {', '.join(prop.premises)}"] * bool(prop.premises)
+    return [*found.lines, *assumed, *advice(trace, prop, found.goal)]
+
+
 def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:
     """What a lasso violates, in words."""
     bindings = f"with {', '.join(f'{n} = {show(v)}' for n, v in failing.params)}: " if failing.params else ""
     parts = [prop.body] + ([prop.second] if prop.second is not None else [])
-    return [bindings + LIVENESS[prop.kind].format(*(expr_text(part) for part in parts))]
+    return [bindings + LIVENESS[prop.kind].format(*(with_values(part, {}) for part in parts))]
 
 
 # ----------------------------------------------------------------------------------------------- labels
