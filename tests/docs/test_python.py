@@ -22,4 +22,4 @@ def test_the_example_of_the_page_on_diagrams_runs(tmp_path: Path, monkeypatch: p
     page = (ROOT / "docs/diagrams.md").read_text(encoding="utf-8")
     (example,) = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     exec(compile(example, "docs/diagrams.md", "exec"), {})
-    assert {path.suffix for path in tmp_path.iterdir() if path.is_file()} == {".svg", ".png", ".mmd"}
+    assert {path.suffix for path in tmp_path.iterdir() if path.is_file()} == {".svg", ".png", ".mmd", ".pdf"}

@@ -177,6 +177,7 @@ role Node:
     tries: 0..2 = 0
     action attempt:
         when stage != done and tries < LIMIT
+        stage = idle
         stage = trying
         tries += 1
     action finish:
@@ -198,3 +199,19 @@ def test_a_self_loop_needs_the_acting_node(
     assert isinstance(graph, Graph)
     assert [edge.source for edge in graph.edges if edge.source == edge.target] == loops
     assert {edge.style for edge in graph.edges} == {"solid"}
+
+
+@pytest.mark.parametrize(
+    ("declared", "assign"),
+    [
+        ("Stage = idle", "when stage == idle\n    stage = idle"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "for n in Node:\n        stage[n] = idle"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "stage = {n: idle for n in Node}"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "any n in Node\n    if count == 0: stage[n] = idle"),
+    ],
+)
+def test_every_form_of_assignment_is_a_self_loop(declared: str, assign: str) -> None:
+    head = f"protocol p\nsort Node\nenum Stage: idle, busy\nvar stage: {declared}\nvar count: 0..1 = 0\n"
+    instance = instantiate(load_text(f"{head}action reset:\n    {assign}\n    count = 1\nmodel ci: Node = 2\n"))
+    wanted = {"stage": {("idle", "idle", "reset"), ("busy", "busy", "reset")}}
+    assert observe(instance, ["stage"], wanted).of("stage") == {("idle", "idle", "reset")}

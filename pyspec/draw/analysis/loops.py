@@ -21,6 +21,7 @@ Probes = dict[str, tuple[str, Seen]]  # the name of a probe -> its variable and 
 
 #: A variable that is true only within a probe. `when` is a reserved word, so no user has this name.
 FLAG: Final = "when.looped"
+OLD: Final = "when"  # the local name of the variable's value before the step
 
 
 def with_probes(instance: Instance, wanted: dict[str, set[Seen]]) -> tuple[Instance, Probes]:
@@ -31,8 +32,9 @@ def with_probes(instance: Instance, wanted: dict[str, set[Seen]]) -> tuple[Insta
         return instance, {}
     actions = list(instance.spec.actions)
     for probe, (name, (member, _, action)) in probes.items():
-        original = instance.action(action)
-        body = (*_flagged(original.body, instance.var(name), member), core.When(core.StateVar(BOOL, FLAG)), _set(False))
+        original, var = instance.action(action), instance.var(name)
+        before = core.Let(OLD, core.StateVar(var.type, name))
+        body = (before, *_flagged(original.body, var, member), core.When(core.StateVar(BOOL, FLAG)), _set(False))
         actions.append(replace(original, name=probe, body=body, fair=None))
     variables = (*instance.spec.vars, core.Var(FLAG, BOOL, core.Lit(BOOL, False)))
     return replace(instance, spec=replace(instance.spec, vars=variables, actions=tuple(actions))), probes
@@ -43,7 +45,7 @@ def _set(value: bool) -> core.Stmt:
 
 
 def _flagged(block: core.Block, var: core.Var, member: str) -> Iterator[core.Stmt]:
-    """A block that also sets the flag where it assigns `member` to an entry that has this value."""
+    """A block that also sets the flag where it assigns `member` to an entry that had this value before the step."""
     for statement in block:
         match statement:
             case core.Assign(var=name) if name == var.name:
@@ -59,13 +61,13 @@ def _flagged(block: core.Block, var: core.Var, member: str) -> Iterator[core.Stm
 
 
 def _stays(assign: core.Assign, var: core.Var, member: str) -> core.Expr:
-    """The condition that an assignment replaces `member` by itself."""
-    old: core.Expr = core.StateVar(var.type, var.name)
+    """The condition that an assignment gives `member` to an entry that had it before the step."""
+    old: core.Expr = core.Local(var.type, OLD)
     if not isinstance(var.type, ty.Map):
         return _both_are(old, assign.value, member)
     if assign.path and isinstance(assign.path[0], core.IndexStep):
         return _both_are(core.Op(var.type.value, "map.at", (old, assign.path[0].key)), assign.value, member)
-    key = core.Local(var.type.key, "when")
+    key = core.Local(var.type.key, "of")
     old, new = (core.Op(var.type.value, "map.at", (whole, key)) for whole in (old, assign.value))
     return core.Quant(BOOL, "exists", key.name, core.Domain(ty.Set(key.type), key.type), _both_are(old, new, member))
 

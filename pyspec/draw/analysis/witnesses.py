@@ -282,7 +282,8 @@ class Witnesses:
 
     def _subsets(self, expr: core.Op, env: Env) -> Support:
         whole = self.support(expr.args[0], env)
-        return _collection({part: joined(map(whole.of, ordered(part))) for part in ordered(env.value(expr))})
+        subsets: tuple[Any, ...] = env.elements(expr)
+        return _collection({part: joined(map(whole.of, ordered(part))) for part in subsets})
 
     def _count(self, expr: core.Op, env: Env) -> Support:
         return self._member(replace(expr, args=expr.args[::-1]), env)

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
-from pyspec.draw.analysis.observed import Observed, Seen
+from pyspec.draw.analysis.loops import Seen
+from pyspec.draw.analysis.observed import Observed
 from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap_names

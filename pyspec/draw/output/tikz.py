@@ -62,7 +62,7 @@ def printable(character: str) -> bool:
 def _character(character: str) -> str | None:
     if character in SIGNS or " " <= character <= "~":
         return SIGNS.get(character, character)
-    letter, *marks = unicodedata.normalize("NFD", character)
+    letter, *marks = list(unicodedata.normalize("NFD", character))
     if letter.isascii() and letter.isalpha() and len(marks) == 1 and marks[0] in ACCENTS:
         return f"\\{ACCENTS[marks[0]]}{{{letter}}}"
     return None

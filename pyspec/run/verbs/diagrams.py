@@ -114,7 +114,7 @@ class Wanted:
     @property
     def single_file(self) -> bool:
         """Whether -o names one file."""
-        return self.output is not None and self.output != "-" and form_of(Path(self.output)) is not None
+        return self.output is not None and not _is_folder(self.output) and form_of(Path(self.output)) is not None
 
     @property
     def flaw_charts(self) -> bool:
@@ -203,9 +203,13 @@ def _add_obsolete(drawn: Drawn, folder: Path) -> None:
                 drawn.status[str(path)] = "no longer drawn"
 
 
+def _is_folder(output: str) -> bool:
+    return output.endswith(("/", os.sep)) or Path(output).is_dir()
+
+
 def _check_suffix(output: str) -> None:
     path = Path(output)
-    if path.suffix.lower() in UNSUPPORTED and not output.endswith(("/", os.sep)) and not path.is_dir():
+    if path.suffix.lower() in UNSUPPORTED and not _is_folder(output):
         hint = f"use one of the suffixes {', '.join(FORMS.values())}; for a folder, end the name with /"
         raise error("E0806", f"cannot write {path.name}: the format {path.suffix} is not supported", hint=hint)
 
