@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from pyspec.check.graph import LIVENESS
 from pyspec.lang import core, load_spec
 from pyspec.refine.loading import protocols
 
@@ -73,7 +72,7 @@ def by_system() -> dict[str, Specs]:
 def _summary(system: str, specs: Specs) -> list[str]:
     models = sum(model.name.startswith("ci") for spec in specs.values() for model in spec.models)
     flaws = sum(len(spec.flaws) for spec in specs.values())
-    live = {name: [prop.name for prop in spec.properties if prop.kind in LIVENESS] for name, spec in specs.items()}
+    live = {name: [prop.name for prop in spec.properties if prop.kind in core.LIVENESS] for name, spec in specs.items()}
     return [
         system,
         f"{models} model{'' if models == 1 else 's'}, {flaws} flaws",

@@ -19,7 +19,7 @@ LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 OTHERS = {
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
-    "disconnects",
+    "disconnects", "assuming", "_",
 }  # fmt: skip
 
 
@@ -31,7 +31,8 @@ def test_every_name_of_the_library_is_known(path: Path) -> None:
     words = answers.session.words(str(path))
     places = {use.span for use in uses}
     missed = {word for i, word in enumerate(words.texts) if words.span(i) not in places} - OTHERS
-    assert {word for word in missed if not word.startswith("refines_")} == set()
+    generated = ("refines_", "on_")  # names that no declaration spells out
+    assert {word for word in missed if not word.startswith(generated)} == set()
     assert [use for use in uses if use.home is None and use.kind != "builtin"] == []
 
 
