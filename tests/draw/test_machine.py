@@ -168,3 +168,50 @@ def test_what_a_partial_search_did_not_find_is_dashed(monkeypatch: pytest.Monkey
     monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 1)
     monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 1)
     assert door({"crashes": "0"}) == {"push": "solid", "force": "dashed", "knock": "dashed"}
+
+
+RETRY = """protocol retry
+enum Stage: idle, trying, done
+role Node:
+    stage: Stage = idle
+    tries: 0..2 = 0
+    action attempt:
+        when stage != done and tries < LIMIT
+        stage = idle
+        stage = trying
+        tries += 1
+    action finish:
+        when stage == trying
+        stage = done
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize("small", [1, 1000], ids=["native", "interpreter"])
+@pytest.mark.parametrize(("limit", "loops"), [("1", []), ("2", ["trying"])])
+def test_a_self_loop_needs_the_acting_node(
+    limit: str, loops: list[str], small: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One node stays `trying` while the other makes its only attempt, which is no self-loop."""
+    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", small)
+    spec = load_text(RETRY.replace("LIMIT", limit))
+    graph = machines_of(spec, instantiate(spec))[0].content
+    assert isinstance(graph, Graph)
+    assert [edge.source for edge in graph.edges if edge.source == edge.target] == loops
+    assert {edge.style for edge in graph.edges} == {"solid"}
+
+
+@pytest.mark.parametrize(
+    ("declared", "assign"),
+    [
+        ("Stage = idle", "when stage == idle\n    stage = idle"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "for n in Node:\n        stage[n] = idle"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "stage = {n: idle for n in Node}"),
+        ("map[Node, Stage] = {n: idle for n in Node}", "any n in Node\n    if count == 0: stage[n] = idle"),
+    ],
+)
+def test_every_form_of_assignment_is_a_self_loop(declared: str, assign: str) -> None:
+    head = f"protocol p\nsort Node\nenum Stage: idle, busy\nvar stage: {declared}\nvar count: 0..1 = 0\n"
+    instance = instantiate(load_text(f"{head}action reset:\n    {assign}\n    count = 1\nmodel ci: Node = 2\n"))
+    wanted = {"stage": {("idle", "idle", "reset"), ("busy", "busy", "reset")}}
+    assert observe(instance, ["stage"], wanted).of("stage") == {("idle", "idle", "reset")}

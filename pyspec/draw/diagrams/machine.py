@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
-from pyspec.draw.analysis.observed import Observed, Seen
+from pyspec.draw.analysis.loops import Seen
+from pyspec.draw.analysis.observed import Observed
 from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap_names
@@ -143,10 +144,16 @@ def machine(
         name=f"{spec.name}-{var.name}",
         title=f"{spec.name}: {title}",
         about=f"State machine of {var.name} in the protocol {spec.name}.",
-        nodes=tuple(Node(m, (m,), hue=GREY if m in lost else hue, initial=m in start) for m in enum.members),
+        nodes=tuple(
+            Node(m, (m,), hue=GREY, brief=("never reached",))
+            if m in lost
+            else Node(m, (m,), hue=hue, initial=m in start)
+            for m in enum.members
+        ),
         edges=tuple(_edges(spec, kept, set(doubtful))),
         kind="machine",
         notes=tuple(_notes(doubtful, lost, instance if kept != list(every) else None)),
+        key=("dashed: not found in the explored states",) if doubtful else (),
     )
 
 
