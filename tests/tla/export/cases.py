@@ -247,7 +247,7 @@ CASES: dict[str, tuple[str, str]] = {
     "steps_come_to_rest": (UP + "fair up\nliveness rest: eventually always x' == x", "holds"),
     "liveness_with_a_view": (UP + "fair up\nliveness top: eventually x == 3\nmodel ci: view x // 2", "holds"),
     "liveness_with_a_sort": (
-        "sort P\nvar d: set[P] = {}\nfair action a(p: P): d += {p}\nliveness l(p: P): eventually p in d\nmodel ci: P = 3",
+        "sort P\nvar d: set[P] = {}\nfair action a(p: P): d += {p}\nliveness l: eventually d == P\nmodel ci: P = 3",
         "holds",
     ),
     "correct_nodes_suffice": (BYZANTINE % 2, "holds"),
