@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from dataclasses import replace
 
 import pytest
@@ -9,8 +10,11 @@ import pytest
 import pyspec
 from pyspec import draw
 from pyspec.draw.diagrams.chart import Chart
-from pyspec.model.traces.text import label
+from pyspec.model.data.values import Rec
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.text import bare, label
 from pyspec.model.traces.trace import Step, Trace
+from tests.draw.test_charts import SPECS
 
 VOTES = """protocol votes
 network NETWORK
@@ -207,3 +211,34 @@ def test_chosen_fields(fields: str | None, changed: list[str], text: str) -> Non
     chart = chart_of(run(SPLIT.replace("GUARD", FORGING[0]), "b.cast(true)", "b.decide(true)"), fields)
     assert [one.partition(":")[0] for row in chart.rows for _, one in row.changes] == changed
     assert {arrow.text for arrow in chart.rows[1].arrows} == {text}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name", [path.stem for path in sorted(SPECS.glob("*.pspec")) if "\nnetwork set" in path.read_text()]
+)
+def test_the_messages_shown_are_enough_for_each_step(name: str) -> None:
+    """The interpreter takes each step of a random run again, in a network that has only what its row shows."""
+    model, choose = pyspec.load(SPECS / f"{name}.pspec"), random.Random(name).choice
+    machine = Machine(model.instance)
+    pools = {info.var for info in model.instance.spec.messages if info.network == "set"}
+    trace = model.replay([model.initial()[0]])
+    while len(trace) < 30 and (steps := list(model.successors(trace.states()[-1]))):
+        steps = [one for one in steps if one[1] != trace.states()[-1]] or steps
+        action = choose(sorted({one.action for one, _ in steps}))
+        taken, state = choose([one for one in steps if one[0].action == action])
+        trace = replace(trace, steps=(*trace.steps, Step(action, taken.args, state)))
+    assert draw.message_chart(trace).compact().pdf()
+    for row in (row for row in chart_of(trace).rows if row.kind in ("action", "handler")):
+        step, before = trace.steps[row.number], trace.states()[row.number - 1].values()
+        shown = {(arrow.text, arrow.source) for arrow in row.arrows}
+        kept = {pool: frozenset(m for m in before[pool] if is_among(m, shown)) for pool in pools}  # type: ignore[attr-defined]
+        runner = next(one for one in machine.runners if one.name == step.action)
+        ends = machine.runs(runner, machine.state(before | kept), tuple(value for _, value in step.args))
+        wanted = {var: value for var, value in trace.states()[row.number].values().items() if var not in pools}
+        assert any(wanted.items() <= end.values().items() for end in ends), label(trace, step)
+
+
+def is_among(message: Rec, shown: set[tuple[str, str]]) -> bool:
+    sender = repr(message["from"]) if "from" in message._names else None
+    return any(text == bare(message) and sender in (None, source) for text, source in shown)

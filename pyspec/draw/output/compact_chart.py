@@ -103,7 +103,7 @@ class Drawing:
             look = ("bad", "bad") if bad else (f"{hue}.fill", f"{hue}.line")
             begin = top - 3 if groups else top
             self.bars.append(sc.Box(self.x[row.lane] - BAR, begin, 2 * BAR, bottom - begin, *look, 1.0, 1.0))
-        baseline = y + LINE - 3 if lines and lines[0][1] == "heading" else top + (4 if groups else LINE - 3)
+        baseline = top + (4 if groups else LINE - 3)
         self.marks.append(sc.Text(self.numbers, baseline, str(row.number), TEXT, "muted", anchor="end"))
         return bottom
 
