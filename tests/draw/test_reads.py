@@ -22,6 +22,8 @@ message Vote(yes: bool) from Voter
 quorum Q of Voter
 def voted(p: Voter): Vote(yes = true, from = p) in network
 def senders(some: set[Vote]): {m.from for m in some if m.yes}
+def tally(some: set[Vote]) -> int:
+    0 if some == {} else 1 + tally(some - {choose m in some})
 role Voter:
     sent: bool = false
     action vote(yes: bool):
@@ -56,6 +58,7 @@ COUNTS = [
     "when count(m in network.Vote where m.yes) >= 3",
     "when count(p in Voter where voted(p)) >= 3",
     "when sum(1 if m.yes else 0 for m in network.Vote) >= 3",
+    "when tally({m for m in network.Vote if m.yes}) >= 3",
     "when all m in network.Vote: m.yes implies m.from.sent",
 ]
 

@@ -139,7 +139,7 @@ def machine(
     lost = _unreachable(enum.members, start, kept)
     kept = [m for m in kept if m.before not in lost]
     doubtful = [m for m in kept if m.seen not in met and (observed is not None or not m.sure)]
-    title = var.name if who == GLOBAL or var.name.startswith(f"{who}.") else f"{var.name} of a {who}"
+    title = var.name if who == GLOBAL or var.name.startswith(f"{who}.") else f"{var.name} of each {who}"
     return Graph(
         name=f"{spec.name}-{var.name}",
         title=f"{spec.name}: {title}",

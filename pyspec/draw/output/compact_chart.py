@@ -115,8 +115,9 @@ class Drawing:
         own = [arrow for arrow in group if arrow.source == arrow.target]
         if len(own) == len(group):
             direction, anchor, room = self._side(first.target)
-            x, text, room = target + direction * (_tag_width(first) / 2 + 4), f"its own {text}", room - 8
-            lines = wrap(text, TEXT, room, underscores=True)
+            x = target + direction * (_tag_width(first) / 2 + 4)
+            verb = {"received": "receives ", "read": "reads ", "lost": ""}[first.kind]
+            lines = wrap(f"{verb}its own {text}", TEXT, room - 8, underscores=True)
             y += 1 + len(lines) * LINE - TAG
             baseline = y + 4
         else:
