@@ -185,7 +185,10 @@ class Expressions:
         if ordered:
             ways += [lambda: self.op(of, "set.min", whole), lambda: self.op(of, "set.max", whole)]
         if self.risky():
-            ways.append(lambda: self.op(of, "set.only", whole))
+            ways.append(lambda: self.op(of, self.r.choice(["set.only", "set.agreed"]), whole))
+        if of in (COLOUR, RANK):
+            place = self.op(INT, "sub", self.op(INT, "set.size", whole), self.lit(0 if self.risky() else 1))
+            ways.append(lambda: self.op(of, "set.at", self.r.choice([whole, core.Domain(t.Set(of), of)]), place))
         take = self.pick(*ways)
         filled = self.op(BOOL, "gt", self.op(INT, "set.size", whole), self.lit(0))
         return core.LetExpr(of, name, items, core.IfExpr(of, filled, take, self.expr(of, depth - 1, env)))

@@ -117,6 +117,22 @@ class Maker(Expressions):
         of = self.r.choice(ITEMS)
         return core.Function(f"fun{number}", params, of, self.expr(of, 3, dict(params)))
 
+    def cycle(self) -> list[core.Function]:
+        """Two functions that call each other until their first argument is used up, with results of any type."""
+        kinds = [self.r.choice(ITEMS + CONTAINERS) for _ in range(4)]
+        made = []
+        for own, other in ((0, 1), (1, 0)):
+            fuel, given, result = self.name(), self.name(), self.name()
+            env, left = {given: kinds[own]}, core.Local(INT, fuel)
+            args = (self.op(INT, "sub", left, self.lit(1)), self.expr(kinds[other], 2, env))
+            of, theirs = kinds[2 + own], kinds[2 + other]
+            going = core.LetExpr(
+                of, result, core.Call(theirs, f"cycle{other}", args), self.expr(of, 3, {**env, result: theirs})
+            )
+            body = core.IfExpr(of, self.op(BOOL, "le", left, self.lit(0)), self.expr(of, 2, env), going)
+            made.append(core.Function(f"cycle{own}", ((fuel, SMALL), (given, kinds[own])), of, body))
+        return made
+
     def variable(self, name: str, of: t.Type) -> core.Var:
         known, self.vars = self.vars, {}
         risk, self.risk = self.risk, 0.0
@@ -154,6 +170,13 @@ class Maker(Expressions):
             out.append(core.Property("terminal", "end", self.expr(BOOL, 2, {})))
         return tuple(out)
 
+    def recursion(self, f: core.Function) -> core.Property:
+        """An invariant whose verdict depends on the values of a recursive function."""
+        given = self.expr(f.params[1][1], 1, {})
+        steps = core.StateVar(SMALL, "steps")
+        results = (core.Call(f.result, f.name, (self.op(INT, "add", steps, self.lit(n)), given)) for n in (0, 2))
+        return core.Property("invariant", "recursion", self.op(BOOL, "eq", *results))
+
     def settings(self) -> tuple[core.Setting, ...]:
         found = [core.Setting("size", "Node", self.lit(2)), core.Setting("size", "Rank", self.lit(3))]
         way = self.r.random()
@@ -186,6 +209,9 @@ def make(seed: int) -> core.Spec:
     actions = tuple(m.action(i, bound) for i in range(m.r.randrange(3, 6)))
     properties = m.properties()
     model = core.Model("random", m.settings())
+    if seed % 2:
+        m.functions += m.cycle()
+        properties += (m.recursion(m.functions[-1]),)
     types: dict[str, t.Type] = {k.name: k for k in (COLOUR, NODE, RANK, PAIR, WIDE, SHAPE, DEEP, REPLY)}
     return core.Spec(
         f"random_{seed}",
