@@ -20,6 +20,7 @@ from pyspec.prove.conditions.coverage import assumed, not_covered
 from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
+from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
     GUIDED,
@@ -41,7 +42,7 @@ from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
 from pyspec.prove.counterexamples.start import failing_start
-from pyspec.prove.dependencies import in_one_state, used_properties
+from pyspec.prove.dependencies import in_one_state, is_part, resting, used_properties
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
 from pyspec.prove.verdicts import of_proof, of_properties
 
@@ -74,7 +75,12 @@ def prove(
     spec: core.Spec, flaws: tuple[str, ...] = (), options: Options | None = None, progress: Progress | None = None
 ) -> ProofResult:
     """Proves the invariants, lemmas and step properties of a specification for any size."""
-    result = _Proof(without_crashes(spec), flaws, options or Options(), None, progress).run()
+    written = without_crashes(spec)
+    strict = without_clamping(written)
+    proof = _Proof(strict, flaws, options or Options(), None, progress)
+    result = proof.run()
+    if strict != written and not proof.holds_with_clamping(result):
+        result = _Proof(written, flaws, options or Options(), None, progress).run()
     never = never_crash(spec)
     said = (f"no crashes of {', '.join(never)}: the specification never mentions any",) if never else ()
     whole = ("no spontaneous disconnects: every model has `disconnects <= 0`",) if never_disconnect(spec) else ()
@@ -165,6 +171,18 @@ class _Proof:
         if not self._enough():
             self._decide()
         return self._result(satisfiable, cpu_time() - started, built)
+
+    def holds_with_clamping(self, result: ProofResult) -> bool:
+        """Whether the result for strict slices stands: no evaluation fails, or it only has other counterexamples."""
+        if not any(prop.fate == "proved" for prop in result.properties):
+            found = [prop.cti.target for prop in result.properties if prop.cti is not None]
+            if found and all(target.kind != "defined" for target in found):
+                return True
+        results = [item.result for item in self.items]
+        inductive = resting(results)
+        defined = (one for one in results if one.kind == "defined")
+        safe = all(one.status == "proved" and set(filter(is_part, one.core)) <= inductive for one in defined)
+        return safe and bool(results) and self.complete and not self.problem.unsupported
 
     def _in_turns(self) -> None:
         """Alternates proof attempts and counterexample searches, with increasing limits."""

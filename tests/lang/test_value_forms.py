@@ -12,10 +12,12 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import load_text
+from pyspec.lang.queries.unparse import expr_text
 from pyspec.lang.text.format import format_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import explain
+from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.engine import Options, prove, prove_instance
 from tests.native.meanings import judged, violated
 
@@ -176,3 +178,24 @@ def test_proofs(old: str, new: str) -> None:
     spec = load_text(PROVED.replace(old, new))
     verdicts = prove(spec, options=QUICK).verdict, prove_instance(instantiate(spec), QUICK).verdict
     assert verdicts == (("refuted", "refuted") if old else ("proved", "inductive"))
+
+
+@pytest.mark.parametrize(("most", "proved"), [(3, {"short", "idle"}), (2, {"idle"})])
+def test_a_proof_does_not_take_a_clamped_slice_for_an_error(most: int, proved: set[str]) -> None:
+    text = f"""protocol clamped
+var s: seq[bool] = []
+var n: int = 0
+var untouched: bool = true
+action cut:
+    s = s[:5]
+    n = 3
+invariant short: n <= {most}
+invariant idle: untouched
+"""
+    result = prove(load_text(text), options=QUICK)
+    assert {p.name for p in result.properties if p.fate == "proved"} & {"short", "idle"} == proved
+
+
+def test_strict_slices_are_tried_first() -> None:
+    strict = without_clamping(load_text(action("s = s[-x:min(x, 1)][:x]")))
+    assert expr_text(strict.actions[0].body[0].value) == "s[len(s) - x:min(x, 1)][0:x]"  # type: ignore[attr-defined]

@@ -129,8 +129,8 @@ class Action:
 class Function:
     """A pure function; its body may read state variables.
 
-    `in_constants` says that a constant expression calls it. In an instance, a recursive function has the names of the
-    functions in its `cycle`, and the most calls of those that may be open at once in `max_depth`.
+    `in_constants` says that a constant, a type or a setting calls it. In an instance, a recursive function has the
+    names of the functions in its `cycle`, and the most calls of those that may be open at once in `max_depth`.
     """
 
     name: str

@@ -160,11 +160,14 @@ def recursive(functions: tuple[c.Function, ...]) -> list[Diagnostic]:
 
 
 def constant_calls(functions: list[c.Function], names: Names) -> list[Diagnostic]:
-    """Mark the functions that constant expressions call. Returns an error for each such call that reads the state."""
+    """Mark the functions that constants, types and settings call.
+
+    Returns an error for each call that must be constant but reads the state.
+    """
     if not names.constant_calls:
         return []
     read = reading(functions)
-    called = {call.name for call in names.constant_calls.values()}
+    called = {call.name for (_, why), call in names.constant_calls.items() if why not in ("a law", "an assumption")}
     functions[:] = [replace(f, in_constants=True) if f.name in called else f for f in functions]
     return [
         Diagnostic("E0207", f"`{call.name}` reads the state variable `{min(variables)}`; {why} must be constant", span)

@@ -42,36 +42,36 @@ def freed(spec: core.Spec) -> core.Spec:
     properties = (_property(prop, read, prop.name in about) for prop in spec.properties)
     return dataclasses.replace(
         spec,
-        consts=tuple(_changed(decl, first) for decl in spec.consts if decl.name not in free),
-        vars=(*frozen, *(_changed(var, first) for var in spec.vars)),
-        init_where=_changed(spec.init_where, read),
-        functions=_changed(spec.functions, read),
-        actions=_changed(spec.actions, read),
+        consts=tuple(changed(decl, first) for decl in spec.consts if decl.name not in free),
+        vars=(*frozen, *(changed(var, first) for var in spec.vars)),
+        init_where=changed(spec.init_where, read),
+        functions=changed(spec.functions, read),
+        actions=changed(spec.actions, read),
         properties=tuple(properties),
         models=tuple(_model(model, set(free), first) for model in spec.models),
     )
 
 
 def _property(prop: core.Property, read: Change, about: bool) -> core.Property:
-    made: core.Property = _changed(prop, read)
+    made: core.Property = changed(prop, read)
     return dataclasses.replace(made, kind="lemma") if about and prop.kind == "assume" else made
 
 
 def _model(model: core.Model, free: set[str], first: Change) -> core.Model:
     kept = (s for s in model.settings if s.kind not in ("limit", "view") and not (s.kind == "const" and s.name in free))
-    return dataclasses.replace(model, settings=tuple(_changed(setting, first) for setting in kept))
+    return dataclasses.replace(model, settings=tuple(changed(setting, first) for setting in kept))
 
 
-def _changed(node: Any, change: Change) -> Any:
+def changed(node: Any, change: Change) -> Any:
     """Applies `change` to the expressions in a part of a specification, but not to those inside types."""
     if isinstance(node, core.Expr):
         return rewritten(node, change)
     if isinstance(node, tuple):
-        return tuple(_changed(item, change) for item in node)
+        return tuple(changed(item, change) for item in node)
     if not dataclasses.is_dataclass(node) or isinstance(node, (ty.Type, Span, type)):
         return node
     parts = {field.name: getattr(node, field.name) for field in dataclasses.fields(node)}
-    return dataclasses.replace(node, **{name: _changed(value, change) for name, value in parts.items()})
+    return dataclasses.replace(node, **{name: changed(value, change) for name, value in parts.items()})
 
 
 def plain(of: ty.Type) -> core.Expr:

@@ -1,0 +1,60 @@
+"""Removes the clamping from slices, which burdens the solver with a case split in every length.
+
+Without it, a slice that reaches beyond its sequence is an evaluation error. A proof that there is no such error
+therefore holds for the specification as written.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from pyspec.base.source import NOWHERE
+from pyspec.lang import core
+from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.model.instances.walk import rewritten
+from pyspec.prove.conditions.free import changed
+
+#: The kinds of properties whose bodies are proved to evaluate without error.
+DEFINED = ("invariant", "lemma", "step", "refines")
+COPY = "[clamping]"
+
+
+def without_clamping(spec: core.Spec) -> core.Spec:
+    """The specification with strict slices wherever a proof shows the absence of evaluation errors.
+
+    Other properties call copies of the functions, which still clamp. The functions of initial values and constants
+    are not changed.
+    """
+    graph = call_graph(spec.functions)
+    starts = (*((var.init, var.choices) for var in spec.vars), spec.init_where)
+    kept = reachable(callees(starts) | {f.name for f in spec.functions if f.in_constants}, graph)
+    functions = tuple(f if f.name in kept else changed(f, _strict) for f in spec.functions)
+    altered = {f.name for f, strict in zip(spec.functions, functions, strict=True) if f != strict}
+    others = tuple((p.second, None if p.kind in DEFINED else p.body) for p in spec.properties)
+    copied = {name for name in reachable(callees(others), graph) if reachable([name], graph) & altered}
+
+    def clamping(expr: core.Expr) -> core.Expr | None:
+        if not isinstance(expr, core.Call) or expr.name not in copied:
+            return None
+        return replace(expr, name=expr.name + COPY, args=changed(expr.args, clamping))
+
+    def strict(p: core.Property) -> core.Property:
+        body = rewritten(p.body, _strict if p.kind in DEFINED else clamping)
+        return replace(p, body=body, second=changed(p.second, clamping))
+
+    copies = (replace(changed(f, clamping), name=f.name + COPY) for f in spec.functions if f.name in copied)
+    properties = tuple(map(strict, spec.properties))
+    return replace(spec, functions=(*functions, *copies), actions=changed(spec.actions, _strict), properties=properties)
+
+
+def _strict(expr: core.Expr) -> core.Expr | None:
+    if not isinstance(expr, core.Op) or expr.op != "seq.slice":
+        return None
+    items, low, high = expr.args
+    parts = (items, _unclamped(low, "max2", expr), _unclamped(high, "min2", expr))
+    return replace(expr, args=tuple(rewritten(part, _strict) for part in parts))
+
+
+def _unclamped(end: core.Expr, clamp: str, whole: core.Expr) -> core.Expr:
+    """An end of a slice as it was written. The front end gives its clamp the span of the whole slice."""
+    return end.args[0] if isinstance(end, core.Op) and end.op == clamp and end.span == whole.span != NOWHERE else end
