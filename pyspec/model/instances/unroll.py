@@ -27,7 +27,7 @@ def key_by_key(var: core.Var) -> core.Var:
         name = f"{whole}.{number}"
         chosen = core.Local(kind.value, name)
         this = core.Lit(kind.key, key)
-        gens.append(core.Gen(name, _values(kind, whole, each, this, chosen, bool(var.role))))
+        gens.append(core.Gen(name, values_for_key(kind, whole, each, this, chosen, bool(var.role))))
         items.append((this, chosen))
     body = core.MapLit(kind, tuple(items))
     return dataclasses.replace(var, choices=core.SetComp(ty.Set(kind), tuple(gens), None, body, span=var.span))
@@ -62,7 +62,9 @@ def _is_value(expr: core.Expr, whole: str, key: str) -> bool:
     return isinstance(of, core.Local) and of.name == whole and isinstance(at, core.Local) and at.name == key
 
 
-def _values(kind: ty.Map, whole: str, each: core.Quant, key: core.Lit, chosen: core.Local, stored: bool) -> core.Expr:
+def values_for_key(
+    kind: ty.Map, whole: str, each: core.Quant, key: core.Expr, chosen: core.Local, stored: bool
+) -> core.Expr:
     """The values that one key may have.
 
     For a role's field the written set is used unfiltered, so that a value outside the field's range is an error.
@@ -76,7 +78,7 @@ def _values(kind: ty.Map, whole: str, each: core.Quant, key: core.Lit, chosen: c
     return core.SetComp(ty.Set(kind.value), (core.Gen(chosen.name, values),), cond, chosen, span=each.span)
 
 
-def _replaced(part: core.Expr, whole: str, name: str, key: core.Lit, chosen: core.Local) -> core.Expr | None:
+def _replaced(part: core.Expr, whole: str, name: str, key: core.Expr, chosen: core.Local) -> core.Expr | None:
     if _is_value(part, whole, name):
         return chosen
     return key if isinstance(part, core.Local) and part.name == name else None

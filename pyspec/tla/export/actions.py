@@ -6,7 +6,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.model.instances.concrete import is_lit
+from pyspec.model.instances.unroll import values_for_key
 from pyspec.model.instances.walk import assigned, locals_in, nodes, parts
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.analysis import records_in
@@ -27,9 +29,29 @@ def initial(module: Module) -> Doc:
         left.remove(var)
         value = var.choices if var.init is None else var.init
         assert value is not None
+        inner = replace(scope, stored=frozenset(records_in(value)))
         sign = "\\in" if var.init is None else "="
-        found.append(infix(sign, scope.variable(var.name), replace(scope, stored=frozenset(records_in(value)))(value)))
+        found.append(infix(sign, scope.variable(var.name), _maps_by_key(var, scope) or inner(value)))
     return tla.junction(tla.AND, [*found, *(guard(one, scope) for one in module.spec.init_where)], tall=True)
+
+
+def _maps_by_key(var: core.Var, scope: Scope) -> Doc | None:
+    """The initial values of a map whose entries are chosen one by one, without filtering the set of all maps."""
+    maps, unrolled = var.choices, scope.module.instance.var(var.name).choices
+    if not isinstance(maps, core.SetComp) or not isinstance(maps.cond, core.Quant) or not isinstance(var.type, ty.Map):
+        return None
+    if not isinstance(maps.body, core.Local) or not isinstance(getattr(unrolled, "body", None), core.MapLit):
+        return None
+    each, domain = maps.cond, maps.gens[0].domain
+    assert isinstance(domain, core.Domain) and isinstance(domain.of, ty.Map)
+    key, chosen = core.Local(domain.of.key, each.var), core.Local(domain.of.value, "value..")
+    values = values_for_key(domain.of, maps.body.name, each, key, chosen, bool(var.role))
+    keys = scope(each.domain)
+    if each.var not in locals_in(values):
+        return tla.functions(keys, scope(values))
+    every = core.SetComp(ty.Set(values.type), (core.Gen(each.var, each.domain),), None, values)
+    name, inner = scope.bind(maps.body.name)
+    return tla.subset(name, tla.functions(keys, tla.prefix("UNION ", scope(every))), inner(each))
 
 
 def leading(action: core.Action, module: Module) -> int:

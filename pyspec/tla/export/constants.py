@@ -66,7 +66,8 @@ def _sort(sort: str, module: Module) -> Constant:
     names = of.elements or ()
     if of.ordered:
         about = f"{about or ''}\nAn ordered sort: the numbers from 1 to its size.".lstrip()
-        return Constant(name, about, f"{name} = {{{', '.join(str(at + 1) for at in range(len(names)))}}}")
+        numbers = ", ".join(str(at + 1) for at in range(len(names)))
+        return Constant(name, about, f"{name} = {{{numbers}}}  \\* {', '.join(names)}")
     return Constant(name, about, f"{name} = {{{', '.join(module.element(sort, one) for one in names)}}}")
 
 

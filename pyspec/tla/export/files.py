@@ -8,7 +8,6 @@ from functools import partial
 
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.actions import define_action, initial, next_state
@@ -19,7 +18,7 @@ from pyspec.tla.export.layout import Doc, apply, comment, doc, infix
 from pyspec.tla.export.module import Module
 from pyspec.tla.export.names import module_name
 from pyspec.tla.export.properties import Checks, Properties
-from pyspec.tla.export.values import belongs, type_set
+from pyspec.tla.export.values import belongs, has_bag, type_set
 
 RULE = 78  # the length of the lines that begin and end a module
 
@@ -68,16 +67,18 @@ class Writer:
         self._type_invariant()
         properties = Properties(module, self.limit, without_fairness)
         for prop in self.spec.properties:
-            self._optional(f"property {prop.name}", partial(properties.add, prop))
+            if not self._optional(f"property {prop.name}", partial(properties.add, prop)) and prop.kind == "law":
+                module.attempt(partial(properties.state, prop))
         self.checks = replace(properties.checks, invariants=["TypeOK", *self._complete, *properties.checks.invariants])
         self.symmetry = self._symmetry() if symmetry else None
 
-    def _optional(self, what: str, work: Callable[[], object]) -> None:
-        """Does work that the rest of the module does not need, and records it as left out if it is unsupported."""
+    def _optional(self, what: str, work: Callable[[], object]) -> bool:
+        """Tries work that the rest of the module does not need. Returns whether it is done, or else records why not."""
         problem = self.module.attempt(work)
         if problem is not None:
             self.omitted.append(Omission(what, problem.reason, problem.span))
             self.module.definitions.append(comment(f"NOT EXPORTED: {what}: {problem.reason}.").rstrip())
+        return problem is None
 
     # ---------------------------------------------------------------------------------------------- the module
 
@@ -85,7 +86,7 @@ class Writer:
         """Defines the types, derived constants and functions, whether or not anything uses them."""
         module = self.module
         for name, of in self.spec.types.items():
-            if isinstance(of, ty.Enum | ty.Record | ty.Union):
+            if not has_bag(of):
                 self._optional(f"type {name}", partial(type_set, of, module.scope(), False))
         for name in module.derived:
             self._optional(f"constant {name}", partial(module.constant, name))

@@ -50,6 +50,11 @@ BoundedSeq(S, n) == {s \in Seq(S) : Len(s) <= n}
 
 BoundedSet(S, n) == {s \in SUBSET S : Cardinality(s) <= n}
 
+\* What results from adding at most n elements of S to an empty set or bag.
+UpTo(S, n, empty, Add(_, _)) ==
+    LET upto[k \in 0..n] == IF k = 0 THEN {empty} ELSE {empty} \cup {Add(c, x) : c \in upto[k - 1], x \in S}
+    IN  upto[n]
+
 SeqToBag(s) == [x \in $Range(s) |-> Cardinality({i \in DOMAIN s : s[i] = x})]
 
 \* The elements of a set in some order.

@@ -227,6 +227,11 @@ def function(name: str, domain: Doc, body: Doc) -> Doc:
     return doc("[", binders([(name, domain)]), " |->", Break(" ", 2), body, "]")
 
 
+def functions(keys: Doc, values: Doc) -> Doc:
+    """The set of all functions from one set to another."""
+    return doc("[", operand(keys, RELATION + 1), Break(" -> ", 2, "-> "), operand(values, RELATION + 1), "]")
+
+
 def record(fields: Iterable[Binding], sign: str = "|->") -> Doc:
     """A record, or with the sign `:` a set of records."""
     return listed("[", (doc(f"{name} {sign} ", operand(value, PREFIX)) for name, value in fields), "]")

@@ -66,7 +66,8 @@ class Properties:
     def _terminal(self, prop: core.Property) -> str:
         return self.module.once("property", prop.name, lambda name: self._define(prop))
 
-    def _hint(self, prop: core.Property) -> None:
+    def state(self, prop: core.Property) -> None:
+        """Defines a predicate of the property's parameters, which TLC does not check."""
         scope, parameters = self.module.scope(), []
         for parameter, _ in prop.params:
             name, scope = scope.bind(parameter, by_name=True)
@@ -200,6 +201,6 @@ KINDS: dict[str, Callable[[Properties, core.Property], object]] = {
     "deadlock_free": Properties._deadlock,
     "assume": Properties._assumption,
     "law": Properties._assumption,
-    "hint": Properties._hint,
+    "hint": Properties.state,
     **dict.fromkeys(SHAPES, Properties._liveness),
 }

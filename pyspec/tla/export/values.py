@@ -12,6 +12,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import same
+from pyspec.model.data.domains import cardinality
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
 from pyspec.model.instances.walk import type_parts
 from pyspec.tla.export import layout as tla
@@ -21,6 +22,7 @@ from pyspec.tla.export.module import Module, Scope, Unsupported
 from pyspec.tla.export.names import unique
 
 LEAST, GREATEST = -(2**31), 2**31 - 1  # TLC's integers
+LONG = 100  # a range with more values than this is not worth listing in every state
 
 # ---------------------------------------------------------------------------------------------------- values
 
@@ -118,6 +120,10 @@ def _atom(name: str, of: ty.Type, module: Module) -> Doc:
 # --------------------------------------------------------------------------------------------- types as sets
 
 
+#: Types that have a name of their own, or for which the same object stands wherever they are written.
+UNALIASED = (ty.Bool, ty.Int, ty.Enum, ty.Sort, ty.Record, ty.Union)
+
+
 def type_set(of: ty.Type, scope: Scope, listable: bool, concrete: ty.Type | None = None) -> Doc:
     """The set of the values of a stored type. Unless it is `listable`, TLC can only test membership in it.
 
@@ -125,7 +131,19 @@ def type_set(of: ty.Type, scope: Scope, listable: bool, concrete: ty.Type | None
     """
     if type(of) not in SETS:
         raise Unsupported(f"the export does not know the type {type(of).__name__}")
-    return SETS[type(of)](of, concrete or scope.module.concrete.type(of), scope, listable)
+    module = scope.module
+    usual = module.concrete.type(of)
+    alias = next((name for name, named in module.spec.types.items() if named is of), None)
+    if alias is None or concrete not in (None, usual) or isinstance(of, UNALIASED) or has_bag(of):
+        return SETS[type(of)](of, concrete or usual, scope, listable)
+    return _defined(alias, usual, module, listable, lambda: SETS[type(of)](of, usual, module.scope(), listable))
+
+
+def _defined(name: str, concrete: ty.Type, module: Module, listable: bool, body: Callable[[], Doc]) -> Doc:
+    """The name of a declared type's set, which is defined on first use."""
+    about = next((message.doc for message in module.spec.messages if message.type.name == name), None)
+    kind, name = ("listable type", f"All{name}") if listable and _has_two_forms(concrete) else ("type", name)
+    return doc(module.once(kind, name, lambda found: module.add(found, body(), about)))
 
 
 def _bound(written: core.Expr | int | None, value: core.Expr | int | None, scope: Scope) -> Doc:
@@ -163,14 +181,11 @@ def _named(of: ty.Record | ty.Union, concrete: ty.Type, scope: Scope, listable: 
         fields = [type_set(kind, module.scope(), listable) for _, kind in record.fields]
         return structure(of, case, fields, as_set=True)
 
-    def define(name: str) -> None:
+    def body() -> Doc:
         cases = [one(case, case.name) for case in of.cases] if isinstance(of, ty.Union) else [one(of, None)]
-        about = next((message.doc for message in module.spec.messages if message.type.name == of.name), None)
-        module.add(name, infix("\\cup", *cases) if len(cases) > 1 else cases[0], about)
+        return infix("\\cup", *cases) if len(cases) > 1 else cases[0]
 
-    if listable and _has_two_forms(concrete):
-        return doc(module.once("listable type", f"All{of.name}", define))
-    return doc(module.once("type", of.name, define))
+    return _defined(of.name, concrete, module, listable, body)
 
 
 def _parts(of: ty.Type, concrete: ty.Type, scope: Scope, listable: bool) -> list[Doc]:
@@ -180,28 +195,34 @@ def _parts(of: ty.Type, concrete: ty.Type, scope: Scope, listable: bool) -> list
 
 
 def _container(of: ty.Set | ty.Seq | ty.Bag, concrete: ty.Set | ty.Seq | ty.Bag, scope: Scope, listable: bool) -> Doc:
+    listable = listable or isinstance(of, ty.Bag)
     (items,), module = _parts(of, concrete, scope, listable), scope.module
     if concrete.capacity is None:
         return tla.prefix("SUBSET ", items)
     most = _bound(of.capacity, concrete.capacity, scope)
-    if not listable and not isinstance(of, ty.Bag):
-        return module.helper("BoundedSeq" if isinstance(of, ty.Seq) else "BoundedSet", items, most)
-    if not listable:
-        (items,) = _parts(of, concrete, scope, True)
-    rows = module.helper("SeqsUpTo", items, most)
     if isinstance(of, ty.Seq):
-        return rows
-    row = scope.fresh("row")
-    return tla.image(module.helper("Range" if isinstance(of, ty.Set) else "SeqToBag", doc(row)), [(row, rows)])
+        return module.helper("SeqsUpTo" if listable else "BoundedSeq", items, most)
+    if not listable:
+        return module.helper("BoundedSet", items, most)
+    some, item = scope.fresh("some"), scope.fresh("item")
+    if isinstance(of, ty.Set):
+        empty, added = doc("{}"), infix("\\cup", doc(some), tla.listed("{", [doc(item)], "}"))
+    else:
+        empty, added = bag([], module), infix("(+)", doc(some), bag([doc(item)], module))
+    return module.helper("UpTo", items, most, empty, tla.lambda_([some, item], added))
 
 
 def _map(of: ty.Map, concrete: ty.Map, scope: Scope, listable: bool) -> Doc:
     keys, values = type_set(of.key, scope, True), type_set(of.value, scope, listable, concrete.value)
-    return doc("[", keys, tla.Break(" -> ", 2, "-> "), values, "]")
+    return tla.functions(keys, values)
 
 
 def _option(of: ty.Option, concrete: ty.Option, scope: Scope, listable: bool) -> Doc:
-    return infix("\\cup", *_parts(of, concrete, scope, listable), tla.listed("{", [scope.module.none()], "}"))
+    (items,) = _parts(of, concrete, scope, listable)
+    if not listable and isinstance(concrete.item, ty.Range) and cardinality(concrete.item) > LONG:
+        name = scope.fresh("n")  # TLC would list an interval to add None to it
+        items = tla.subset(name, doc("Int"), infix("\\in", doc(name), items)) if items != doc("Int") else items
+    return infix("\\cup", items, tla.listed("{", [scope.module.none()], "}"))
 
 
 SETS: dict[type, Callable[..., Doc]] = {
@@ -221,14 +242,15 @@ SETS: dict[type, Callable[..., Doc]] = {
 }
 
 
-def _has_bag(of: ty.Type) -> bool:
-    return isinstance(of, ty.Bag) or any(map(_has_bag, type_parts(of)))
+def has_bag(of: ty.Type) -> bool:
+    """Whether a type contains a bag. TLC must list the set of such a type, which may take forever."""
+    return isinstance(of, ty.Bag) or any(map(has_bag, type_parts(of)))
 
 
 def belongs(value: Doc, of: ty.Type, scope: Scope, concrete: ty.Type | None = None) -> Doc:
     """The condition that a value is in a stored type. TLC has no set of bags that it need not list."""
     module, concrete = scope.module, concrete or scope.module.concrete.type(of)
-    if not _has_bag(of):
+    if not has_bag(of):
         return infix("\\in", value, type_set(of, scope, False, concrete))
     kinds = list(zip(type_parts(of), type_parts(concrete), strict=True))
     if isinstance(of, ty.Option):
@@ -261,7 +283,7 @@ def _fields_belong(value: Doc, of: ty.Type, record: ty.Record, scope: Scope) -> 
 
 def checked(value: Doc, of: ty.Type, scope: Scope, concrete: ty.Type | None = None) -> Doc:
     """The value, with an error if it is not in a stored type."""
-    if not _has_bag(of):
+    if not has_bag(of):
         return scope.module.helper("Checked", value, type_set(of, scope, False, concrete))
     item = scope.fresh("value", statement=True)
     return tla.quantified("CHOOSE", [(item, tla.listed("{", [value], "}"))], belongs(doc(item), of, scope, concrete))

@@ -209,12 +209,34 @@ liveness stays assuming none: always (done implies always done)
 liveness never_undone assuming none: always (done implies done')
 """
 
+LARGE_TYPES = """
+type Wide = 0..2_000_000_000
+type Slot = 0..7
+type Few = set[0..19, 2]
+record Purse(coins: bag[0..9])
+const FIRST: Node
+role Node:
+    n: int in {1, 1_000_000}
+    mine: Node in {self, FIRST}
+var wide: Wide? = none
+var purse: Purse? = none
+var few: Few = {}
+var limits: map[Slot, 0..99] in {m in map[Slot, 0..99] where all k in Slot: m[k] == k}
+action fill(f: Few, b: bag[bool, 2]):
+    when few == {} and len(b) == 2 and f <= {0, 19}
+    few = f
+    wide = 1_999_999_999
+    purse = Purse(bag(count(b, true)))
+model ci: Node = {a, b}  FIRST = a
+"""
+
 CASES: dict[str, tuple[str, str]] = {
     "names": (NAMES, "holds"),
     "arithmetic": (ARITHMETIC, "holds"),
     "order": (ORDER, "holds"),
     "loops": (LOOPS, "holds"),
     "networks": (NETWORKS, "holds"),
+    "large_types": (LARGE_TYPES, "holds"),
     "recursion": (RECURSION, "holds"),
     "weak_assumption": (TEMPORAL % "weakly_fair", "enters"),
     "strong_assumption": (TEMPORAL % "strongly_fair", "holds"),

@@ -115,6 +115,8 @@ prepare(r) ==
         ("unused_argument", "Defined(s[1])"),
         ("unwrap_after_reset", "p' = Unwrap(None)"),
         ("action_that_is_off", r"a == /\ ON /\ \E k \in"),
+        ("large_types", r"Node_n \in [Node -> {1, 1000000}]"),
+        ("large_types", r"wide \in {n \in Int : n \in Wide} \cup {None}"),
         ("arithmetic", "Mod(a, b)"),
         ("order", "Least(nodes, Before_Node)"),
         ("recursion", "RECURSIVE triangle(_)"),
