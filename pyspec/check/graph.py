@@ -10,7 +10,7 @@ from functools import cache, partial
 from pyspec.check.fair import Fair, Label
 from pyspec.check.liveness import UNFAIR, Graph, Lasso, counterexample, never_ending, shortest
 from pyspec.check.ltl_formulas import Case, TooLarge
-from pyspec.check.ltl_problem import Atoms, unknown
+from pyspec.check.ltl_problem import Atoms, unknown, with_overlaps
 from pyspec.check.ltl_product import Product
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
@@ -47,6 +47,7 @@ class Explored:
         self._fair = Fair(machine.instance.spec)
         self._labels: dict[Label, int] = {}
         self._beyond: list[tuple[int, State]] = []  # the steps that leave the limits
+        self._alike: set[tuple[str, str]] = set()  # the actions that make the same step somewhere
         for state in machine.initial():
             if machine.within_limits(state) and state not in self._number:
                 self.graph.initial.append(self._add(state))
@@ -67,6 +68,7 @@ class Explored:
         state = self.states[source]
         blocked: list[int] = []
         met: set[Label] = set()
+        makers: dict[int, set[str]] = {}
         for runner, args, after in self.machine.successors(state):
             if after == state:
                 continue
@@ -80,6 +82,8 @@ class Explored:
             target = self._add(after)
             self.graph.edges[source] += [(label, target) for label in labels or [UNFAIR]]
             self.steps.setdefault((source, target), (runner.name, args))
+            makers.setdefault(target, set()).add(runner.name)
+        self._alike.update(pair for names in makers.values() for pair in itertools.permutations(names, 2))
         self.graph.blocked[source] = tuple(blocked)
         try:
             excused = {self._labels[label] for label in met if not self._fair.applies(label, self.machine, state)}
@@ -122,7 +126,7 @@ class Explored:
             found = Product(self.graph, positions, row, case).lasso()
             return None if found is None else ([self.states[number] for number in found.states], found.loop)
 
-        return problem.decide(self.machine, find, evidence)
+        return with_overlaps(problem.decide(self.machine, find, evidence), prop, lambda _: self._alike)
 
     def _row(self, kind: str, holds: Callable[..., bool]) -> list[bool]:
         """An atom on each step, and then on the stuttering step of each state. Raises Undefined."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
@@ -17,7 +17,7 @@ from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.ghosts import function_reads, reads
+from pyspec.lang.core.ghosts import children, function_reads, reads
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.model.data.domains import values_of
@@ -33,6 +33,8 @@ MOST_PREDICATES = 20_000  # of one property, after its quantifiers are expanded
 Bound = dict[str, core.Lit]
 #: Finds a fair run that satisfies a case: its states, and the index of the first that repeats.
 Find = Callable[[Case], tuple[Sequence[State], int] | None]
+#: For some actions, finds at least the pairs of one of them and another action that make the same step somewhere.
+Alike = Callable[[set[str]], set[tuple[str, str]]]
 
 
 class Atom(NamedTuple):
@@ -86,6 +88,33 @@ class Problem:
 def unknown(prop: core.Property, why: str) -> PropertyResult:
     """The verdict `unknown`, with its reason."""
     return PropertyResult(prop.name, prop.kind, "unknown", why, None, prop.span)
+
+
+def with_overlaps(result: PropertyResult, prop: core.Property, alike: Alike) -> PropertyResult:
+    """Add a note if a `taken(a)` is also true of a step of an action that the property does not mention.
+
+    A formula sees only states, so "no timeout is taken" also rules out every other step with the same effect. That can
+    hide a counterexample. In fairness it is harmless.
+    """
+    watched = set(_taken((prop.body, prop.second), False))
+    if result.verdict == "violated" or not watched:
+        return result
+    mentioned = set(_taken((prop.body, prop.second), True))
+    pairs = sorted((a, b) for a, b in alike(watched) if a in watched and b not in mentioned)
+    notes = (
+        f"; taken({name}) is also true of steps of {', '.join(b for _, b in group)}"
+        for name, group in itertools.groupby(pairs, key=lambda pair: pair[0])
+    )
+    return replace(result, evidence=result.evidence + "".join(notes))
+
+
+def _taken(node: object, in_fairness: bool) -> Iterator[str]:
+    """The actions that `taken` names; with `in_fairness`, also those under a fairness operator."""
+    if isinstance(node, core.Call) and node.name.startswith("taken "):
+        yield node.name.removeprefix("taken ").partition("(")[0]
+    if in_fairness or not (isinstance(node, core.Op) and node.op in FAIRNESS):
+        for part in children(node):
+            yield from _taken(part, in_fairness)
 
 
 class Atoms:

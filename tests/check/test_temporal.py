@@ -13,6 +13,7 @@ from pyspec.check import ltl_formulas as ltl
 from pyspec.check import search
 from pyspec.check.ltl_problem import Atoms
 from pyspec.lang import load_text
+from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.native.search import engine, liveness
@@ -190,6 +191,23 @@ model ci: Node = 2
     assert [name for name, verdict in verdicts(result).items() if verdict != "holds"] == ["again"]
 
 
+def test_a_note_says_that_taken_matches_another_action(check: Check) -> None:
+    text = """protocol alike
+var x: 0..1 = 0
+action time_out: x = 1
+action receive: x = 1
+assume timely: always not taken(time_out)
+assume precise: always (taken(time_out) implies taken(receive))
+liveness hidden assuming timely: always x == 0
+liveness shown assuming precise: always x == 0
+liveness quiet assuming precise: eventually always x' == x
+"""
+    result = check(text)
+    assert verdicts(result) == {"hidden": "holds", "shown": "violated", "quiet": "holds"}
+    assert named(result, "hidden").evidence == "exhaustive; taken(time_out) is also true of steps of receive"
+    assert named(result, "quiet").evidence == "exhaustive"
+
+
 BYZANTINE = """protocol votes
 message Vote from Node
 network set
@@ -212,6 +230,11 @@ model ci: Node = 3, byzantine = 1
 @pytest.mark.parametrize(("needed", "verdict"), [(2, "holds"), (3, "violated")])
 def test_no_formula_relies_on_a_byzantine_node(check: Check, needed: int, verdict: str) -> None:
     assert verdicts(check(BYZANTINE.replace("NEEDED", str(needed)))) == {"ends": verdict, "voted": verdict}
+
+
+def test_a_function_that_only_a_formula_calls_is_used() -> None:
+    text = BYZANTINE.replace("eventually len(network.Vote) >= NEEDED", "always eventually enough()")
+    assert lint(load_text(text.replace("NEEDED", "2") + "def enough(): len(network.Vote) >= 2\n")) == []
 
 
 def test_fairness_with_a_byzantine_role_must_say_when_a_formula_is_enabled() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.base.source import Span
+from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
@@ -167,6 +167,9 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
     together = cycles(spec.functions)
     for f in spec.functions:  # a call from its own cycle does not make a function used
         calls |= callees(f.body) - {*together.get(f.name, ())} | ({f.name} if f.in_constants else set())
+    # A call in a property is inlined if the function reads forged messages that the property must ignore.
+    places = {n.span for p in spec.properties for n in walk((p.body, p.second)) if isinstance(n, c.Expr)} - {NOWHERE}
+    calls |= {f.name for f in spec.functions if any(getattr(n, "span", None) in places for n in walk(f.body))}
     calls |= {member for name in calls for member in together.get(name, ())}
     return consts, calls | set(map(declared_name, calls))
 

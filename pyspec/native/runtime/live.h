@@ -4,7 +4,7 @@
  * fair, a label for its fairness condition (an action with its arguments, or a group of actions). Stuttering steps are
  * omitted. A step beyond a limit has the target BLOCKED: it is enabled but cannot be taken. A step that violates the formula
  * of an "eventually always" gets an extra edge labelled with that formula. The payload of an edge has a bit for each step
- * predicate of the temporal properties. */
+ * predicate of the temporal properties, if there is one, and then the number of its action. */
 #ifndef PYSPEC_LIVE_H
 #define PYSPEC_LIVE_H
 #include "checkpoint.h"
@@ -37,7 +37,9 @@ static void live_step(Cx *cx, N to) {
 static void live_atoms(Cx *cx) {
     jmp_buf here, *back = cx->back;
     cx->back = &here;
+    uint16_t action = (uint16_t)cx->item;
     memset(cx->live->next_payload, 0, cx->live->stride);
+    memcpy(cx->live->next_payload + cx->live->stride - sizeof action, &action, sizeof action);
     if (_setjmp(here)) cx->live->fault = L_ERROR;
     else model_live_atoms(cx, &cx->cur, &cx->nxt, cx->live->next_payload);
     cx->back = back;
@@ -111,9 +113,10 @@ static int live_number(Live *l) {
 }
 
 static Live *live_open(Search *g) {
-    Live *l = calloc(1, sizeof *l + (N_STEP_ATOMS + 7) / 8);
+    size_t stride = N_STEP_ATOMS ? (N_STEP_ATOMS + 7) / 8 + sizeof(uint16_t) : 0;
+    Live *l = calloc(1, sizeof *l + stride);
     if (!l) return NULL;
-    l->stride = (N_STEP_ATOMS + 7) / 8;
+    l->stride = stride;
     l->next_payload = (uint8_t *)(l + 1);
     l->g = g;
     l->reduced = REDUCED;

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes as c
 import itertools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass
 
 from pyspec.lang.desugar.fairness import fairness_of
@@ -144,6 +144,12 @@ class FairGraph(Paths):
     def violation(self, shape: str, formula: int) -> Lasso | None:
         """A fair run that violates a property, as a lasso; None if there is none. Raises NoGraph."""
         return self._lasso(shape) if self.violated(shape, formula) else None
+
+    def alike(self, actions: Sequence[str], watched: Container[str]) -> set[tuple[str, str]]:
+        """The pairs of a watched action and any action that make the same step somewhere. Needs a step atom."""
+        found = c.create_string_buffer(len(actions) ** 2)
+        self.lib.liveness_alike(self.handle, bytes(name in watched for name in actions), U64(len(actions)), found)
+        return set(itertools.compress(itertools.product(actions, repeat=2), found.raw))
 
     def at(self, state: int) -> int:
         """The log position of a state."""

@@ -11,12 +11,12 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.graph import LIVENESS, Explored
 from pyspec.check.lasso import confirmed
-from pyspec.check.ltl_problem import unknown
+from pyspec.check.ltl_problem import unknown, with_overlaps
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.state import State
@@ -104,7 +104,8 @@ def _result(prop: core.Property, violation: Callable[[core.Property], Trace | No
 
 def _memory(search: Search) -> int:
     state = search.progress()
-    payload = (step_atoms(search.made.lively) + 7) // 8 * state.generated * 3 // 2
+    atoms = step_atoms(search.made.lively)
+    payload = (atoms // 8 + 3) * state.generated * 3 // 2 if atoms else 0
     return memory(state.distinct, state.generated, state.slots) + payload
 
 
@@ -133,7 +134,8 @@ def _natively(
                 return _result(prop, lambda _: lassos.violation(one), evidence)
             products = Products(graph, one.slots, spare, budget.enough)
             try:
-                return one.problem.decide(lassos.machine, lambda case: lassos.run(products.lasso(case)), evidence)
+                found = one.problem.decide(lassos.machine, lambda case: lassos.run(products.lasso(case)), evidence)
+                return with_overlaps(found, prop, partial(graph.alike, search.made.actions))
             except NoGraph as problem:
                 if isinstance(problem, OutOfTime) or graph.distinct > LARGEST:  # keep the other verdicts
                     return unknown(prop, f"liveness: {problem}")

@@ -51,6 +51,23 @@ API void liveness_row(const Live *l, int kind, U atom, uint8_t *row) {
     }
 }
 
+FN U edge_action(const Live *l, U e) {
+    uint16_t action;
+    memcpy(&action, l->payload + (e + 1) * l->stride - sizeof action, sizeof action);
+    return action;
+}
+
+/* Sets alike[a * actions + b] if the actions a and b make the same step somewhere, and a is `watched`. */
+API void liveness_alike(const Live *l, const uint8_t *watched, U actions, uint8_t *alike) {
+    for (N s = 0; l->stride && s < l->n; s++)
+        for (U e = l->edge[s]; e < l->edge[s + 1]; e++) {
+            U a = edge_action(l, e);
+            if (!watched[a] || l->target[e] == BLOCKED) continue;
+            for (U f = l->edge[s]; f < l->edge[s + 1]; f++)
+                if (l->target[f] == l->target[e]) alike[a * actions + edge_action(l, f)] = 1;
+        }
+}
+
 /* --------------------------------------------------------------------------------------------------- building */
 
 static Transition *move_slot(Transition *table, U room, U owed, U letter) {
