@@ -18,6 +18,7 @@ SYSTEMS = {
     "Raft": r"raft(?!_mongo).*",
     "ZooKeeper": r"zab.*|zookeeper.*",
     "PBFT": r"pbft.*",
+    "Tendermint": r"tendermint",
     "Locks in Redis": r"redis_lock|redlock.*",
     "MongoDB": r"replica_set.*|raft_mongo|mongodb.*",
     "MySQL": r"binlog.*",

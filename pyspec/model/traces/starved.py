@@ -32,14 +32,14 @@ class _Waiting:
     after: State
 
 
-def advice(trace: TraceData, prop: core.Property, goal: Goal | None = None) -> tuple[str, ...]:
+def advice(trace: TraceData, prop: core.Property, goal: Goal | None = None, machine: Machine | None = None) -> tuple[str, ...]:
     """Hints for a lasso that exists only for lack of fairness. `goal` is what a "temporal" property waits for."""
     if trace.instance is None or trace.loop_start is None or not trace.instance.spec.actions:
         return ()
     none = not fairness_of(trace.instance.spec) and not prop.premises
     lines: tuple[str, ...] = ("no action is `fair`, so a run may stop even while steps are enabled",) * none
     try:
-        machine = Machine(trace.instance)
+        machine = machine or Machine(trace.instance)
         around = _around(machine, trace)
         lines += _only_aided(machine, around)
         reached = _goal_test(machine, trace, prop, goal)

@@ -102,7 +102,7 @@ def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, f
         return []
     run.why(prop.body, dict(failing.params), 0, found)
     assumed = [f"the run satisfies the assumptions: {', '.join(prop.premises)}"] * bool(prop.premises)
-    return [*found.lines, *assumed, *advice(trace, prop, found.goal)]
+    return [*found.lines, *assumed, *advice(trace, prop, found.goal, machine)]
 
 
 def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:

@@ -35,9 +35,9 @@ class Code:
         """Stops timing a search."""
         self.spent += time.process_time() - self.since
 
-    def lasts(self) -> bool:
-        """Whether a draft has been used for so long that optimizing pays."""
-        used = self.spent + time.process_time() - self.since
+    def lasts(self, again: float = 0.0) -> bool:
+        """Whether optimizing pays: a draft has been used for long, or will be after `again` times this search."""
+        used = self.spent + (time.process_time() - self.since) * (1 + again)
         return self.text is not None and used > PATIENCE + PER_CHARACTER * len(self.text)
 
     def optimize(self) -> None:

@@ -166,6 +166,9 @@ def _search(
             search.start()
             stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
+            if not stopped and liveness.wanted(instance, asked.only) and code.lasts(again=liveness.SEARCHES):
+                code.optimize()
+                search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
             state = search.progress()
             code.end()

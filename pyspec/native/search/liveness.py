@@ -31,6 +31,7 @@ from pyspec.native.search.library import Search
 from pyspec.native.search.product import Products
 
 LARGEST = 300_000
+SEARCHES = 4  # building the graph takes about as long as this many searches
 
 
 def wanted(instance: Instance, only: tuple[str, ...] | None) -> list[core.Property]:
