@@ -116,6 +116,17 @@ def test_a_log_without_any_of_the_fields_is_not_accepted(tmp_path):
         validate(tmp_path, [{"node": "n1"}], '[log]\nnode = "node"\n[state]\nterm = "term?"')
 
 
+@pytest.mark.parametrize(("claim", "accepted"), [("not n.done", True), ("n.done", False)])
+def test_initially_is_evaluated_in_the_first_state_only(tmp_path, claim, accepted):
+    spec, log = tmp_path / "p.pspec", tmp_path / "log.jsonl"
+    later = "liveness stays: all n in Node: (n.done leads to always n.done)\n"
+    spec.write_text(LATCH.read_text() + f"initially fresh: all n in Node: {claim}\n" + later)
+    log.write_text('{"node": "n1", "done": true}\n')
+    result = make_mapping(spec, '[log]\nnode = "node"\n[state]\ndone = "done"\n').validate([log])
+    assert result.accepted == accepted
+    assert ("not evaluated: stays" if accepted else "the initial condition fresh is false") in str(result)
+
+
 def test_the_result_lists_the_properties_that_were_not_evaluated(tmp_path):
     spec, log = tmp_path / "p.pspec", tmp_path / "log.jsonl"
     spec.write_text(LATCH.read_text() + "liveness all_done: eventually all n in Node: n.done\n")

@@ -65,7 +65,7 @@ def summary(spec: core.Spec) -> Iterator[str]:
     yield from _section("state", [f"{'ghost ' if v.ghost else ''}{v.name}: {type_text(v.type)}" for v in spec.vars])
     actions = [f"{a.name}({', '.join(p.name for p in a.params if p.shown)}){_kind(a)}" for a in spec.actions]
     yield from _section("actions", actions)
-    yield from _section("properties", [f"{p.kind} {p.name}" for p in spec.properties])
+    yield from _section("properties", [_claim(p) for p in spec.properties])
     yield from _section("flaws", [f"{f.name} violates {', '.join(f.violates)}" for f in spec.flaws])
     yield from _section("models", [" ".join([m.name, *_sizes(m)]) for m in spec.models])
 
@@ -79,6 +79,12 @@ def _section(title: str, lines: list[str]) -> Iterator[str]:
 
 def _network_faults(of: core.MessageInfo) -> str:
     return (", lossy" if of.lossy else "") + (", duplicating" if of.duplicating else "")
+
+
+def _claim(of: core.Property) -> str:
+    if of.kind != "temporal":
+        return f"{of.kind} {of.name}"
+    return f"liveness {of.name}" + (f" assuming {', '.join(of.premises)}" if of.premises else "")
 
 
 def _kind(of: core.Action) -> str:

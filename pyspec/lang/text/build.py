@@ -400,6 +400,7 @@ DECLARATIONS: dict[str, Rule] = {
     "prop_kind": lambda sp, c: c[0].name,
     "liveness": _liveness,
     "assuming": lambda sp, c: tuple(c),
+    "assumed": lambda sp, c: s.Name(c[0], span=sp),
     "assume": _law("assume"),
     "deadlock": lambda sp, c: s.DeadlockDecl(span=sp),
     "law": _law("law"),
