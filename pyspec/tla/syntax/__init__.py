@@ -1,0 +1,1 @@
+"""Parses TLA+ files and finds their modules."""

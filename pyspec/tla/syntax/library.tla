@@ -1,0 +1,201 @@
+Standard and community modules, with the behaviour that TLC gives them. Operators that are not defined here are
+primitives of the translator (see translate/resolve.py). The primitives that end in an underscore are:
+
+  FoldSet_(op, base, S)   op(element, result so far) over a set, in TLC's order
+  FoldAny_(op, base, S)   the same, for an op whose result does not depend on the order
+  FoldSeq_(op, base, s)   the same over a sequence, from its first item
+  Values_(f)              the set of the values of a function
+  Max_(S), Min_(S)        of a set of integers
+  Select_(Keep, s)        the items of a sequence that satisfy Keep
+  IsPrefix_(s, t)         of two sequences
+  Undefined_              an evaluation error
+
+A definition that uses only primitives can replace the one in a user's copy of its module.
+
+---- MODULE Sequences ----
+SelectSeq(s, Keep(_)) == Select_(Keep, s)
+====
+
+---- MODULE FiniteSets ----
+====
+
+---- MODULE TLC ----
+Print(text, value) == value
+PrintT(text) == TRUE
+Assert(condition, text) == IF condition THEN TRUE ELSE Undefined_
+TLCEval(value) == value
+Permutations(S) == {f \in [S -> S] : Values_(f) = S}
+SortSeq(s, Before(_, _)) ==
+    LET Insert(x, sorted) ==
+            LET stay == {i \in 1..Len(sorted) : ~Before(x, sorted[i])}
+                at == Max_(stay \cup {0})
+            IN SubSeq(sorted, 1, at) \o <<x>> \o SubSeq(sorted, at + 1, Len(sorted))
+    IN FoldSeq_(Insert, <<>>, s)
+====
+
+---- MODULE TLCExt ----
+TLCNoOp(value) == value
+TLCCache(value, key) == value
+====
+
+---- MODULE Bags ----
+EXTENDS TLC
+EmptyBag == <<>>
+IsABag(B) == \A n \in Values_(B) : n \in Nat /\ n > 0
+BagToSet(B) == DOMAIN B
+SetToBag(S) == [x \in S |-> 1]
+BagIn(x, B) == x \in DOMAIN B /\ B[x] > 0
+CopiesIn(x, B) == IF x \in DOMAIN B THEN B[x] ELSE 0
+A (+) B == [x \in (DOMAIN A) \cup (DOMAIN B) |-> CopiesIn(x, A) + CopiesIn(x, B)]
+A (-) B == [x \in {y \in DOMAIN A : A[y] > CopiesIn(y, B)} |-> A[x] - CopiesIn(x, B)]
+A \sqsubseteq B == \A x \in DOMAIN A : A[x] <= CopiesIn(x, B)
+BagUnion(S) == FoldAny_(LAMBDA B, total : total (+) B, EmptyBag, S)
+BagCardinality(B) == FoldAny_(LAMBDA x, total : total + B[x], 0, DOMAIN B)
+BagOfAll(F(_), B) == FoldAny_(LAMBDA x, total : total (+) (F(x) :> B[x]), EmptyBag, DOMAIN B)
+SubBag(B) ==
+    FoldAny_(LAMBDA x, parts : parts \cup {part (+) (x :> n) : part \in parts, n \in 1..B[x]}, {EmptyBag}, DOMAIN B)
+====
+
+---- MODULE BagsExt ----
+BagAdd(B, x) == IF x \in DOMAIN B THEN [B EXCEPT ![x] = @ + 1] ELSE B @@ (x :> 1)
+BagRemoveAll(B, x) == [y \in (DOMAIN B) \ {x} |-> B[y]]
+BagRemove(B, x) == IF x \in DOMAIN B /\ B[x] = 1 THEN BagRemoveAll(B, x) ELSE [B EXCEPT ![x] = @ - 1]
+FoldBag(Op(_, _), base, B) ==
+    FoldSet_(LAMBDA x, outer : FoldAny_(LAMBDA copy, inner : Op(inner, x), outer, 1..B[x]), base, DOMAIN B)
+SumBag(B) == FoldAny_(LAMBDA x, total : total + x * B[x], 0, DOMAIN B)
+ProductBag(B) == FoldAny_(LAMBDA x, total : total * x ^ B[x], 1, DOMAIN B)
+====
+
+---- MODULE Folds ----
+MapThenFoldSet(Op(_, _), base, F(_), Pick(_), S) ==
+    LET RECURSIVE FoldRest(_)
+        FoldRest(rest) == IF rest = {} THEN base ELSE LET x == Pick(rest) IN Op(F(x), FoldRest(rest \ {x}))
+    IN FoldRest(S)
+====
+
+---- MODULE Functions ----
+EXTENDS Folds
+Range(f) == Values_(f)
+Restrict(f, S) == [k \in S |-> f[k]]
+RestrictDomain(f, Keep(_)) == [k \in {j \in DOMAIN f : Keep(j)} |-> f[k]]
+RestrictValues(f, Keep(_)) == [k \in {j \in DOMAIN f : Keep(f[j])} |-> f[k]]
+IsRestriction(f, g) == \A k \in DOMAIN f : k \in DOMAIN g /\ f[k] = g[k]
+Pointwise(f, g, Op(_, _)) == [k \in DOMAIN f |-> Op(f[k], g[k])]
+Inverse(f, S, T) == [v \in T |-> CHOOSE k \in S : v \notin Values_(f) \/ f[k] = v]
+AntiFunction(f) == [v \in Values_(f) |-> CHOOSE k \in DOMAIN f : f[k] = v]
+IsInjective(f) == Cardinality(Values_(f)) = Cardinality(DOMAIN f)
+Injection(S, T) == {f \in [S -> T] : IsInjective(f)}
+Surjection(S, T) == {f \in [S -> T] : Values_(f) = T}
+Bijection(S, T) == {f \in [S -> T] : IsInjective(f) /\ Values_(f) = T}
+ExistsInjection(S, T) == Cardinality(S) <= Cardinality(T)
+ExistsSurjection(S, T) == Cardinality(S) >= Cardinality(T) /\ (T = {} => S = {})
+ExistsBijection(S, T) == Cardinality(S) = Cardinality(T)
+FoldFunctionOnSet(Op(_, _), base, f, S) == FoldSet_(LAMBDA k, result : Op(f[k], result), base, S)
+FoldFunction(Op(_, _), base, f) == FoldSet_(LAMBDA k, result : Op(f[k], result), base, DOMAIN f)
+SumFunctionOnSet(f, S) == FoldAny_(LAMBDA k, total : total + f[k], 0, S)
+SumFunction(f) == SumFunctionOnSet(f, DOMAIN f)
+====
+
+---- MODULE FiniteSetsExt ----
+EXTENDS Functions
+FoldSet(Op(_, _), base, S) == FoldSet_(Op, base, S)
+ReduceSet(Op(_, _), S, base) == FoldSet_(Op, base, S)
+SumSet(S) == FoldAny_(LAMBDA x, total : total + x, 0, S)
+ProductSet(S) == FoldAny_(LAMBDA x, total : total * x, 1, S)
+MapThenSumSet(F(_), S) == FoldAny_(LAMBDA x, total : total + F(x), 0, S)
+FlattenSet(S) == UNION S
+SymDiff(S, T) == (S \cup T) \ (S \cap T)
+Quantify(S, Test(_)) == Cardinality({x \in S : Test(x)})
+kSubset(size, S) == {T \in SUBSET S : Cardinality(T) = size}
+Max(S) == Max_(S)
+Min(S) == Min_(S)
+Choices(sets) == FoldAny_(LAMBDA S, found : {T \cup {x} : T \in found, x \in S}, {{}}, sets)
+ChooseUnique(S, Test(_)) ==
+    LET found == {x \in S : Test(x)} IN CHOOSE x \in found : Cardinality(found) = 1
+====
+
+---- MODULE SequencesExt ----
+EXTENDS FiniteSetsExt, Bags
+ToSet(s) == Values_(s)
+ToBag(s) == FoldSeq_(LAMBDA x, total : total (+) (x :> 1), EmptyBag, s)
+SetToSeq(S) == FoldSet_(LAMBDA x, items : Append(items, x), <<>>, S)
+SetToSeqs(S) ==
+    FoldAny_(LAMBDA step, found : UNION {{Append(s, x) : x \in S \ Values_(s)} : s \in found}, {<<>>}, S)
+SetToSortSeq(S, Before(_, _)) == SortSeq(SetToSeq(S), Before)
+SetToAllKPermutations(S) == UNION {SetToSeqs(T) : T \in SUBSET S}
+TupleOf(S, n) == [1..n -> S]
+SeqOf(S, n) == UNION {[1..length -> S] : length \in 0..n}
+BoundedSeq(S, n) == SeqOf(S, n)
+Contains(s, x) == x \in Values_(s)
+IsSorted(s, Before(_, _)) == \A j \in 2..Len(s) : \A i \in 1..(j - 1) : Before(s[i], s[j])
+Reverse(s) == [i \in 1..Len(s) |-> s[(Len(s) + 1) - i]]
+Remove(s, x) == Select_(LAMBDA y : y # x, s)
+ReplaceAll(s, old, new) == [i \in DOMAIN s |-> IF s[i] # old THEN s[i] ELSE new]
+SelectInSeq(s, Test(_)) ==
+    FoldSet_(LAMBDA i, found : IF found = 0 /\ Test(s[i]) THEN i ELSE found, 0, 1..Len(s))
+SelectLastInSeq(s, Test(_)) == Max_({i \in 1..Len(s) : Test(s[i])} \cup {0})
+InsertAt(s, i, x) == Append(SubSeq(s, 1, i - 1), x) \o SubSeq(s, i, Len(s))
+ReplaceAt(s, i, x) == [s EXCEPT ![i] = x]
+RemoveAt(s, i) == SubSeq(s, 1, i - 1) \o SubSeq(s, i + 1, Len(s))
+RemoveFirstMatch(s, Test(_)) == LET i == SelectInSeq(s, Test) IN IF i = 0 THEN s ELSE RemoveAt(s, i)
+RemoveFirst(s, x) == RemoveFirstMatch(s, LAMBDA y : y = x)
+Cons(x, s) == <<x>> \o s
+Snoc(x, s) == Append(s, x)
+Front(s) == SubSeq(s, 1, Len(s) - 1)
+Last(s) == s[Len(s)]
+IsPrefix(s, t) == IsPrefix_(s, t)
+IsStrictPrefix(s, t) == Len(s) < Len(t) /\ IsPrefix_(s, t)
+IsSuffix(s, t) == Len(s) <= Len(t) /\ s = SubSeq(t, (Len(t) + 1) - Len(s), Len(t))
+IsStrictSuffix(s, t) == Len(s) < Len(t) /\ IsSuffix(s, t)
+Prefixes(s) == {SubSeq(s, 1, length) : length \in 0..Len(s)}
+Suffixes(s) == {SubSeq(s, start, Len(s)) : start \in 1..(Len(s) + 1)}
+CommonPrefixes(S) == {p \in UNION {Prefixes(s) : s \in S} : \A t \in S : IsPrefix_(p, t)}
+LongestCommonPrefix(S) ==
+    LET shortest == Min_({Len(s) : s \in S})
+        length == Max_({n \in 0..shortest : Cardinality({SubSeq(s, 1, n) : s \in S}) = 1})
+    IN CHOOSE p \in {SubSeq(s, 1, length) : s \in S} : TRUE
+SeqMod(a, b) == ((a - 1) % b) + 1
+FoldSeq(Op(_, _), base, s) == FoldSeq_(Op, base, s)
+FoldLeft(Op(_, _), base, s) == FoldSeq_(LAMBDA x, result : Op(result, x), base, s)
+FoldRight(Op(_, _), s, base) == FoldSet_(LAMBDA i, result : Op(s[Len(s) - i], result), base, 0..(Len(s) - 1))
+FoldLeftDomain(Op(_, _), base, s) == FoldSet_(LAMBDA i, result : Op(result, i), base, 1..Len(s))
+FoldRightDomain(Op(_, _), s, base) == FoldSet_(LAMBDA i, result : Op(Len(s) - i, result), base, 0..(Len(s) - 1))
+FlattenSeq(parts) == FoldSeq_(LAMBDA part, whole : whole \o part, <<>>, parts)
+Zip(s, t) == [i \in 1..Min_({Len(s), Len(t)}) |-> <<s[i], t[i]>>]
+SubSeqs(s) == {SubSeq(s, i, j) : i \in 1..(Len(s) + 1), j \in 0..Len(s)}
+AllSubSeqs(s) == FoldSeq_(LAMBDA x, found : found \cup {Append(t, x) : t \in found}, {<<>>}, s)
+====
+
+---- MODULE Relation ----
+IsReflexiveUnder(R(_, _), S) == \A a \in S : R(a, a)
+IsIrreflexiveUnder(R(_, _), S) == ~\E a \in S : R(a, a)
+IsSymmetricUnder(R(_, _), S) == \A a, b \in S : R(a, b) => R(b, a)
+IsAntiSymmetricUnder(R(_, _), S) == ~\E a, b \in S : a # b /\ R(a, b) /\ R(b, a)
+IsAsymmetricUnder(R(_, _), S) == ~\E a, b \in S : R(a, b) /\ R(b, a)
+IsTransitiveUnder(R(_, _), S) == \A a, b \in S : R(a, b) => \A c \in S : R(b, c) => R(a, c)
+IsReflexive(R, S) == IsReflexiveUnder(LAMBDA a, b : R[a, b], S)
+IsIrreflexive(R, S) == IsIrreflexiveUnder(LAMBDA a, b : R[a, b], S)
+IsSymmetric(R, S) == IsSymmetricUnder(LAMBDA a, b : R[a, b], S)
+IsAntiSymmetric(R, S) == IsAntiSymmetricUnder(LAMBDA a, b : R[a, b], S)
+IsAsymmetric(R, S) == IsAsymmetricUnder(LAMBDA a, b : R[a, b], S)
+IsTransitive(R, S) == IsTransitiveUnder(LAMBDA a, b : R[a, b], S)
+TransitiveClosure(R, S) ==
+    FoldAny_(LAMBDA via, C : [a, b \in S |-> C[a, b] \/ (C[a, via] /\ C[via, b])], [a, b \in S |-> R[a, b]], S)
+ReflexiveTransitiveClosure(R, S) == LET C == TransitiveClosure(R, S) IN [a, b \in S |-> a = b \/ C[a, b]]
+IsConnected(R, S) == LET C == ReflexiveTransitiveClosure(R, S) IN \A a, b \in S : C[a, b]
+====
+
+---- MODULE Bitwise ----
+LOCAL Bits(a, b, Keep(_)) ==
+    FoldAny_(LAMBDA i, total : total + (IF Keep(((a \div 2^i) % 2) + ((b \div 2^i) % 2)) THEN 2^i ELSE 0), 0, 0..30)
+a & b == Bits(a, b, LAMBDA ones : ones = 2)
+a | b == Bits(a, b, LAMBDA ones : ones > 0)
+a ^^ b == Bits(a, b, LAMBDA ones : ones = 1)
+shiftR(n, places) == n \div 2^places
+====
+
+---- MODULE Apalache ----
+ApaFoldSet(Op(_, _), base, S) == FoldSet_(LAMBDA x, result : Op(result, x), base, S)
+ApaFoldSeqLeft(Op(_, _), base, s) == FoldSeq_(LAMBDA x, result : Op(result, x), base, s)
+MkSeq(n, F(_)) == [i \in 1..n |-> F(i)]
+====

@@ -1,0 +1,107 @@
+"""Parses the text of a .tla file with tree-sitter. Levels are not checked: the input must be valid for SANY."""
+
+from __future__ import annotations
+
+import re
+import warnings
+from bisect import bisect_right
+from functools import cache
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
+from pyspec.base.text import with_line_feeds
+from pyspec.tla.syntax.comments import Comment, split
+from pyspec.tla.syntax.expressions import Builder, children, text_of
+from pyspec.tla.syntax.tree import Module, Unit
+
+if TYPE_CHECKING:
+    from tree_sitter import Language
+    from tree_sitter import Node as Raw
+
+_WORD = re.compile(r'"((?:[^"\\\n]|\\.)*)"|\\[A-Za-z]+|(\w+)')
+_CODE = re.compile(r"\S")
+
+
+@cache
+def _language() -> Language:
+    try:
+        import tree_sitter
+        import tree_sitter_tlaplus
+    except ImportError:
+        hint = "install it with: pip install 'pyspec-protocols[tla]'"
+        raise error("E0910", "reading TLA+ needs the package tree-sitter-tlaplus", hint=hint) from None
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # the grammar's binding passes its address as an integer
+        return tree_sitter.Language(tree_sitter_tlaplus.language())
+
+
+def parse(text: str, file: str) -> list[Module]:
+    """The modules of a file, in order; nested modules follow the one that holds them. Raises SpecError."""
+    language = _language()
+    from tree_sitter import Parser
+
+    code, comments = split(with_line_feeds(text).expandtabs(8), file)
+    root = Parser(language).parse(code.encode()).root_node
+    builder = Builder(file)
+    if wrong := _first_error(root):
+        raise _syntax_error(wrong, builder)
+    modules = [module for raw in root.children if raw.type == "module" for module in _modules(raw, builder)]
+    if not modules:
+        hint = "a module begins with a line such as ---- MODULE Name ----"
+        raise error("E0025", "this file has no TLA+ module", Span(file, 1, 1, 1, 2), hint)
+    _attach(comments, code, builder.anchors)
+    return modules
+
+
+def _first_error(raw: Raw) -> Raw | None:
+    """The first error outside theorems, which are not translated."""
+    if raw.type == "theorem" or not (raw.has_error or raw.is_missing):
+        return None
+    return next(filter(None, map(_first_error, raw.children)), raw if raw.is_error or raw.is_missing else None)
+
+
+def _syntax_error(wrong: Raw, builder: Builder) -> Exception:
+    if wrong.is_missing:
+        return error("E0025", f"syntax error: expected `{wrong.type}`", builder.span(wrong))
+    # An error can cover a whole module, whose complete units come first.
+    broken = [child for child in wrong.children if not child.type.endswith(("definition", "declaration", "line"))]
+    if wrong.children and wrong.children[0].type == "header_line":
+        complete = ("MODULE", "extends", "theorem", "assumption", "instance")
+        wrong = next((child for child in broken[2:] if child.type not in complete), wrong)
+    found = (text_of(wrong).split() or ["the end of the file"])[0]
+    span = builder.span(wrong)
+    place = Span(span.file, span.line, span.column, span.line, span.column + len(found))
+    return error("E0025", f"syntax error at or after `{found[:40]}`", place)
+
+
+def _modules(raw: Raw, builder: Builder) -> list[Module]:
+    units: list[Unit] = []
+    nested: list[Module] = []
+    for part in children(raw):
+        if part.type == "module":
+            nested += _modules(part, builder)
+        elif part.type not in ("identifier", "header_line"):
+            units += builder.units(part)
+    words = dict.fromkeys(found[1] or found[2] or "" for found in _WORD.finditer(text_of(raw)))
+    name = next(text_of(part) for part in raw.children if part.type == "identifier")
+    module = Module(tuple(units), tuple(words), name=name, span=builder.span(raw))
+    builder.anchors[raw.start_byte] = module.comment
+    return [module, *nested]
+
+
+def _attach(comments: list[Comment], code: str, anchors: dict[int, list[str]]) -> None:
+    """Gives each comment to the item that it precedes, or else to the last item that began before it."""
+    starts = sorted(anchors)
+
+    def offset(at: int) -> int:
+        return at if code.isascii() else len(code[:at].encode())
+
+    for comment in comments:
+        following = _CODE.search(code, comment.end)
+        trailing = code[code.rfind("\n", 0, comment.start) + 1 : comment.start].strip()
+        last = bisect_right(starts, offset(comment.start)) - 1
+        if following and not trailing and last > 0 and offset(following.start()) in anchors:
+            anchors[offset(following.start())] += comment.lines
+        elif last >= 0:
+            anchors[starts[last]] += comment.lines

@@ -1,0 +1,274 @@
+"""Reads what a configuration asks for: initial states, actions, fairness, properties and limits, as terms."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+
+from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
+from pyspec.tla.config import Config, Name
+from pyspec.tla.translate.initial import initial_states
+from pyspec.tla.translate.resolve import Resolver
+from pyspec.tla.translate.result import Omission
+from pyspec.tla.translate.steps import Planner, Statement
+from pyspec.tla.translate.terms import (
+    Symbol,
+    Term,
+    Unsupported,
+    binder,
+    fingerprint,
+    junction,
+    let,
+    meaning,
+    unfolded,
+)
+from pyspec.tla.translate.values import Table, Value
+
+
+@dataclass(frozen=True)
+class Binding:
+    """`symbol` ranges over the set `term`, or else stands for it."""
+
+    symbol: Symbol
+    term: Term
+    ranges: bool
+
+
+@dataclass(eq=False)
+class Action:
+    """One disjunct of the next-state relation, under its quantifiers."""
+
+    name: str
+    span: Span
+    comment: Sequence[str]
+    bindings: tuple[Binding, ...]
+    formula: Term
+    body: list[Statement] = field(default_factory=list)
+
+    def parameters(self) -> list[Binding]:
+        """The quantified symbols."""
+        return [binding for binding in self.bindings if binding.ranges]
+
+
+@dataclass
+class FairActions:
+    """Fairness of the disjunction of some actions, for each value of their first parameters, which have these names."""
+
+    strong: bool
+    actions: list[Action]
+    names: list[str]
+    span: Span
+
+
+@dataclass(eq=False)
+class Property:
+    """A declaration of `kind` "invariant", "step", "initially", "liveness" or "assume"."""
+
+    kind: str
+    name: str
+    span: Span
+    comment: Sequence[str]
+    formula: Term
+
+
+def conjuncts(term: Term, bindings: tuple[Binding, ...] = ()) -> Iterator[tuple[tuple[Binding, ...], Term]]:
+    """The conjuncts of a temporal formula, each with the universal quantifiers and LETs around it."""
+    if term.temporal and term.kind == "and":
+        for arg in term.args:
+            yield from conjuncts(arg, bindings)
+    elif term.temporal and term.kind == "call" and not term.value.recursive:
+        yield from conjuncts(unfolded(term), bindings)
+    elif term.temporal and term.kind in ("let", "forall"):
+        yield from conjuncts(term.args[1], (*bindings, Binding(term.symbols[0], term.args[0], term.kind == "forall")))
+    else:
+        yield bindings, term
+
+
+def closed(bindings: Sequence[Binding], term: Term) -> Term:
+    """The term under its universal quantifiers and LETs."""
+    for one in reversed(bindings):
+        term = binder("forall", one.symbol, one.term, term) if one.ranges else let(one.symbol, one.term, term)
+    return term
+
+
+def _is_step(term: Term) -> bool:
+    return term.kind == "call" and term.is_action() and not term.value.recursive
+
+
+def _names_steps(term: Term) -> bool:
+    """Whether a formula is a disjunction of named actions."""
+    if term.kind in ("exists", "let"):
+        return _names_steps(term.args[1])
+    return all(map(_names_steps, term.args)) if term.kind == "or" else _is_step(term)
+
+
+def split(action: Action, top: bool = True) -> list[Action]:
+    """The disjuncts of an action. Below the top, only a disjunction of named actions is split."""
+    term = action.formula
+    if _is_step(term):
+        function = term.value
+        named = Action(function.name, function.span, function.comment or term.comment, action.bindings, unfolded(term))
+        return split(named, top and not action.name)
+    if term.kind == "let" or (term.kind == "exists" and not term.args[0].is_action()):
+        binding = Binding(term.symbols[0], term.args[0], term.kind == "exists")
+        return split(replace(action, bindings=(*action.bindings, binding), formula=term.args[1]), top)
+    if term.kind in ("and", "or") and len(term.args) == 1:
+        return split(replace(action, formula=term.args[0]), top)
+    if term.kind == "or" and (top or _names_steps(term)):
+        parts = [replace(action, formula=arg, span=arg.span, comment=()) for arg in term.args]
+        return [one for part in parts for one in split(part, top)]
+    inner = [arg for arg in term.args if _is_step(arg)] if term.kind == "and" and top else []
+    return [replace(action, name=inner[0].value.name if len(inner) == 1 else action.name or "Next")]
+
+
+def _signature(action: Action) -> object:
+    """A value that is equal for actions with the same parameters and steps."""
+    known: dict[object, object] = {}
+    sets = []
+    for binding in action.bindings:
+        known[binding.symbol] = fingerprint(binding.term, known)
+        if binding.ranges:
+            sets.append(known[binding.symbol])
+            known[binding.symbol] = ("parameter", len(sets))
+    return tuple(sets), fingerprint(action.formula, known)
+
+
+class Behaviour:
+    """A specification and its configuration as terms. Raises SpecError if its states or steps cannot be translated."""
+
+    def __init__(self, resolver: Resolver, config: Config) -> None:
+        self.resolver = resolver
+        self.variables = resolver.scopes.variables
+        self.omissions: list[Omission] = []
+        self.properties: list[Property] = []
+        self.fair: list[FairActions] = []
+        self._check_assumptions()
+        start, step, fairness = self._parts(config)
+        step.require_supported()
+        self.initial = initial_states(start, [variable.now for variable in self.variables])
+        self.actions = split(Action("", step.span, (), (), step))
+        for action in self.actions:
+            action.body = Planner([variable.next for variable in self.variables]).complete(action.formula)
+        for name in config.invariants:
+            self._property(name, invariant=True)
+        for name in config.properties:
+            self._property(name, invariant=False)
+        if any(one.kind == "liveness" for one in self.properties):
+            self._fairness(fairness)
+        self.limits = [self._required(name) for name in config.constraints]
+        self.step_limits = [self._required(name) for name in config.action_constraints]
+        self.view = self._required(config.view) if config.view else None
+        self.symmetric = self._symmetric(config.symmetry) if config.symmetry else []
+        self.check_deadlock = config.check_deadlock
+        for name in (*config.postconditions, *config.possible, *filter(None, [config.periodic])):
+            self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
+
+    def _required(self, name: Name) -> Term:
+        term = self.resolver.named(name)
+        term.require_supported()
+        return term
+
+    def _check_assumptions(self) -> None:
+        for assumption, scope in self.resolver.scopes.assumptions:
+            holds = self.resolver.evaluator.value(term := self.resolver.term(assumption.body, scope))
+            if holds is False:
+                raise error("E0027", "this assumption is false for the configured constants", assumption.span)
+            if holds is not True:
+                why = term.unsupported.value if term.unsupported else "it is undefined or too large to evaluate"
+                self.omissions.append(Omission(assumption.name or "ASSUME", why, assumption.span))
+
+    def _parts(self, config: Config) -> tuple[Term, Term, list[tuple[tuple[Binding, ...], Term]]]:
+        """The initial predicate, the next-state relation, and the other conjuncts of the specification."""
+        if config.init and config.next:
+            return self.resolver.named(config.init), self.resolver.named(config.next), []
+        if not config.specification:
+            raise error("E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1))
+        whole = self.resolver.named(config.specification)
+        start, steps, rest = [], [], []
+        for bindings, term in conjuncts(whole):
+            if not term.temporal:
+                start.append(closed(bindings, term))
+            elif term.kind == "always" and meaning(term.args[0]).value == "box":
+                box = term.args[0]
+                while box.kind in ("call", "let"):
+                    bindings += (Binding(box.symbols[0], box.args[0], False),) if box.kind == "let" else ()
+                    box = box.args[1] if box.kind == "let" else unfolded(box)
+                steps.append(closed(bindings, box.args[0]))
+            else:
+                rest.append((bindings, term))
+        if len(steps) != 1 or not start:
+            whole.require_supported()
+            raise Unsupported("a specification must have the form Init /\\ [][Next]_vars /\\ ...", whole.span)
+        return junction("and", start, whole.span), steps[0], rest
+
+    def _property(self, name: Name, invariant: bool) -> None:
+        whole = self.resolver.named(name)
+        span, comment = (whole.value.span, whole.value.comment) if whole.kind == "call" else (name.span, ())
+        parts: dict[str, list[Term]] = {}
+        if invariant:
+            parts["invariant"] = [unfolded(whole) if whole.kind == "call" and not whole.value.recursive else whole]
+        for bindings, term in () if invariant else conjuncts(whole):
+            kind = "liveness" if term.temporal else "initially"
+            if term.kind == "always" and not term.args[0].temporal:
+                kind, term = "step" if term.args[0].is_action() else "invariant", term.args[0]
+            parts.setdefault(kind, []).append(closed(bindings, term))
+        for kind, terms in parts.items():
+            formula = junction("and", terms, span)
+            if formula.unsupported:
+                self.omissions.append(Omission(name.text, formula.unsupported.value, formula.unsupported.span))
+            elif kind in ("invariant", "initially") and (formula.temporal or formula.is_action()):
+                self.omissions.append(Omission(name.text, "it is not a predicate on states", span))
+            else:
+                self.properties.append(Property(kind, name.text, span, comment, formula))
+
+    def _fairness(self, conditions: list[tuple[tuple[Binding, ...], Term]]) -> None:
+        signatures = {_signature(action): action for action in self.actions} if conditions else {}
+        for bindings, term in conditions:
+            if term.unsupported:
+                self._omit_liveness(term.unsupported.value, term.unsupported.span)
+            elif not self._fair_actions(bindings, term, signatures):
+                self.properties.append(Property("assume", "Fairness", term.span, (), closed(bindings, term)))
+
+    def omit(self, one: Property, refusal: Unsupported) -> None:
+        """Leaves out a property, or the properties that depend on a fairness condition."""
+        if one.kind == "assume":
+            self._omit_liveness(refusal.reason, refusal.span)
+        elif one in self.properties:
+            self.properties.remove(one)
+            self.omissions.append(Omission(one.name, refusal.reason, refusal.span))
+
+    def _omit_liveness(self, reason: str, span: Span) -> None:
+        """Leaves out the liveness properties, because a fairness condition cannot be translated."""
+        why = f"it depends on a fairness condition that was not translated: {reason}"
+        self.omissions += [Omission(one.name, why, span) for one in self.properties if one.kind == "liveness"]
+        self.properties = [one for one in self.properties if one.kind not in ("liveness", "assume")]
+
+    def _fair_actions(self, bindings: tuple[Binding, ...], term: Term, signatures: dict[object, Action]) -> bool:
+        """Records a fairness condition whose action is a disjunction of actions of the next-state relation."""
+        if term.kind not in ("WF", "SF") or any(one.ranges and one.term.reads_state() for one in bindings):
+            return False
+        step, changes = term.args[0].args
+        subscript = {pair.args[1].value for pair in changes.args[0].args if pair.args[1].kind == "name"}
+        if not all(variable.now in subscript for variable in self.variables):
+            return False
+        for top in (True, False):
+            parts = [_signature(part) for part in split(Action("", term.span, (), bindings, step), top)]
+            if all(part in signatures for part in parts):
+                actions = list(dict.fromkeys(signatures[part] for part in parts))
+                names = [one.symbol.name for one in bindings if one.ranges]
+                self.fair.append(FairActions(term.kind == "SF", actions, names, term.span))
+                return True
+        return False
+
+    def _symmetric(self, name: Name) -> list[frozenset[Value]]:
+        """The sets of model values that the SYMMETRY permutes."""
+        permutations = self.resolver.evaluator.value(self.resolver.named(name))
+        if not isinstance(permutations, frozenset) or not all(isinstance(one, Table) for one in permutations):
+            self.omissions.append(Omission(name.text, "it is not a set of permutations that can be listed", name.span))
+            return []
+        orbits: list[frozenset[Value]] = []
+        for pair in {frozenset(pair) for one in permutations for pair in one.items() if pair[0] != pair[1]}:
+            joined = pair.union(*(orbit for orbit in orbits if orbit & pair))
+            orbits = [orbit for orbit in orbits if not orbit & pair] + [joined]
+        return sorted(orbits, key=self.resolver.evaluator.order.key)

@@ -1,0 +1,128 @@
+"""Decides where a LET or an argument may be evaluated.
+
+TLC evaluates them when they are used, and our language at once. So a value is computed early only if it cannot fail,
+or if it is certain to be used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from pyspec.tla.translate.infer import selector
+from pyspec.tla.translate.represent import Representer
+from pyspec.tla.translate.steps import Statement
+from pyspec.tla.translate.terms import Symbol, Term
+
+_NONE: frozenset[Symbol] = frozenset()
+#: Terms that are defined for operands of any kind, and those that are defined for operands of the right kind.
+_ALWAYS_DEFINED = frozenset({"literal", "name", "let", "call", "if", "eq", "is", "set", "tuple", "record", "table"})
+_DEFINED = frozenset(
+    {"and", "or", "not", "implies", "lt", "le", "gt", "ge", "add", "sub", "mul", "neg", "range", "size", "len", "in"}
+    | {"union", "intersection", "difference", "subset", "forall", "exists", "filter", "image", "function", "domain"}
+    | {"append", "concat", "merge", "values", "except", "product", "select", "flatten", "powerset", "prefix"}
+)
+
+
+class Laziness:
+    """Which symbols a term is certain to evaluate, and whether it can fail."""
+
+    def __init__(self, reps: Representer) -> None:
+        self.reps = reps
+        self.certain: dict[Term, frozenset[Symbol]] = {}
+        self.defined: dict[Term, bool] = {}
+
+    def evaluates(self, term: Term) -> frozenset[Symbol]:
+        """The symbols that every evaluation of a term reads."""
+        if term not in self.certain:
+            self.certain[term] = _NONE  # for a recursive call
+            self.certain[term] = self._evaluates(term) if term.free else _NONE
+        return self.certain[term]
+
+    def _evaluates(self, term: Term) -> frozenset[Symbol]:
+        args = term.args
+        if term.kind == "name":
+            return term.free
+        if term.kind in ("let", "call"):
+            inner = self.evaluates(term.parts()[-1])
+            symbols = term.symbols if term.kind == "let" else term.value.parameters
+            eager = term.kind == "call" and term.value.recursive
+            return inner.union(*(self.evaluates(arg) for one, arg in zip(symbols, args) if eager or one in inner))
+        if term.kind == "if":
+            arms = [self.evaluates(arm) for arm in args[1:] if arm.kind != "undefined"] or [_NONE]
+            return self.evaluates(args[0]) | arms[0].intersection(*arms)
+        if term.kind in ("and", "or", "implies"):
+            args = args[:1]
+        elif term.symbols and term.kind != "except":
+            sets = args[1:2] if term.kind == "fold" else args[:-1]
+            args = args if all(map(self.reps.types.evaluator.value, sets)) else args[:-1]
+        return _NONE.union(*map(self.evaluates, args))
+
+    def runs(self, block: Sequence[Statement]) -> frozenset[Symbol]:
+        """The symbols that every run of some statements reads."""
+        found: set[Symbol] = set()
+        lets = []
+        for statement in block:
+            arms = [self.runs(arm) for arm in statement.blocks]
+            if statement.kind == "let":
+                lets.append((statement.symbol, statement.term))
+            elif statement.kind == "perform":
+                found |= arms[0]
+                lets += zip(statement.term.value.parameters, statement.term.args)
+            elif statement.kind == "either":
+                found.update(*arms)  # every branch is tried
+            elif statement.kind != "note":
+                found |= self.evaluates(statement.term) | (arms[0] & arms[1] if arms else _NONE)
+            if may_stop(statement):
+                break
+        for symbol, value in reversed(lets):
+            found |= self.evaluates(value) if symbol in found else _NONE
+        return frozenset(found)
+
+    def through(self, symbols: Iterable[Symbol], pending: Mapping[Symbol, Term], certain: bool) -> set[Symbol]:
+        """The symbols, and those that their pending values read, or are certain to read."""
+        found, todo = set(), list(symbols)
+        while todo:
+            if (symbol := todo.pop()) not in found:
+                found.add(symbol)
+                if symbol in pending:
+                    todo += self.evaluates(pending[symbol]) if certain else pending[symbol].free
+        return found
+
+    def cannot_fail(self, term: Term, pending: Mapping[Symbol, Term]) -> bool:
+        """Whether a term, with the pending values that it reads, always has a value."""
+        values = [pending[symbol] for symbol in self.through(term.free, pending, False) if symbol in pending]
+        return all(map(self._is_defined, (term, *values)))
+
+    def _is_defined(self, term: Term) -> bool:
+        if term not in self.defined:
+            self.defined[term] = False  # for a recursive call
+            self.defined[term] = self._operation_is_defined(term) and all(map(self._is_defined, term.parts()))
+        return self.defined[term]
+
+    def _operation_is_defined(self, term: Term) -> bool:
+        if term.kind in _ALWAYS_DEFINED:
+            return True
+        types = self.reps.types
+        checked = {"in": term.args[1:], "append": term.args[:1], "except": term.args[:1], "apply": term.args[:1]}
+        operands = checked.get(term.kind, term.args[:-1] if term.kind in ("image", "function") else term.args)
+        reps = [self.reps.of(types.term(arg)) for arg in operands]
+        if any(rep.is_sum() or rep.kind in ("names", "nothing") for rep in reps):
+            return False
+        if term.kind != "apply":
+            return term.kind in _DEFINED
+        rep, (_, name) = reps[0], selector(term.args[1]) or ("", "")
+        if rep.kind == "map":
+            return not rep.partial and self.reps.within(types.term(term.args[1]), rep.parts[2])
+        if rep.kind == "tuple":
+            return name in range(1, len(rep.parts) + 1)
+        return rep.kind == "record" and all(name in case.fields for case in rep.cases)
+
+
+def may_stop(statement: Statement) -> bool:
+    """Whether a statement can abandon its step."""
+    return any(one.kind in ("when", "any", "choose", "fail") for one in statement.within())
+
+
+def is_cheap(term: Term) -> bool:
+    """Whether a term has no loop."""
+    return (not term.symbols or term.kind == "let") and term.kind != "call" and all(map(is_cheap, term.args))

@@ -1,0 +1,129 @@
+"""Rewrites membership in sets that are infinite or large, so that the sets are not built."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from pyspec.tla.translate.terms import (
+    Function,
+    Symbol,
+    Term,
+    binder,
+    call,
+    junction,
+    let,
+    literal,
+    name_of,
+    operation,
+)
+
+_LARGE = frozenset({"infinite", "sequences", "functions", "records", "powerset", "product"})
+
+
+def is_large(term: Term) -> bool:
+    """Whether membership in a set is better tested by its definition."""
+    if term.kind == "call":
+        return not term.value.recursive and is_large(term.value.body)
+    if term.kind in ("union", "intersection", "difference", "if"):
+        return any(map(is_large, term.args))
+    if term.kind == "flatten":
+        inner = term.args[0]
+        return inner.kind in ("image", "set") and any(map(is_large, inner.args[-1:] if inner.symbols else inner.args))
+    if term.kind in ("let", "filter"):
+        return is_large(term.args[term.kind == "let"])
+    return term.kind in _LARGE
+
+
+def simplify(term: Term) -> None:
+    """Rewrites a term in place if it tests membership in a large set."""
+    if term.kind not in ("in", "subset", "intersection", "difference"):
+        return
+    left, right = term.args
+    if term.kind == "intersection" and is_large(left) and not is_large(right):
+        left, right = right, left
+    if not is_large(right):
+        return
+    if term.kind == "in":
+        term.become(_member(left, right))
+    elif term.kind == "subset":
+        term.become(_all_in(left, right))
+    else:
+        element = Symbol("x")
+        test = _member(name_of(element, term.span), right)
+        term.become(binder("filter", element, left, operation("not", test) if term.kind == "difference" else test))
+
+
+def _all_in(elements: Term, of: Term) -> Term:
+    element = Symbol("x")
+    return binder("forall", element, elements, _member(name_of(element, of.span), of))
+
+
+def _is_place(term: Term) -> bool:
+    return term.kind == "name" or (term.kind == "apply" and term.args[1].kind == "literal" and _is_place(term.args[0]))
+
+
+def _member(item: Term, of: Term) -> Term:
+    if not is_large(of):
+        return operation("in", item, of)
+    if not _is_place(item) and of.kind != "call":
+        symbol = Symbol("x")
+        return let(symbol, item, _member(name_of(symbol, item.span), of))
+    return _RULES[of.kind](item, of)
+
+
+def _is(item: Term, what: object, *more: Term) -> Term:
+    return junction("and", [operation("is", item, value=what), *more], item.span)
+
+
+def _part(item: Term, key: int | str, of: Term) -> Term:
+    return _member(operation("apply", item, literal(key, of.span)), of)
+
+
+def _call(item: Term, of: Term) -> Term:
+    old, element = of.value, Symbol("x")
+    body = _member(name_of(element, of.span), old.body)
+    function = Function(f"in_{old.name}", old.span, (element, *old.parameters), body, old.comment)
+    return call(function, (item, *of.args), of.span)
+
+
+def _infinite(item: Term, of: Term) -> Term:
+    if of.value == "Nat":
+        return _is(item, "int", operation("ge", item, literal(0, of.span)))
+    return _is(item, "string" if of.value == "STRING" else "int")
+
+
+def _functions(item: Term, of: Term) -> Term:
+    keys, values = of.args
+    return junction("and", [operation("has domain", item, keys), _all_in(operation("values", item), values)], of.span)
+
+
+def _flatten(item: Term, of: Term) -> Term:
+    sets = of.args[0]
+    if sets.kind == "set":
+        return junction("or", [_member(item, one) for one in sets.args], of.span)
+    test = _member(item, sets.args[-1])
+    for symbol, over in reversed(list(zip(sets.symbols, sets.args))):
+        test = binder("exists", symbol, over, test)
+    return test
+
+
+def _filter(item: Term, of: Term) -> Term:
+    return operation("and", _member(item, of.args[0]), let(of.symbols[0], item, of.args[1]))
+
+
+_RULES: dict[str, Callable[[Term, Term], Term]] = {
+    "call": _call,
+    "infinite": _infinite,
+    "functions": _functions,
+    "flatten": _flatten,
+    "filter": _filter,
+    "let": lambda x, of: let(of.symbols[0], of.args[0], _member(x, of.args[1])),
+    "if": lambda x, of: operation("if", of.args[0], _member(x, of.args[1]), _member(x, of.args[2])),
+    "union": lambda x, of: operation("or", *(_member(x, part) for part in of.args)),
+    "intersection": lambda x, of: operation("and", *(_member(x, part) for part in of.args)),
+    "difference": lambda x, of: operation("and", _member(x, of.args[0]), operation("not", _member(x, of.args[1]))),
+    "powerset": lambda x, of: _is(x, "set", _all_in(x, of.args[0])),
+    "sequences": lambda x, of: _is(x, "sequence", _all_in(operation("values", x), of.args[0])),
+    "records": lambda x, of: _is(x, frozenset(of.value), *(_part(x, *pair) for pair in zip(of.value, of.args))),
+    "product": lambda x, of: _is(x, len(of.args), *(_part(x, *pair) for pair in enumerate(of.args, 1))),
+}

@@ -1,0 +1,93 @@
+"""The terms for TLA+'s built-in operators and for the primitives of the standard modules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from pyspec.base.source import Span
+from pyspec.tla.translate.terms import Term, literal, operation, walk
+
+#: operator -> the kind of its term, and its number of arguments
+_DIRECT = {
+    "\\lnot": ("not", 1),
+    "\\land": ("and", 2),
+    "\\lor": ("or", 2),
+    "\\implies": ("implies", 2),
+    "\\iff": ("eq", 2),
+    "\\eq": ("eq", 2),
+    "\\in": ("in", 2),
+    "\\lt": ("lt", 2),
+    "\\leq": ("le", 2),
+    "\\gt": ("gt", 2),
+    "\\geq": ("ge", 2),
+    "\\plus": ("add", 2),
+    "\\minus": ("sub", 2),
+    "\\mul": ("mul", 2),
+    "\\div": ("div", 2),
+    "\\mod": ("mod", 2),
+    "\\pow": ("pow", 2),
+    "\\negative": ("neg", 1),
+    "\\dots_2": ("range", 2),
+    "\\cup": ("union", 2),
+    "\\cap": ("intersection", 2),
+    "\\setminus": ("difference", 2),
+    "\\subseteq": ("subset", 2),
+    "\\powerset": ("powerset", 1),
+    "\\union": ("flatten", 1),
+    "\\domain": ("domain", 1),
+    "\\map_to": ("table", 2),
+    "\\circ": ("concat", 2),
+    "\\always": ("always", 1),
+    "\\eventually": ("eventually", 1),
+    "\\leads_to": ("leads to", 2),
+    "Cardinality": ("size", 1),
+    "Seq": ("sequences", 1),
+    "Len": ("len", 1),
+    "Head": ("head", 1),
+    "Tail": ("tail", 1),
+    "Append": ("append", 2),
+    "SubSeq": ("subsequence", 3),
+    "ToString": ("text", 1),
+    "Values_": ("values", 1),
+    "IsPrefix_": ("prefix", 2),
+    "Max_": ("max", 1),
+    "Min_": ("min", 1),
+}
+_SYMBOLS = {"\\cdot": "\\cdot", "\\slash": "/", "\\plus_arrow": "-+->"}
+
+
+def _merge(first: Term, second: Term) -> Term:
+    if first.kind == second.kind == "table":
+        return operation("table", *first.args, *second.args)
+    return operation("merge", first, second)
+
+
+def _is_finite(of: Term) -> Term:
+    if any(part.kind in ("infinite", "sequences") for part in walk([of])):
+        return Term("unsupported", of.span, value="IsFiniteSet of a set that may be infinite")
+    return literal(True, of.span)
+
+
+_DERIVED: dict[tuple[str, int], Callable[..., Term]] = {
+    ("\\neq", 2): lambda a, b: operation("not", operation("eq", a, b)),
+    ("\\notin", 2): lambda a, b: operation("not", operation("in", a, b)),
+    ("\\compose", 2): _merge,
+    ("IsFiniteSet", 1): _is_finite,
+}
+
+
+def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
+    """The term for a built-in operator. It is of kind "unsupported" if there is no such operator."""
+    if name in _DIRECT and _DIRECT[name][1] == len(args):
+        return Term(_DIRECT[name][0], span, args)
+    if (name, len(args)) in _DERIVED:
+        return _DERIVED[name, len(args)](*args)
+    if name == "\\times":
+        return Term("product", span, args)
+    if name == "BOOLEAN":
+        return Term("set", span, (literal(False, span), literal(True, span)))
+    if name in ("Nat", "Int", "STRING"):
+        return Term("infinite", span, value=name)
+    if name == "Undefined_":
+        return Term("undefined", span, value="an Assert fails")
+    return Term("unsupported", span, value=f"the operator `{_SYMBOLS.get(name, name)}` is unknown or has no translation")

@@ -1,0 +1,175 @@
+"""Declares the variables, actions, properties and model of a behaviour."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from pyspec.base.source import Span
+from pyspec.tla.translate import code as c
+from pyspec.tla.translate import statements
+from pyspec.tla.translate.behaviour import Action, Behaviour, FairActions, Property
+from pyspec.tla.translate.code import Code, Level
+from pyspec.tla.translate.layout import Doc, block, bracketed, filled, group, indent, is_long
+from pyspec.tla.translate.output import Declaration, Frame, identifier, numbered
+from pyspec.tla.translate.reps import BOOL, set_of
+from pyspec.tla.translate.result import Bounds, Form, Origin
+from pyspec.tla.translate.scopes import Variable
+from pyspec.tla.translate.terms import Symbol, Term, Unsupported, junction
+from pyspec.tla.translate.writer import Writer
+
+_TEMPORAL = re.compile(r"\b(always|eventually|leads to|weakly_fair|strongly_fair)\b")
+
+
+class Specification:
+    """Adds the declarations for a behaviour to a writer."""
+
+    def __init__(self, writer: Writer, behaviour: Behaviour) -> None:
+        self.w = writer
+        self.behaviour = behaviour
+        self.forms: dict[str, Form] = {}
+        self.origins: dict[str, Origin] = {}
+        self.actions: dict[Action, Declaration] = {}
+        self.settings: list[Doc] = []
+        self.limits: list[str] = []
+        self.labels: set[str] = set()
+        self.refused = ""  # the variable that marks the states which an ACTION_CONSTRAINT refuses
+
+    def declare(self) -> None:
+        """Declares everything. A property that cannot be translated becomes an omission of the behaviour."""
+        behaviour = self.behaviour
+        for variable in behaviour.variables:
+            self.forms[self.w.variables[variable.now]] = self._typed(variable)
+        for variable in behaviour.variables:
+            self._variable(variable)
+        for condition in behaviour.initial.conditions:
+            with self.w.inside(Frame()):
+                self._add("variables", "", group("init where ", indent(self.w.condition(condition).doc)), condition.span)
+        self._model()
+        for action in behaviour.actions:
+            self._action(action)
+        self._properties()
+        if behaviour.check_deadlock:
+            self._add("properties", "", "deadlock free", Span())
+
+    def _add(self, section: str, name: str, doc: Doc, span: Span, comment: Sequence[str] = ()) -> Declaration:
+        self.w.declarations.append(Declaration(section, name, doc, "", span, comment))
+        return self.w.declarations[-1]
+
+    def _label(self, original: str, span: Span, parameters: Sequence[tuple[str, Form]] = (), suffix: str = "") -> str:
+        """The name of an action or property."""
+        wish = identifier(original)
+        wish += suffix if wish in self.labels else ""
+        name = numbered(wish, lambda one: one in self.labels or one in self.forms)
+        self.labels.add(name)
+        self.origins[name] = Origin(original, span, tuple(parameters))
+        return name
+
+    def _typed(self, variable: Variable) -> Form:
+        name, rep = self.w.variables[variable.now], self.w.rep(variable.now)
+        self.w.type(rep, name)
+        return self.w.form(rep, name)
+
+    def _variable(self, variable: Variable) -> None:
+        w, unit = self.w, variable.declaration
+        name, rep = w.variables[variable.now], w.rep(variable.now)
+        several, term = self.behaviour.initial.values[variable.now]
+        with w.inside(Frame()):
+            value = w.exact(w.emit(term, set_of(rep))) if several else w.emit(term, rep)
+
+        def text(bounds: Bounds) -> Doc:
+            return group(f"var {name}: {w.type(rep, name, name, bounds)} {'in' if several else '='} ", indent(value.doc))
+
+        w.declarations.append(Declaration("variables", name, text, unit.name, term.span, unit.comment))
+        self.origins[name] = Origin(unit.name, unit.span)
+
+    def _model(self) -> None:
+        w, behaviour = self.w, self.behaviour
+        tests = []
+        for limit in behaviour.limits:
+            with w.inside(Frame()):
+                tests.append(w.condition(limit))
+        if behaviour.step_limits:
+            self.refused = w.new_global("refused")
+            why = ["An ACTION_CONSTRAINT refuses the step to this state. As in TLC, it is checked but not explored."]
+            self._add("variables", self.refused, f"var {self.refused}: bool = false", Span(), why)
+            tests.append(c.negated(Code(self.refused, BOOL)))
+        for test in tests:
+            called = test if re.fullmatch(r"\w+\(\)", test.text) else w.helper("within_limit", {}, lambda: test)  # noqa: B023
+            self.limits.append(called.text.removesuffix("()"))
+            self.settings.append(f"limit {called.text}")
+        if behaviour.view:
+            with w.inside(Frame()):
+                self.settings.append(group("view ", indent(w.exact(w.emit(behaviour.view)).doc)))
+
+    def _action(self, action: Action) -> None:
+        w = self.w
+        heads: list[Doc] = []
+        parameters = []
+        with w.inside(Frame()):
+            for binding in action.bindings:
+                if not binding.ranges:
+                    w.postpone(binding.symbol, binding.term)
+                    continue
+                over = w.exact(w.emit(binding.term, w.rep(binding.term).alternative("set") or set_of(BOOL)))
+                name = w.bind(binding.symbol, over.rep.item)
+                heads.append(f"{name}: {over.text}" if over.is_type else group(f"{name} in ", over.at(Level.UNION)))
+                parameters.append((binding.symbol.name, w.form(over.rep.item, "")))
+            lines = statements.body(w, action.body, self._refusal)
+        name = self._label(action.name, action.span, parameters)
+        head = bracketed(f"action {name}(", heads, ")") if heads else f"action {name}"
+        self.actions[action] = self._add("actions", name, block(head, lines or ["pass"]), action.span, action.comment)
+
+    def _refusal(self) -> list[Doc]:
+        if not self.refused:
+            return []
+        allowed = self.w.condition(junction("and", self.behaviour.step_limits, Span()))
+        return [group(f"{self.refused} = ", indent(c.negated(allowed).doc))]
+
+    def _properties(self) -> None:
+        behaviour = self.behaviour
+        formulas: dict[Property, Code] = {}
+        for one in list(behaviour.properties):
+            try:
+                formulas[one] = self._formula(one.formula)
+            except Unsupported as refusal:
+                behaviour.omit(one, refusal)
+        for one in behaviour.properties:
+            self._property(one, formulas[one])
+        for fair in behaviour.fair:
+            self._fair(fair)
+
+    def _formula(self, formula: Term) -> Code:
+        w = self.w
+        primed = {one.next: Code(w.variables[one.now] + "'", w.rep(one.now)) for one in self.behaviour.variables}
+        with w.inside(Frame(names=primed)):
+            return w.condition(formula)
+
+    def _property(self, one: Property, formula: Code) -> None:
+        kind = one.kind
+        if kind in ("liveness", "assume") and not _TEMPORAL.search(formula.text):
+            if kind == "assume" and formula.text not in ("true", "false"):
+                raise Unsupported("this fairness condition is a predicate on the initial state", one.span)
+            kind, formula = ("initially", formula) if kind == "liveness" else (kind, Code(f"always {formula.text}", formula.rep))
+        head = f"{kind} {self._label(one.name, one.span, suffix='_' + kind)}"
+        if kind in ("liveness", "assume"):
+            lines = formula.lines if len(formula.lines) == 1 else (formula.doc,)
+        else:
+            lines = formula.as_body()
+        line = group(head, ": ", lines[0])
+        doc = block(head, lines) if len(lines) > 1 or is_long(line) else line
+        self._add("properties", head.split()[1], doc, one.span, one.comment)
+
+    def _fair(self, fair: FairActions) -> None:
+        word = "strongly fair " if fair.strong else "fair "
+        first = self.actions[fair.actions[0]]
+        if len(fair.actions) == 1 and len(fair.names) == len(fair.actions[0].parameters()) and not first.original:
+            first.doc, first.original = group(word, first.text(Bounds())), fair.actions[0].name
+            return
+        with self.w.inside(Frame()):
+            names = [self.w.bind(Symbol(name), BOOL) for name in fair.names]
+        steps = []
+        for action in fair.actions:
+            args = names + ["_"] * (len(action.parameters()) - len(names))
+            steps.append(self.actions[action].name + (f"({', '.join(args)})" if args else ""))
+        self._add("fairness", "", group(word, indent(filled(steps))), fair.span)

@@ -1,0 +1,242 @@
+"""Generates the bodies of actions and procedures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from pyspec.tla.translate import code as c
+from pyspec.tla.translate.code import Code, Dead
+from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
+from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, group, indent
+from pyspec.tla.translate.laziness import may_stop
+from pyspec.tla.translate.output import SELF, Declaration
+from pyspec.tla.translate.steps import Statement
+from pyspec.tla.translate.terms import Symbol, Term, meaning
+from pyspec.tla.translate.writer import Writer
+
+_COMPOUND = {"add": "+=", "sub": "-=", "union": "+=", "difference": "-=", "concat": "+="}
+
+
+def _keeps(statement: Statement) -> bool:
+    """Whether a statement is `x' = x`."""
+    value = meaning(statement.term)
+    return bool(statement.kind == "assign" and statement.symbol and value.value is statement.symbol.variable)
+
+
+def _writes(statement: Statement) -> set[Symbol]:
+    """The variables that a statement may change."""
+    found = (one.symbol for one in statement.within() if one.kind in ("assign", "choose") and not _keeps(one))
+    return {symbol.variable for symbol in found if symbol and symbol.variable}
+
+
+def _reads(statement: Statement) -> set[Symbol]:
+    found: set[Symbol] = set()
+    for one in statement.within():
+        terms = one.term.args if one.kind == "perform" else () if one.kind in ("either", "note") else [one.term]
+        todo = [] if _keeps(one) else [symbol for term in terms for symbol in term.free]
+        while todo:
+            if (symbol := todo.pop()) not in found:
+                found.add(symbol)
+                todo += symbol.value.free if symbol.value else ()
+    return found
+
+
+def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
+    """The statements with assignments moved behind those that read the old values, so that few must be copied."""
+    out: list[Statement] = []
+    delayed: list[tuple[Statement, set[Symbol], set[Symbol]]] = []
+
+    def flush() -> None:
+        while delayed:
+            unread = (one for one in delayed if all(one[2].isdisjoint(other[1]) for other in delayed if other is not one))
+            delayed.remove(first := next(unread, delayed[0]))
+            out.append(first[0])
+
+    comment: list[str] = []
+    for statement in statements:
+        comment += statement.comment
+        if statement.kind == "note" or _keeps(statement):
+            comment = comment if statement.kind == "note" else []
+            continue
+        statement, comment = replace(statement, comment=comment), []
+        reads, writes = _reads(statement), _writes(statement)
+        stays = may_stop(statement) or statement.kind == "let"
+        primed = {symbol.variable for symbol in reads}
+        if any(written & primed or (stays and read & writes) for _, read, written in delayed):
+            flush()
+        if stays:
+            out.append(statement)
+        else:
+            delayed.append((statement, reads, writes))
+    flush()
+    return out
+
+
+def body(w: Writer, statements: Sequence[Statement], after: Callable[[], list[Doc]] = list) -> list[Doc]:
+    """The lines of an action or procedure in the current frame. `after` generates more lines at its end."""
+    lines = [*_block(w, statements), *after()]
+    return [*(f"let {name} = {w.variables[symbol]}" for symbol, name in w.frame.saved.items()), *lines]
+
+
+def _block(w: Writer, statements: Sequence[Statement]) -> list[Doc]:
+    lines: list[Doc] = []
+    ordered = _scheduled(statements)
+    with w.scope():
+        for index, statement in enumerate(ordered):
+            new: list[Doc] = []
+            if statement.kind != "let":
+                ready = w.ready(_free(statement), w.laziness.runs(ordered[index:]))
+                new += [c.binding(*pair) for pair in w.evaluate(ready)]
+            try:
+                own = _RULES[statement.kind](w, statement)
+            except Dead:
+                own = ['assert false, "a value is not of the kind that this statement needs"']
+            new += [group(statement.term.span, line) for line in own]
+            lines += [group(Comment(statement.comment), line) for line in new[:1]] + new[1:]
+            if own and isinstance(own[-1], str):  # `when false` or `assert false`
+                break
+    return lines
+
+
+def _free(statement: Statement) -> set[Symbol]:
+    return {symbol for one in statement.within() if one.kind != "note" for symbol in one.term.free}
+
+
+def _when(w: Writer, statement: Statement) -> list[Doc]:
+    condition = w.condition(replace(statement.term, comment=()) if statement.term.kind == "call" else statement.term)
+    if condition.text in ("true", "false"):
+        return [] if condition.text == "true" else ["when false"]
+    return [group("when ", indent(condition.doc))]
+
+
+def _let(w: Writer, statement: Statement) -> list[Doc]:
+    assert statement.symbol
+    w.postpone(statement.symbol, statement.term)
+    return []
+
+
+def _any(w: Writer, statement: Statement) -> list[Doc]:
+    assert statement.symbol
+    variable = statement.symbol.variable
+    symbol = Symbol(f"new_{variable.name}") if variable else statement.symbol
+    binders = w.binders([symbol], [statement.term])
+    if binders is None:
+        return ["when false"]
+    lines: list[Doc] = [group("any ", indent(c.head(binders)))]
+    if variable:
+        lines.append(_store(w.variables[variable], "=", w.convert(w.read(symbol), w.rep(variable))))
+        w.frame.assigned.add(variable)
+    return lines
+
+
+def _branches(w: Writer, statement: Statement) -> list[list[Doc]]:
+    before, after, arms = w.frame.assigned, set(), []
+    for arm in statement.blocks:
+        w.frame.assigned = set(before)
+        arms.append(_block(w, arm))
+        after |= w.frame.assigned
+    w.frame.assigned = after
+    return arms
+
+
+def _either(w: Writer, statement: Statement) -> list[Doc]:
+    arms = _branches(w, statement)
+    return [block("or" if index else "either", arm or ["pass"]) for index, arm in enumerate(arms)]
+
+
+def _if(w: Writer, statement: Statement, word: str = "if") -> list[Doc]:
+    condition = w.condition(statement.term)
+    rest = [one for one in statement.blocks[1] if one.kind != "note"]
+    if len(rest) == 1 and rest[0].kind == "if":
+        before = set(w.frame.assigned)
+        then = _block(w, statement.blocks[0])
+        after, w.frame.assigned = w.frame.assigned, before
+        others = _if(w, rest[0], "elif")
+        w.frame.assigned |= after
+        return [block(group(f"{word} ", condition.as_head()), then or ["pass"]), *others]
+    then, other = _branches(w, statement)
+    if not then:
+        condition, then, other = c.negated(condition), other, then
+    lines: list[Doc] = [block(group(f"{word} ", condition.as_head()), then)] if then else []
+    return lines + ([block("else", other)] if other else [])
+
+
+def _perform(w: Writer, statement: Statement) -> list[Doc]:
+    function = statement.term.value
+    reads = w.laziness.through(_reads(statement), w.frame.pending, certain=False)
+    frame, parameters, args, _ = w.enter(statement.term, w.laziness.runs(statement.blocks[0]), reads)
+    with w.inside(frame):
+        lines = body(w, statement.blocks[0])
+    w.frame.assigned |= frame.assigned
+    if not lines:
+        return []
+    head = bracketed(f"procedure {SELF}(", [f"{one.text}: {w.type(one.rep, one.text)}" for one in parameters], ")")
+    name = w.declare(
+        Declaration("functions", function.name, block(head, lines), function.name, function.span, function.comment)
+    )
+    return [bracketed(f"{name}(", (arg.doc for arg in args), ")")]
+
+
+def _store(place: Doc, operator: str, value: Code) -> Doc:
+    return group(place, f" {operator} ", indent(value.doc))
+
+
+def _assign(w: Writer, statement: Statement) -> list[Doc]:
+    assert statement.symbol and statement.symbol.variable
+    variable = statement.symbol.variable
+    lines = _update(w, Code(w.variables[variable], w.rep(variable)), variable, statement.term, variable)
+    w.frame.assigned.add(variable)
+    return lines
+
+
+def _update(w: Writer, place: Code, old: Symbol, value: Term, variable: Symbol) -> list[Doc]:
+    """Assigns to a part of a variable, whose current value the symbol `old` names. EXCEPT changes it in place."""
+    changes = []
+    base = value
+    while base.kind == "except":
+        changes.append(base)
+        base = base.args[0]
+    simple = len(changes) == 1 or old is variable or not any(old in part.free for one in changes for part in one.args[1:])
+    if changes and base.kind == "name" and base.value is old and simple:
+        lines: list[Doc] = []
+        for change in reversed(changes):
+            lines += _change(w, place, change, variable)
+            w.frame.assigned.add(variable)
+        return lines
+    if value.kind in _COMPOUND and place.rep.kind in ("int", "set", "seq") and w.rep(value.args[1]) == place.rep:
+        if w.rep(value.args[0]) == place.rep and value.args[0].kind in ("name", "apply"):
+            if w.emit(value.args[0]).text == place.text:
+                return [_store(place.doc, _COMPOUND[value.kind], w.emit(value.args[1], place.rep))]
+    return [_store(place.doc, "=", w.emit(value, place.rep))]
+
+
+def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]:
+    """One `![key] = new` of an EXCEPT, which does nothing outside the domain."""
+    _, key, new = change.args
+    inside = has_key(w, place, key)
+    if inside.text == "false":
+        return []
+    name = field_of(place.rep, key)
+    whole = w.only(place, "record" if name else "function")
+    if place.rep.kind == "mixed" or whole.rep.kind in ("pairs", "tuple"):
+        lines = [_store(place.doc, "=", w.convert(changed(w, place, change), place.rep))]
+    else:
+        part = w.field(whole, name) if name else w.lookup(whole, key_for(w, whole.rep, key))
+        with w.scope():
+            w.frame.names[change.symbols[0]] = part
+            lines = _update(w, part, change.symbols[0], new, variable)
+    return lines if inside.text == "true" or not lines else [block(group("if ", inside.as_head()), lines)]
+
+
+_RULES: dict[str, Callable[[Writer, Statement], list[Doc]]] = {
+    "when": _when,
+    "let": _let,
+    "any": _any,
+    "choose": _any,
+    "either": _either,
+    "if": _if,
+    "perform": _perform,
+    "assign": _assign,
+    "fail": lambda w, statement: [f'assert false, "{statement.term.value}"'],
+}

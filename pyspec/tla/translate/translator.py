@@ -1,0 +1,156 @@
+"""Translates a TLA+ specification with its configuration.
+
+The steps: resolve names into terms; read the behaviour off them; infer types; choose representations; generate code.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from pyspec.base.source import Span
+from pyspec.tla.config import Config, ModelValue
+from pyspec.tla.syntax.modules import Modules
+from pyspec.tla.translate import function_rules, logic_rules, set_rules
+from pyspec.tla.translate.behaviour import Behaviour
+from pyspec.tla.translate.document import Document
+from pyspec.tla.translate.evaluate import Evaluator
+from pyspec.tla.translate.infer import Inference
+from pyspec.tla.translate.layout import NEWLINE, Comment, Doc, group
+from pyspec.tla.translate.output import Frame, identifier
+from pyspec.tla.translate.represent import Representer
+from pyspec.tla.translate.reps import INT, set_of
+from pyspec.tla.translate.resolve import Resolver
+from pyspec.tla.translate.result import Bounds, Origin, Translation
+from pyspec.tla.translate.scopes import Scopes, configured_words
+from pyspec.tla.translate.specification import Specification
+from pyspec.tla.translate.terms import Term, Unsupported, meaning, walk
+from pyspec.tla.translate.values import Order, Value, is_atom
+from pyspec.tla.translate.writer import Writer
+
+_RULES = logic_rules.RULES | set_rules.RULES | function_rules.RULES
+_MOST_FRAMES = 20_000
+
+
+@contextmanager
+def _deep_recursion(span: Span) -> Iterator[None]:
+    """Terms nest as deeply as definitions call each other, which takes more frames than Python allows by default."""
+    before = sys.getrecursionlimit()
+    sys.setrecursionlimit(max(before, _MOST_FRAMES))
+    try:
+        yield
+    except RecursionError:
+        raise Unsupported("its expressions are nested too deeply", span) from None
+    finally:
+        sys.setrecursionlimit(before)
+
+
+class Translator:
+    """The translation of one specification and configuration. Raises SpecError if there is none."""
+
+    def __init__(self, path: Path, config: Config, libraries: Sequence[Path] = ()) -> None:
+        self.span = Span(str(path), 1, 1, 1, 2)
+        with _deep_recursion(self.span):
+            modules = Modules(path, libraries)
+            scopes = Scopes(modules, config)
+            evaluator = Evaluator(Order([*configured_words(config), *modules.words()]))
+            self.behaviour = Behaviour(Resolver(scopes, evaluator, bool(config.properties)), config)
+            writer = _writer(self.behaviour, _inferred(self.behaviour, evaluator))
+            self.specification = Specification(writer, self.behaviour)
+            self.specification.declare()
+            settings = [*self.specification.settings, *([] if config.symmetry else ["symmetry off"])]
+            self.document = Document(writer, self._head(modules, config), settings)
+
+    def _head(self, modules: Modules, config: Config) -> Doc:
+        root = modules.root
+        lines = [f"Translated from {Path(root.span.file).name}. Its types fit the constants of {Path(config.file).name}."]
+        lines += [
+            f"NOT TRANSLATED: {one.name} ({Path(one.span.file).name}, line {one.span.line}): {one.reason}."
+            for one in self.behaviour.omissions
+        ]
+        printable = ["".join(c if c.isprintable() else " " for c in line) for line in lines]
+        about = [*printable, *([""] if root.comment else []), *root.comment]
+        return group(Comment(about), f"protocol {identifier(root.name)}")
+
+    def write(self, bounds: Bounds) -> Translation:
+        """The specification with these ranges and capacities."""
+        with _deep_recursion(self.span):
+            text, lines = self.document.render(bounds)
+        names = {one.name: Origin(one.original, one.span) for one in self.document.declarations if one.original}
+        made = self.specification
+        omissions = tuple(dict.fromkeys(self.behaviour.omissions))
+        return Translation(text, made.forms, names | made.origins, lines, tuple(made.limits), omissions)
+
+
+def _inferred(behaviour: Behaviour, evaluator: Evaluator) -> Inference:
+    types = Inference(evaluator)
+    for variable, (several, term) in behaviour.initial.values.items():
+        types.bind(variable, term, each=several)
+    for action in behaviour.actions:
+        for binding in action.bindings:
+            types.bind(binding.symbol, binding.term, each=binding.ranges)
+        types.statements(action.body)
+    for term in (*behaviour.initial.conditions, *behaviour.limits, *behaviour.step_limits, behaviour.view):
+        if term:
+            types.term(term)
+    for one in list(behaviour.properties):
+        try:
+            types.term(one.formula)
+        except Unsupported as refusal:
+            behaviour.omit(one, refusal)
+    types.solve()
+    return types
+
+
+def _writer(behaviour: Behaviour, types: Inference) -> Writer:
+    """A writer that knows the sorts, and the TLA+ names of types."""
+    evaluator = types.evaluator
+    terms = [term for term in types.known if isinstance(term, Term)]
+    constants = {term.value.name: term for term in terms if term.kind == "call" and term.value.origin}
+    declared = [one.unit.name for one in behaviour.resolver.scopes.constants if one.unit.name in constants]
+    sets: dict[str, Value] = {}
+    for name in dict.fromkeys((*declared, *constants)):
+        value = evaluator.value(constants[name]) if types.element(constants[name]).atoms else None
+        if isinstance(value, frozenset) and all(map(is_atom, value)):
+            sets[name] = value
+    families = sorted((sets[name] for name in declared if name in sets), key=len, reverse=True)
+    writer = Writer(Representer(types, evaluator.order, families, behaviour.symmetric), _RULES)
+    for name, atoms in sets.items():
+        writer.set_names.setdefault(atoms, name)
+    candidates = behaviour.symmetric or [one for one in families if all(isinstance(x, ModelValue) for x in one)]
+    writer.sorts = {one for one in candidates if one and writer.reps.family.get(next(iter(one))) == one}
+    _name_records(writer, terms)
+    performed = [one.term for action in behaviour.actions for top in action.body for one in top.within()]
+    calls = [term for term in (*terms, *performed) if term.kind == "call"]
+    writer.promise(term.value.name for term in calls if not is_atom(term.value.body.value))
+    writer.variables = {one.now: writer.new_global(one.now.name, own=True) for one in behaviour.variables}
+    _name_ranges(writer, behaviour, constants)
+    return writer
+
+
+def _name_records(writer: Writer, terms: Sequence[Term]) -> None:
+    """Names records after the sets of records that the specification defines."""
+    for term in terms:
+        if term.kind == "call" and term.value.name.startswith("in_"):
+            body = term.value.body
+            tests = [one for one in walk([body]) if one.kind == "is" and one.args[0].kind == "name"]
+            subjects = {term.value.parameters[0]} if term.value.parameters else set()
+            subjects |= {x.value.parameters[0] for x in walk([body]) if x.kind == "call" and x.args[:1] and x.args[0].value in subjects}
+            fields = frozenset(one.value for one in tests if one.args[0].value in subjects)
+            writer.record_names.setdefault(fields, term.value.name[3:])
+        elif term.kind == "call" and term.value.origin and meaning(term).kind == "records":
+            writer.record_names.setdefault(frozenset([frozenset(meaning(term).value)]), term.value.name)
+
+
+def _name_ranges(writer: Writer, behaviour: Behaviour, constants: dict[str, Term]) -> None:
+    """Names the ranges that are keys of the variables' maps after the constants that define them."""
+    for variable in behaviour.variables:
+        writer.rep(variable.now)
+    for space, label in writer.reps.labels.items():
+        if writer.rep(constants[label]) == set_of(INT):
+            with writer.inside(Frame()):
+                found = writer.emit(constants[label])
+            if found.is_type:
+                writer.ranges[space] = found.text
