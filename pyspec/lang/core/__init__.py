@@ -127,7 +127,11 @@ class Action:
 
 @tree_node
 class Function:
-    """A pure function; its body may read state variables."""
+    """A pure function; its body may read state variables.
+
+    `in_constants` says that a constant expression calls it. In an instance, a recursive function has the names of the
+    functions in its `cycle`, and the most calls of those that may be open at once in `max_depth`.
+    """
 
     name: str
     params: tuple[tuple[str, Type], ...]
@@ -135,19 +139,25 @@ class Function:
     body: Expr
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    in_constants: bool = field(default=False, repr=False)
+    cycle: tuple[str, ...] = field(default=(), repr=False)
+    max_depth: int = field(default=0, repr=False)
 
 
 #: Kinds of safety properties over steps. Their bodies may use Prime.
 STEP_KINDS = frozenset({"step", "refines"})
 #: All kinds whose bodies relate a state to the next one, including liveness.
 OF_STEPS = STEP_KINDS | {"eventually_always_steps"}
+#: Kinds of properties of whole behaviours.
+LIVENESS = ("eventually", "always_eventually", "eventually_always", "eventually_always_steps", "leads_to", "temporal")
 
 
 @tree_node
 class Property:
     """`kind`: "invariant", "step" (may use Prime), "reachable", "terminal" (a state that may have no successor),
     "deadlock_free" (body is true), "eventually", "always_eventually", "eventually_always",
-    "eventually_always_steps" (may use Prime), "leads_to" (`second`),
+    "eventually_always_steps" (may use Prime), "leads_to" (`second`), "initially" (in every initial state),
+    "temporal" (a formula of `core.temporal`; `second` has the assumptions, if any, and `premises` their names),
     "lemma", "assume" (constants only), "law" and liveness (`params`: for all values), "hint" (a predicate for lemmas),
     "refines" (`body` is a step predicate, `second` must hold in initial states)."""
 
@@ -181,8 +191,8 @@ class Flaw:
 class Setting:
     """One line of a model block: `kind` is "size" (name: a sort or role; value an Int expression, or `elements` the
     names), "const", "budget" (name: crashes, losses, duplications, disconnects, byzantine, or "Role.crashes"),
-    "capacity" (name: a variable, "network", "network.Msg", or the defaults "seq", "bag", "set"), "int" (value, upper:
-    the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool)."""
+    "capacity" (name: a variable, "network", "network.Msg", the defaults "seq", "bag", "set", or "recursion"), "int"
+    (value, upper: the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool)."""
 
     kind: str
     name: str = ""
@@ -292,8 +302,8 @@ class Spec:
 __all__ = [
     "Action", "Any", "Assert", "Assign", "BagLit", "Block", "Call", "CaseExpr", "CaseField", "Choose", "Const",
     "ConstDecl", "Domain", "Either", "Expect", "Expr", "Field", "FieldStep", "Flaw", "Fold", "For", "Function",
-    "Gen", "If", "IfExpr", "IndexStep", "IsCase", "Let", "LetExpr", "Lit", "Local", "MapComp", "MapLit",
-    "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr", "Refines",
-    "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar", "Stmt",
-    "TupleExpr", "Union", "Value", "Var", "When", "With",
+    "Gen", "If", "IfExpr", "IndexStep", "IsCase", "LIVENESS", "Let", "LetExpr", "Lit", "Local", "MapComp",
+    "MapLit", "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr",
+    "Refines", "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar",
+    "Stmt", "TupleExpr", "Union", "Value", "Var", "When", "With",
 ]  # fmt: skip
