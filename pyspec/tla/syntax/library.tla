@@ -185,6 +185,26 @@ ReflexiveTransitiveClosure(R, S) == LET C == TransitiveClosure(R, S) IN [a, b \i
 IsConnected(R, S) == LET C == ReflexiveTransitiveClosure(R, S) IN \A a, b \in S : C[a, b]
 ====
 
+---- MODULE Graphs ----
+EXTENDS SequencesExt, Relation
+IsDirectedGraph(G) == G = [node |-> G.node, edge |-> G.edge] /\ \A e \in G.edge : e \in G.node \X G.node
+Transpose(G) == [node |-> G.node, edge |-> {<<b, a>> : <<a, b>> \in G.edge}]
+IsUndirectedGraph(G) == IsDirectedGraph(G) /\ Transpose(G) = G
+GraphUnion(G, H) == [node |-> G.node \cup H.node, edge |-> G.edge \cup H.edge]
+Successors(G, n) == {b \in G.node : <<n, b>> \in G.edge}
+Predecessors(G, n) == {a \in G.node : <<a, n>> \in G.edge}
+AllSuccessors(G, S) == {b \in G.node : \E a \in S : <<a, b>> \in G.edge}
+AllPredecessors(G, S) == {a \in G.node : \E b \in S : <<a, b>> \in G.edge}
+LOCAL Reachable(G, S) == FoldAny_(LAMBDA step, found : found \cup AllSuccessors(G, found), S, G.node)
+AreConnectedIn(a, b, G) == a \in G.node /\ b \in Reachable(G, {a})
+IsStronglyConnected(G) == \A a \in G.node : Reachable(G, {a}) = G.node
+HasCycle(G) == \E a \in G.node : a \in Reachable(G, Successors(G, a))
+IsDag(G) == IsDirectedGraph(G) /\ ~HasCycle(G)
+IsTreeWithRoot(G, root) ==
+    /\ IsDirectedGraph(G) /\ root \in G.node
+    /\ \A a \in G.node : Cardinality(Successors(G, a)) = (IF a = root THEN 0 ELSE 1) /\ AreConnectedIn(a, root, G)
+====
+
 ---- MODULE Bitwise ----
 LOCAL Bits(a, b, Keep(_)) ==
     FoldAny_(LAMBDA i, total : total + (IF Keep(((a \div 2^i) % 2) + ((b \div 2^i) % 2)) THEN 2^i ELSE 0), 0, 0..30)

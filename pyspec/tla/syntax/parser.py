@@ -90,6 +90,10 @@ def _modules(raw: Raw, builder: Builder) -> list[Module]:
     return [module, *nested]
 
 
+def _column(code: str, at: int) -> int:
+    return at - code.rfind("\n", 0, at)
+
+
 def _attach(comments: list[Comment], code: str, anchors: dict[int, list[str]]) -> None:
     """Gives each comment to the item that it precedes, or else to the last item that began before it."""
     starts = sorted(anchors)
@@ -97,9 +101,16 @@ def _attach(comments: list[Comment], code: str, anchors: dict[int, list[str]]) -
     def offset(at: int) -> int:
         return at if code.isascii() else len(code[:at].encode())
 
+    trailing, end = False, 0
     for comment in comments:
         following = _CODE.search(code, comment.end)
-        trailing = code[code.rfind("\n", 0, comment.start) + 1 : comment.start].strip()
+        before = code[: comment.start].rstrip()
+        column = _column(code, comment.start)
+        gap = code.count("\n", max(len(before), end), comment.start)
+        # It goes with the code before it if it is on the same line, or follows directly and is indented further.
+        deeper = following is not None and column > _column(code, following.start())
+        trailing = gap == 0 or (gap == 1 and deeper and (trailing or len(before) > end))
+        end = comment.end
         last = bisect_right(starts, offset(comment.start)) - 1
         if following and not trailing and last > 0 and offset(following.start()) in anchors:
             anchors[offset(following.start())] += comment.lines

@@ -143,9 +143,10 @@ def _junction(word: str, level: Level, operands: Iterable[Code]) -> Code:
     neutral = truth(word == "and")
     kept: list[Code] = []
     for operand in operands:
-        if operand.text != neutral.text:
+        texts = [one.text for one in kept]
+        if operand.text not in (neutral.text, *texts):
             kept.append(operand)
-        if operand.text == negated(neutral).text:
+        if operand.text == negated(neutral).text or (operand.opposite and operand.opposite.text in texts):
             return negated(neutral)
     if len(kept) < 2:
         return kept[0] if kept else neutral

@@ -32,7 +32,7 @@ class Conversions(Types):
         types = [f"{one.text}: {self.type(one.rep, one.text)}" for one in parameters]
         head = group(bracketed(f"def {SELF}(", types, ")"), f" -> {self.type(body.rep, name)}")
         line = group(head, ": ", body.doc)
-        return block(head, body.as_body()) if is_long(line) or body.comment else line
+        return block(head, body.as_body()) if is_long(group(name, "_99", line)) or body.comment else line
 
     def helper(self, name: str, args: Mapping[str, Code], body: Callable[..., Code]) -> Code:
         """The call of a function that TLA+ has no name for. `body` builds its result from its parameters."""

@@ -60,7 +60,7 @@ def _candidates(block: list[Statement], variable: Symbol, known: set[Symbol], pl
         return nothing
     statement, rest = block[0], block[1:]
     term, symbol = statement.term, statement.symbol
-    readable = all(used in known for used in term.free if used.role == "state")
+    readable = all(used in known for used in term.reads() if used.role == "state")
     if not readable and (symbol is variable or statement.kind in ("any", "if")):
         raise Unsupported("the branches of the initial predicate set the variables in different orders", term.span)
     if symbol is variable:

@@ -11,8 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from pyspec.tla.translate.infer import selector
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.steps import Statement
-from pyspec.tla.translate.terms import Symbol, Term
+from pyspec.tla.translate.terms import Symbol, Term, atom_of, meaning
+from pyspec.tla.translate.values import Atom
 
+#: For records that a condition has narrowed: the tags that they can have.
+Tags = Mapping[Symbol, frozenset[Atom]]
 _NONE: frozenset[Symbol] = frozenset()
 #: Terms that are defined for operands of any kind, and those that are defined for operands of the right kind.
 _ALWAYS_DEFINED = frozenset({"literal", "name", "let", "call", "if", "eq", "is", "set", "tuple", "record", "table"})
@@ -29,7 +32,7 @@ class Laziness:
     def __init__(self, reps: Representer) -> None:
         self.reps = reps
         self.certain: dict[Term, frozenset[Symbol]] = {}
-        self.defined: dict[Term, bool] = {}
+        self.defined: dict[tuple[Term, frozenset[tuple[Symbol, frozenset[Atom]]]], bool] = {}
 
     def evaluates(self, term: Term) -> frozenset[Symbol]:
         """The symbols that every evaluation of a term reads."""
@@ -88,18 +91,53 @@ class Laziness:
                     todo += self.evaluates(pending[symbol]) if certain else pending[symbol].free
         return found
 
-    def cannot_fail(self, term: Term, pending: Mapping[Symbol, Term]) -> bool:
+    def narrowed(self, condition: Term, tags: Tags) -> Tags:
+        """What is known of the tags of records once a condition holds."""
+        condition = meaning(condition)
+        if condition.kind == "and":
+            for part in condition.args:
+                tags = self.narrowed(part, tags)
+        if condition.kind not in ("eq", "in") or condition.args[0].kind != "apply":
+            return tags
+        (record, key), other = condition.args[0].args, meaning(condition.args[1])
+        atoms = [atom_of(one) for one in (other.args if condition.kind == "in" and other.kind == "set" else [other])]
+        if meaning(record).kind != "name" or None in atoms:
+            return tags
+        if self.reps.of(self.reps.types.term(record)).tag != (atom_of(key) or None):
+            return tags
+        return {**tags, meaning(record).value: frozenset(atom for atom in atoms if atom is not None)}
+
+    def element(self, symbol: Symbol, over: Term, tags: Tags) -> Tags:
+        """What is known of the tags of records once a symbol ranges over a set."""
+        over = meaning(over)
+        if over.kind != "filter":
+            return tags
+        inner = self.narrowed(over.args[1], self.element(over.symbols[0], over.args[0], {}))
+        return {**tags, symbol: inner[over.symbols[0]]} if over.symbols[0] in inner else tags
+
+    def cannot_fail(self, term: Term, pending: Mapping[Symbol, Term], tags: Tags) -> bool:
         """Whether a term, with the pending values that it reads, always has a value."""
         values = [pending[symbol] for symbol in self.through(term.free, pending, False) if symbol in pending]
-        return all(map(self._is_defined, (term, *values)))
+        return all(self._is_defined(one, tags) for one in (term, *values))
 
-    def _is_defined(self, term: Term) -> bool:
-        if term not in self.defined:
-            self.defined[term] = False  # for a recursive call
-            self.defined[term] = self._operation_is_defined(term) and all(map(self._is_defined, term.parts()))
-        return self.defined[term]
+    def _is_defined(self, term: Term, tags: Tags) -> bool:
+        key = (term, frozenset(tags.items()))
+        if key not in self.defined:
+            self.defined[key] = not (term.kind == "call" and term.value.recursive) and self._parts_defined(term, tags)
+        return self.defined[key]
 
-    def _operation_is_defined(self, term: Term) -> bool:
+    def _parts_defined(self, term: Term, tags: Tags) -> bool:
+        if not self._operation_is_defined(term, tags):
+            return False
+        for symbol, over in zip(term.symbols, term.args if term.kind not in ("let", "except", "fold") else ()):
+            tags = self.element(symbol, over, tags)
+        for part in term.parts():
+            if not self._is_defined(part, tags):
+                return False
+            tags = self.narrowed(part, tags) if term.kind in ("and", "implies") else tags
+        return True
+
+    def _operation_is_defined(self, term: Term, tags: Tags) -> bool:
         if term.kind in _ALWAYS_DEFINED:
             return True
         types = self.reps.types
@@ -115,7 +153,10 @@ class Laziness:
             return not rep.partial and self.reps.within(types.term(term.args[1]), rep.parts[2])
         if rep.kind == "tuple":
             return name in range(1, len(rep.parts) + 1)
-        return rep.kind == "record" and all(name in case.fields for case in rep.cases)
+        record = meaning(term.args[0])
+        known = tags.get(record.value) if record.kind == "name" else None
+        cases = [case for case in rep.cases if known is None or case.tag in known]
+        return rep.kind == "record" and all(name in case.fields for case in cases)
 
 
 def may_stop(statement: Statement) -> bool:

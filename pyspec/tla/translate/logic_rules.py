@@ -36,8 +36,10 @@ def _junction(w: Writer, term: Term, want: Rep) -> Code:
                 yield w.condition(junction(term.kind, rest, arg.span))
                 return
             yield w.condition(arg)
+            w.frame.tags = w.laziness.narrowed(arg, w.frame.tags) if term.kind == "and" else w.frame.tags
 
-    return (c.conjunction if term.kind == "and" else c.disjunction)(operands())
+    with w.scope():
+        return (c.conjunction if term.kind == "and" else c.disjunction)(operands())
 
 
 def _shares_pending(w: Writer, operands: Sequence[Term]) -> bool:
@@ -50,14 +52,14 @@ def _shares_pending(w: Writer, operands: Sequence[Term]) -> bool:
 
 def _implies(w: Writer, term: Term, want: Rep) -> Code:
     condition = w.condition(term.args[0])
-    return TRUE if condition.text == "false" else c.implication(condition, w.condition(term.args[1]))
+    return TRUE if condition.text == "false" else c.implication(condition, w.assuming(term.args[0], term.args[1], BOOL))
 
 
 def _if(w: Writer, term: Term, want: Rep) -> Code:
     condition = w.condition(term.args[0])
     if condition.text in ("true", "false"):
         return w.emit(term.args[1 if condition.text == "true" else 2], want)
-    return c.conditional(condition, w.emit(term.args[1], want), w.emit(term.args[2], want))
+    return c.conditional(condition, w.assuming(term.args[0], term.args[1], want), w.emit(term.args[2], want))
 
 
 def _quantifier(w: Writer, term: Term, want: Rep) -> Code:

@@ -12,6 +12,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.tla.translate.code import Code
 from pyspec.tla.translate.layout import Doc, flat
+from pyspec.tla.translate.laziness import Tags
 from pyspec.tla.translate.result import Bounds
 from pyspec.tla.translate.terms import Symbol, Term
 
@@ -82,6 +83,7 @@ class Frame:
     ever: set[str] = field(default_factory=set)  # also the names that are out of scope again
     assigned: set[Symbol] = field(default_factory=set)  # variables that may have their new value
     saved: dict[Symbol, str] = field(default_factory=dict)  # the names of their old values
+    tags: Tags = field(default_factory=dict)
     elements: list[str] | None = None  # in a constant: the elements of sorts that it names
 
 
@@ -92,6 +94,7 @@ class Output:
         self.declarations: list[Declaration] = []
         self.globals: set[str] = set()
         self.promised: set[str] = set()  # TLA+ names, which their own definitions get
+        self.labels: set[str] = set()  # of actions, properties and enum members, which only a local name cannot have
         self.locals: set[str] = set()
         self.frame = Frame()
         self.merged: dict[tuple[str, str], str] = {}
@@ -116,7 +119,7 @@ class Output:
         """A name that is not in scope."""
 
         def is_taken(name: str) -> bool:
-            return name in self.frame.used or name in self.globals or name in self.promised
+            return any(name in names for names in (self.frame.used, self.globals, self.promised, self.labels))
 
         name = numbered(identifier(wish), is_taken)
         self.frame.used.add(name)
@@ -154,11 +157,11 @@ class Output:
     def scope(self) -> Iterator[None]:
         """Names that are bound inside are forgotten afterwards."""
         frame = self.frame
-        before = dict(frame.names), dict(frame.pending), set(frame.used)
+        before = dict(frame.names), dict(frame.pending), set(frame.used), frame.tags
         try:
             yield
         finally:
-            frame.names, frame.pending, frame.used = before
+            frame.names, frame.pending, frame.used, frame.tags = before
             frame.used.update(frame.saved.values())
 
     @contextmanager

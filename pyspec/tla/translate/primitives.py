@@ -53,7 +53,7 @@ _DIRECT = {
     "Max_": ("max", 1),
     "Min_": ("min", 1),
 }
-_SYMBOLS = {"\\cdot": "\\cdot", "\\slash": "/", "\\plus_arrow": "-+->"}
+_SYMBOLS = {"\\slash": "/", "\\plus_arrow": "-+->"}
 
 
 def _merge(first: Term, second: Term) -> Term:

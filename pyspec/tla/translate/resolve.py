@@ -28,7 +28,7 @@ from pyspec.tla.translate.scopes import (
     Variable,
     value_of,
 )
-from pyspec.tla.translate.steps import enabled
+from pyspec.tla.translate.steps import composed, enabled
 from pyspec.tla.translate.terms import Function, Symbol, Term, Unsupported
 from pyspec.tla.translate.values import Value
 
@@ -48,6 +48,7 @@ class _Mode:
     #: under ENABLED: the variables in the next state, and the variables of the module that it is written in
     next: dict[Variable | Argument, Symbol] | None = None
     own: Sequence[Argument] = ()
+    now: dict[Variable | Argument, Symbol] | None = None  # in the second of two composed actions: the variables
     open: dict[Operator, tuple[Function, list[Meaning | None]]] = field(default_factory=dict)  # recursive operators
     calls: int = 0
     caller: Span | None = None  # the use of the built-in definition that is being resolved
@@ -135,7 +136,7 @@ class Resolver:
             name = meaning.name if isinstance(meaning, Argument) else meaning.now.name
             return t.name_of(mode.next.setdefault(meaning, Symbol(f"new_{name}", "next")), span)
         if isinstance(meaning, Variable):
-            return t.name_of(meaning.next if mode.primed else meaning.now, span)
+            return t.name_of(meaning.next if mode.primed else mode.now[meaning] if mode.now else meaning.now, span)
         node = meaning.node
         if not args:
             return self.term(node, meaning.scope)
@@ -396,6 +397,13 @@ class Resolver:
             action = self.term(arg.node, arg.scope)
         return enabled(action, list(targets.values()))
 
+    def _composed(self, node: Node, first: Argument, second: Argument) -> Term:
+        between: dict[Variable | Argument, Symbol] = {one: Symbol(one.now.name, "next") for one in self.scopes.variables}
+        with self._in_mode(next=between, own=()):
+            before = self.term(first.node, first.scope)
+        with self._in_mode(now=between, by_name=True):
+            return composed(before, list(between.values()), self.term(second.node, second.scope))
+
     def _fair(self, node: Node, subscript: Argument, action: Argument) -> Term:
         if not self.fairness:
             return Term(node.name[1:], node.span)
@@ -467,6 +475,7 @@ _SPECIAL: dict[str, Callable[..., Term]] = {
     "Select_": Resolver._select,
     "\\prime": Resolver._prime,
     "\\unchanged": Resolver._unchanged,
+    "\\cdot": Resolver._composed,
     "\\enabled": Resolver._enabled,
 }
 _RULES: dict[str, Callable[[Resolver, Node, Scope], Term]] = {

@@ -38,6 +38,7 @@ class Specification:
     def declare(self) -> None:
         """Declares everything. A property that cannot be translated becomes an omission of the behaviour."""
         behaviour = self.behaviour
+        self.w.labels.update(identifier(one.name) for one in (*behaviour.actions, *behaviour.properties))
         for variable in behaviour.variables:
             self.forms[self.w.variables[variable.now]] = self._typed(variable)
         for variable in behaviour.variables:
@@ -60,7 +61,8 @@ class Specification:
         """The name of an action or property."""
         wish = identifier(original)
         wish += suffix if wish in self.labels else ""
-        name = numbered(wish, lambda one: one in self.labels or one in self.forms)
+        name = numbered(wish, lambda one: one in self.labels or one in self.forms or one in self.w.locals)
+        self.w.labels.add(name)
         self.labels.add(name)
         self.origins[name] = Origin(original, span, tuple(parameters))
         return name

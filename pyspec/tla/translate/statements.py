@@ -8,7 +8,7 @@ from dataclasses import replace
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead
 from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
-from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, group, indent
+from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, flat, group, indent
 from pyspec.tla.translate.laziness import may_stop
 from pyspec.tla.translate.output import SELF, Declaration
 from pyspec.tla.translate.steps import Statement
@@ -79,10 +79,11 @@ def body(w: Writer, statements: Sequence[Statement], after: Callable[[], list[Do
     return [*(f"let {name} = {w.variables[symbol]}" for symbol, name in w.frame.saved.items()), *lines]
 
 
-def _block(w: Writer, statements: Sequence[Statement]) -> list[Doc]:
+def _block(w: Writer, statements: Sequence[Statement], condition: Term | None = None) -> list[Doc]:
     lines: list[Doc] = []
     ordered = _scheduled(statements)
     with w.scope():
+        w.frame.tags = w.laziness.narrowed(condition, w.frame.tags) if condition else w.frame.tags
         for index, statement in enumerate(ordered):
             new: list[Doc] = []
             if statement.kind != "let":
@@ -104,7 +105,8 @@ def _free(statement: Statement) -> set[Symbol]:
 
 
 def _when(w: Writer, statement: Statement) -> list[Doc]:
-    condition = w.condition(replace(statement.term, comment=()) if statement.term.kind == "call" else statement.term)
+    condition = w.condition(statement.term)
+    w.frame.tags = w.laziness.narrowed(statement.term, w.frame.tags)
     if condition.text in ("true", "false"):
         return [] if condition.text == "true" else ["when false"]
     return [group("when ", indent(condition.doc))]
@@ -134,7 +136,7 @@ def _branches(w: Writer, statement: Statement) -> list[list[Doc]]:
     before, after, arms = w.frame.assigned, set(), []
     for arm in statement.blocks:
         w.frame.assigned = set(before)
-        arms.append(_block(w, arm))
+        arms.append(_block(w, arm, statement.term if statement.kind == "if" and not arms else None))
         after |= w.frame.assigned
     w.frame.assigned = after
     return arms
@@ -150,7 +152,7 @@ def _if(w: Writer, statement: Statement, word: str = "if") -> list[Doc]:
     rest = [one for one in statement.blocks[1] if one.kind != "note"]
     if len(rest) == 1 and rest[0].kind == "if":
         before = set(w.frame.assigned)
-        then = _block(w, statement.blocks[0])
+        then = _block(w, statement.blocks[0], statement.term)
         after, w.frame.assigned = w.frame.assigned, before
         others = _if(w, rest[0], "elif")
         w.frame.assigned |= after
@@ -179,7 +181,7 @@ def _perform(w: Writer, statement: Statement) -> list[Doc]:
 
 
 def _store(place: Doc, operator: str, value: Code) -> Doc:
-    return group(place, f" {operator} ", indent(value.doc))
+    return group(flat(place).removesuffix("!"), f" {operator} ", indent(value.doc))
 
 
 def _assign(w: Writer, statement: Statement) -> list[Doc]:
@@ -206,7 +208,7 @@ def _update(w: Writer, place: Code, old: Symbol, value: Term, variable: Symbol) 
         return lines
     if value.kind in _COMPOUND and place.rep.kind in ("int", "set", "seq") and w.rep(value.args[1]) == place.rep:
         if w.rep(value.args[0]) == place.rep and value.args[0].kind in ("name", "apply"):
-            if w.emit(value.args[0]).text == place.text:
+            if w.emit(value.args[0]).text == place.text and not place.text.endswith("!"):
                 return [_store(place.doc, _COMPOUND[value.kind], w.emit(value.args[1], place.rep))]
     return [_store(place.doc, "=", w.emit(value, place.rep))]
 

@@ -94,7 +94,7 @@ class Planner:
         return out, {assigned}
 
     def _is_open(self, term: Term, assigned: frozenset[Symbol]) -> bool:
-        return not (term.free & self.targets) <= assigned
+        return not (term.reads() & self.targets) <= assigned
 
     def _expand(self, term: Term, assigned: frozenset[Symbol], todo: list[Term], out: list[Statement]) -> bool:
         """Replaces a conjunction, LET or existential quantifier by its parts."""
@@ -150,7 +150,7 @@ class Planner:
         term.require_supported()
         if term.kind in ("forall", "call"):
             raise Unsupported("a variable gets its value under \\A or in a recursive operator", term.span)
-        early = next(symbol.name for symbol in self.order if symbol in term.free - assigned)
+        early = next(symbol.name for symbol in self.order if symbol in term.reads() - assigned)
         return _failure(f"{early} is read before it has a value", term.span)
 
 
@@ -168,6 +168,15 @@ def enabled(action: Term, targets: Sequence[Symbol]) -> Term:
     if named.kind != "call":
         return body
     return call(Function(f"can_{named.value.name}", named.value.span, (), body), (), action.span)
+
+
+def composed(first: Term, between: Sequence[Symbol], second: Term) -> Term:
+    """`first \\cdot second`, where `between` stand for the variables in the state between the two."""
+    try:
+        found = _possible(Planner(between, inline=True).complete(first), second)
+    except Unsupported as refusal:
+        return Term("unsupported", refusal.span, value=refusal.reason)
+    return found
 
 
 def _both(first: Term, second: Term) -> Term:

@@ -93,6 +93,16 @@ class Term:
         """Whether the value depends on a variable."""
         return any(symbol.role != "local" or symbol.varies for symbol in self.free)
 
+    def reads(self) -> set[Symbol]:
+        """The free symbols, and those of the terms that they stand for."""
+        found: set[Symbol] = set()
+        todo = list(self.free)
+        while todo:
+            if (symbol := todo.pop()) not in found:
+                found.add(symbol)
+                todo += symbol.value.free if symbol.value and symbol.varies else ()
+        return found
+
     def is_action(self) -> bool:
         """Whether the term has a primed variable."""
         return any(symbol.role == "next" for symbol in self.free)

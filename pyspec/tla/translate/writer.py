@@ -90,8 +90,19 @@ class Writer(Ordering):
         return [
             one
             for one in candidates
-            if one in read or ((loops or is_cheap(pending[one])) and laziness.cannot_fail(pending[one], pending))
+            if one in read or ((loops or is_cheap(pending[one])) and self._cannot_fail(pending[one]))
         ]
+
+    def _cannot_fail(self, term: Term) -> bool:
+        return self.laziness.cannot_fail(term, self.frame.pending, self.frame.tags)
+
+    def assuming(self, condition: Term, term: Term, want: Rep) -> Code:
+        """The code of a term that is evaluated only where a condition holds."""
+        before, self.frame.tags = self.frame.tags, self.laziness.narrowed(condition, self.frame.tags)
+        try:
+            return self.emit(term, want)
+        finally:
+            self.frame.tags = before
 
     def evaluate(self, symbols: Iterable[Symbol]) -> list[tuple[str, Code]]:
         """Generates the values of pending symbols, and gives them names."""
@@ -147,10 +158,10 @@ class Writer(Ordering):
         body cannot see them. An argument that must not be evaluated early is generated inside the body.
         """
         function, outer = term.value, self.frame
-        frame = Frame(pending=dict(outer.pending))
+        frame = Frame(pending=dict(outer.pending), tags=outer.tags)
         passed: dict[Symbol, Code] = {}
         for parameter, arg in zip(function.parameters, term.args):
-            if function.recursive or parameter in certain or self.laziness.cannot_fail(arg, outer.pending):
+            if function.recursive or parameter in certain or self._cannot_fail(arg):
                 passed[parameter] = self.emit(arg, self.rep(parameter))
                 frame.pending.pop(parameter, None)
             else:
@@ -251,6 +262,7 @@ class Writer(Ordering):
             elements = self.operand(over, "set")
             if elements.rep == set_of(NOTHING):
                 return None
+            self.frame.tags = self.laziness.element(symbol, over, self.frame.tags)
             found.append((self.bind(symbol, elements.rep.item), elements))
         return found
 
