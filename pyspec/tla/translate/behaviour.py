@@ -183,7 +183,9 @@ class Behaviour:
         if config.init and config.next:
             return self.resolver.named(config.init), self.resolver.named(config.next), []
         if not config.specification:
-            raise error("E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1))
+            raise error(
+                "E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1)
+            )
         whole = self.resolver.named(config.specification)
         start, steps, rest = [], [], []
         for bindings, term in conjuncts(whole):

@@ -230,7 +230,9 @@ def quantified(word: str, binders: Binders, body: Code) -> Code:
     """`all ...: body` or `exists ...: body`."""
     if body.text == truth(word == "all").text:
         return body
-    return Code(group(f"{word} ", head(binders), ":", indent(SPACE, Comment(body.comment), body.doc)), BOOL, Level.BINDER)
+    return Code(
+        group(f"{word} ", head(binders), ":", indent(SPACE, Comment(body.comment), body.doc)), BOOL, Level.BINDER
+    )
 
 
 def image(item: Code, binders: Binders, condition: Code = TRUE, kind: str = "set") -> Code:

@@ -21,7 +21,9 @@ def covers(wide: Rep, narrow: Rep) -> bool:
     if not set(narrow.all_atoms()) <= set(wide.all_atoms()):
         return False
     pairs = [(wide.alternative(one.category()), one) for one in narrow.alternatives() if one.kind != "names"]
-    return all(big == one or (big and big.kind == one.kind == "set" and covers(big.item, one.item)) for big, one in pairs)
+    return all(
+        big == one or (big and big.kind == one.kind == "set" and covers(big.item, one.item)) for big, one in pairs
+    )
 
 
 class Conversions(Types):
@@ -173,7 +175,9 @@ class Conversions(Types):
             return c.display([], rep)
         with self.scope():
             item = self.each("x", value.rep.item)
-            return c.image(self.or_undefined(lambda: self.convert(item, rep.item), rep.item), [(item.text, value)], kind=rep.kind)
+            return c.image(
+                self.or_undefined(lambda: self.convert(item, rep.item), rep.item), [(item.text, value)], kind=rep.kind
+            )
 
     def _convert_record(self, value: Code, rep: Rep) -> Code:
         def rebuilt(case: Case) -> Code:

@@ -104,7 +104,9 @@ class Types(Output):
             if self.is_sort(rep):
                 named.cases[atom] = self.new_global(word_of(atom), own=True)
             else:
-                named.cases[atom] = numbered(field_name(word_of(atom)), {*named.cases.values(), *self.locals}.__contains__)
+                named.cases[atom] = numbered(
+                    field_name(word_of(atom)), {*named.cases.values(), *self.locals}.__contains__
+                )
         members = list(named.cases.values())
         self.labels.update(members)
         declaration = Declaration("types", named.name, f"enum {named.name}: {', '.join(members)}", original or "")

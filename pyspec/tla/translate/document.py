@@ -33,7 +33,9 @@ class Document:
 
     def _used(self) -> list[Declaration]:
         everything = self.types.declarations
-        by_name = {name: one for one in everything if one.section not in _ALWAYS_USED for name in (one.name, *one.defines)}
+        by_name = {
+            name: one for one in everything if one.section not in _ALWAYS_USED for name in (one.name, *one.defines)
+        }
         todo = [flat(setting) for setting in self.settings]
         todo += [flat(one.text(Bounds())) for one in everything if one.section in _ALWAYS_USED]
         used: set[str] = set()

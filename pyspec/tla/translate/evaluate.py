@@ -70,7 +70,9 @@ def _is(value: Value, what: Value) -> bool:
 
 
 _STRICT: dict[str, Callable[..., Value]] = {
-    **{kind: _integers(getattr(operator, kind)) for kind in ("add", "sub", "mul", "mod", "neg", "lt", "le", "gt", "ge")},
+    **{
+        kind: _integers(getattr(operator, kind)) for kind in ("add", "sub", "mul", "mod", "neg", "lt", "le", "gt", "ge")
+    },
     "div": _integers(operator.floordiv),
     "pow": _integers(_power),
     "range": _integers(_range),

@@ -167,7 +167,9 @@ def _head(w: Writer, term: Term, want: Rep) -> Code:
 
 def _tail(w: Writer, term: Term, want: Rep) -> Code:
     def rest(items: Code) -> Code:  # our `tail` accepts the empty sequence, and TLC's does not
-        return c.conditional(c.compared(length(items), ">", c.number(0)), c.applied("tail", [items], items.rep), w.undefined(items.rep))
+        return c.conditional(
+            c.compared(length(items), ">", c.number(0)), c.applied("tail", [items], items.rep), w.undefined(items.rep)
+        )
 
     return w.helper("Tail", {"items": sequence(w, term.args[0])}, rest)
 

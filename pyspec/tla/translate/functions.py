@@ -120,7 +120,9 @@ class Functions(Conversions):
             changed = c.conditional(c.compared(_component(pair, 0), "==", at), c.display([at, new], pair.rep), pair)
             return replace(c.image(changed, [(pair.text, pairs)]), rep=rep)
 
-        return self.helper("with_value", {"pairs": function, "key": self.index(function, key), "value": value}, replaced)
+        return self.helper(
+            "with_value", {"pairs": function, "key": self.index(function, key), "value": value}, replaced
+        )
 
     def build(self, rep: Rep, wish: str, over: Code, entry: Callable[[Code], Code]) -> Code:
         """The function on a set whose value at each key `entry` gives."""
@@ -164,7 +166,10 @@ class Functions(Conversions):
             return Code(bracketed("{", entries, "}"), rep, exact=exact)
         with self.scope():
             key = self.each("key", rep.key)
-            arms = [(c.compared(key, "==", at), self.inject(value, _stored(rep)) if rep.partial else value) for at, value in rows]
+            arms = [
+                (c.compared(key, "==", at), self.inject(value, _stored(rep)) if rep.partial else value)
+                for at, value in rows
+            ]
             return self._map(key, c.chain(arms, self.atom("", _stored(rep)) if rep.partial else None), rep)
 
     def merge(self, first: Code, second: Code) -> Code:

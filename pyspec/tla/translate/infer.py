@@ -236,7 +236,9 @@ class Inference(Solver):
 
     def _values(self, term: Term) -> Type:
         function = self.term(term.args[0])
-        return self._set_of(self.part(self._indexed(function, lambda: "function" not in function.root().kinds), "value"))
+        return self._set_of(
+            self.part(self._indexed(function, lambda: "function" not in function.root().kinds), "value")
+        )
 
     def _has_domain(self, term: Term) -> Type:
         function, keys = self.term(term.args[0]), self.element(term.args[1])

@@ -99,7 +99,9 @@ def _arithmetic(w: Writer, term: Term, want: Rep) -> Code:
     left, right = (w.emit(arg, INT) for arg in term.args)
     if term.kind in _ORDER:
         return c.compared(left, _ORDER[term.kind], right)
-    return c.infix(left, _ARITHMETIC[term.kind], right, Level.SUM if term.kind in ("add", "sub") else Level.PRODUCT, INT)
+    return c.infix(
+        left, _ARITHMETIC[term.kind], right, Level.SUM if term.kind in ("add", "sub") else Level.PRODUCT, INT
+    )
 
 
 def _power(w: Writer, term: Term, want: Rep) -> Code:
@@ -153,7 +155,9 @@ def _is(w: Writer, term: Term, want: Rep) -> Code:
     """The test that a value is of some kind, from a membership in a large set."""
     value, what = w.emit(term.args[0]), term.value
     if what == "string":
-        names = [part for part in value.rep.alternatives() if part.atoms and all(isinstance(a, str) for a in part.atoms)]
+        names = [
+            part for part in value.rep.alternatives() if part.atoms and all(isinstance(a, str) for a in part.atoms)
+        ]
         whole = {atom for part in names for atom in part.atoms}
         rest = [atom for atom in value.rep.all_atoms() if isinstance(atom, str) and atom not in whole]
         return c.disjunction([*(w.test(value, part) for part in names), *(w.is_atom(value, atom) for atom in rest)])

@@ -104,5 +104,7 @@ class Ordering(Functions):
             rank = self.order.key(part.atoms[0]) if part.atoms else (9, part.kind)
             kinds.append((rank, self.test(one, part), self.test(other, part), inside))
         kinds.sort(key=lambda kind: kind[0])  # type: ignore[arg-type, return-value]
-        arms = [(c.disjunction([a, b]), c.conditional(b, c.conjunction([a, inside]), TRUE)) for _, a, b, inside in kinds]
+        arms = [
+            (c.disjunction([a, b]), c.conditional(b, c.conjunction([a, inside]), TRUE)) for _, a, b, inside in kinds
+        ]
         return c.chain(arms)

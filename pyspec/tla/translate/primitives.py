@@ -90,4 +90,6 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return Term("infinite", span, value=name)
     if name == "Undefined_":
         return Term("undefined", span, value="an Assert fails")
-    return Term("unsupported", span, value=f"the operator `{_SYMBOLS.get(name, name)}` is unknown or has no translation")
+    return Term(
+        "unsupported", span, value=f"the operator `{_SYMBOLS.get(name, name)}` is unknown or has no translation"
+    )

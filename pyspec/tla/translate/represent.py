@@ -174,7 +174,11 @@ class Representer:
             cases = {case for case in cases if all(parts[name] != NOTHING for name in case.fields)}
             parts = {name: part for name, part in parts.items() if any(name in case.fields for case in cases)}
         ordered = sorted(cases, key=lambda case: (self.order.key(case.tag) if case.tag else (), case.fields))
-        return Rep("record", tuple(parts.values()), fields=tuple(parts), cases=tuple(ordered), tag=tag) if cases else NOTHING
+        return (
+            Rep("record", tuple(parts.values()), fields=tuple(parts), cases=tuple(ordered), tag=tag)
+            if cases
+            else NOTHING
+        )
 
     def _tag(self, shape: Shape) -> str:
         """The field that best tells the kinds of records apart, or "" if there is none."""

@@ -228,7 +228,9 @@ class Resolver:
             if self.computed.get(operator) is None:
                 return found
         body = t.quoted(self.computed[operator], definition.span, self.evaluator.order)
-        return t.call(Function(definition.name, definition.span, (), body, definition.comment, origin=operator), (), span)
+        return t.call(
+            Function(definition.name, definition.span, (), body, definition.comment, origin=operator), (), span
+        )
 
     def _copy(self, operator: Operator, span: Span, args: list[Argument]) -> Term:
         """The call of a new copy of an operator, or a recursive call of the copy that is being built."""
@@ -398,7 +400,9 @@ class Resolver:
         return enabled(action, list(targets.values()))
 
     def _composed(self, node: Node, first: Argument, second: Argument) -> Term:
-        between: dict[Variable | Argument, Symbol] = {one: Symbol(one.now.name, "next") for one in self.scopes.variables}
+        between: dict[Variable | Argument, Symbol] = {
+            one: Symbol(one.now.name, "next") for one in self.scopes.variables
+        }
         with self._in_mode(next=between, own=()):
             before = self.term(first.node, first.scope)
         with self._in_mode(now=between, by_name=True):

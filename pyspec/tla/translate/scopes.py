@@ -163,7 +163,7 @@ class Scopes:
 
     def _exports(self, name: str, span: Span, context: _Context) -> dict[str, Meaning]:
         module = self.modules.find(name, span)
-        if name in self.loading and span.file == module.span.file or self.loading.count(name) > 1:
+        if (name in self.loading and span.file == module.span.file) or self.loading.count(name) > 1:
             raise error("E0026", f"the module `{name}` depends on itself", span)
         if module.span.file + name not in context.exported:
             self._load(module, context)

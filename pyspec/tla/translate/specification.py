@@ -45,7 +45,9 @@ class Specification:
             self._variable(variable)
         for condition in behaviour.initial.conditions:
             with self.w.inside(Frame()):
-                self._add("variables", "", group("init where ", indent(self.w.condition(condition).doc)), condition.span)
+                self._add(
+                    "variables", "", group("init where ", indent(self.w.condition(condition).doc)), condition.span
+                )
         self._model()
         for action in behaviour.actions:
             self._action(action)
@@ -80,7 +82,9 @@ class Specification:
             value = w.exact(w.emit(term, set_of(rep))) if several else w.emit(term, rep)
 
         def text(bounds: Bounds) -> Doc:
-            return group(f"var {name}: {w.type(rep, name, name, bounds)} {'in' if several else '='} ", indent(value.doc))
+            return group(
+                f"var {name}: {w.type(rep, name, name, bounds)} {'in' if several else '='} ", indent(value.doc)
+            )
 
         w.declarations.append(Declaration("variables", name, text, unit.name, term.span, unit.comment))
         self.origins[name] = Origin(unit.name, unit.span)
@@ -152,7 +156,9 @@ class Specification:
         if kind in ("liveness", "assume") and not _TEMPORAL.search(formula.text):
             if kind == "assume" and formula.text not in ("true", "false"):
                 raise Unsupported("this fairness condition is a predicate on the initial state", one.span)
-            kind, formula = ("initially", formula) if kind == "liveness" else (kind, Code(f"always {formula.text}", formula.rep))
+            kind, formula = (
+                ("initially", formula) if kind == "liveness" else (kind, Code(f"always {formula.text}", formula.rep))
+            )
         head = f"{kind} {self._label(one.name, one.span, suffix='_' + kind)}"
         if kind in ("liveness", "assume"):
             lines = formula.lines if len(formula.lines) == 1 else (formula.doc,)

@@ -49,7 +49,9 @@ def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
 
     def flush() -> None:
         while delayed:
-            unread = (one for one in delayed if all(one[2].isdisjoint(other[1]) for other in delayed if other is not one))
+            unread = (
+                one for one in delayed if all(one[2].isdisjoint(other[1]) for other in delayed if other is not one)
+            )
             delayed.remove(first := next(unread, delayed[0]))
             out.append(first[0])
 
@@ -199,7 +201,9 @@ def _update(w: Writer, place: Code, old: Symbol, value: Term, variable: Symbol) 
     while base.kind == "except":
         changes.append(base)
         base = base.args[0]
-    simple = len(changes) == 1 or old is variable or not any(old in part.free for one in changes for part in one.args[1:])
+    simple = (
+        len(changes) == 1 or old is variable or not any(old in part.free for one in changes for part in one.args[1:])
+    )
     if changes and base.kind == "name" and base.value is old and simple:
         lines: list[Doc] = []
         for change in reversed(changes):

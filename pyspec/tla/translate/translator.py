@@ -18,7 +18,7 @@ from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.document import Document
 from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.infer import Inference
-from pyspec.tla.translate.layout import NEWLINE, Comment, Doc, group
+from pyspec.tla.translate.layout import Comment, Doc, group
 from pyspec.tla.translate.output import Frame, identifier
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import INT, set_of
@@ -65,7 +65,9 @@ class Translator:
 
     def _head(self, modules: Modules, config: Config) -> Doc:
         root = modules.root
-        lines = [f"Translated from {Path(root.span.file).name}. Its types fit the constants of {Path(config.file).name}."]
+        lines = [
+            f"Translated from {Path(root.span.file).name}. Its types fit the constants of {Path(config.file).name}."
+        ]
         lines += [
             f"NOT TRANSLATED: {one.name} ({Path(one.span.file).name}, line {one.span.line}): {one.reason}."
             for one in self.behaviour.omissions
@@ -137,7 +139,11 @@ def _name_records(writer: Writer, terms: Sequence[Term]) -> None:
             body = term.value.body
             tests = [one for one in walk([body]) if one.kind == "is" and one.args[0].kind == "name"]
             subjects = {term.value.parameters[0]} if term.value.parameters else set()
-            subjects |= {x.value.parameters[0] for x in walk([body]) if x.kind == "call" and x.args[:1] and x.args[0].value in subjects}
+            subjects |= {
+                x.value.parameters[0]
+                for x in walk([body])
+                if x.kind == "call" and x.args[:1] and x.args[0].value in subjects
+            }
             fields = frozenset(one.value for one in tests if one.args[0].value in subjects)
             writer.record_names.setdefault(fields, term.value.name[3:])
         elif term.kind == "call" and term.value.origin and meaning(term).kind == "records":
