@@ -103,7 +103,7 @@ class Drawing:
             look = ("bad", "bad") if bad else (f"{hue}.fill", f"{hue}.line")
             begin = top - 3 if groups else top
             self.bars.append(sc.Box(self.x[row.lane] - BAR, begin, 2 * BAR, bottom - begin, *look, 1.0, 1.0))
-        baseline = y + LINE - 3 if lines and lines[0][1] == "heading" else top + (4 if groups else LINE - 3)
+        baseline = top + (4 if groups else LINE - 3)
         self.marks.append(sc.Text(self.numbers, baseline, str(row.number), TEXT, "muted", anchor="end"))
         return bottom
 
@@ -115,8 +115,9 @@ class Drawing:
         own = [arrow for arrow in group if arrow.source == arrow.target]
         if len(own) == len(group):
             direction, anchor, room = self._side(first.target)
-            x, text, room = target + direction * (_tag_width(first) / 2 + 4), f"its own {text}", room - 8
-            lines = wrap(text, TEXT, room, underscores=True)
+            x = target + direction * (_tag_width(first) / 2 + 4)
+            verb = {"received": "receives ", "read": "reads ", "lost": ""}[first.kind]
+            lines = wrap(f"{verb}its own {text}", TEXT, room - 8, underscores=True)
             y += 1 + len(lines) * LINE - TAG
             baseline = y + 4
         else:
