@@ -94,8 +94,8 @@ def test_misuse_has_a_clear_error(text: str, code: str, words: str) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "var until, always, initially, assuming, taken: bool = false\n"
-        "liveness l: eventually until or assuming or initially or taken or always\naction b:\n    initially = until",
+        "var until, always, assuming, taken: bool = false\nliveness l: eventually until or assuming or taken or always",
+        "var initially: bool = false\naction b:\n    initially = not initially",
         "const always: bool = true\nconst until: int = 1\nassume a: always and until > 0 and always not in {false}",
         "enum E:\n    initially\n    until",
         "procedure initially(b: bool): p = b\naction b:\n    initially(true)",

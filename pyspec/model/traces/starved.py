@@ -32,7 +32,9 @@ class _Waiting:
     after: State
 
 
-def advice(trace: TraceData, prop: core.Property, goal: Goal | None = None, machine: Machine | None = None) -> tuple[str, ...]:
+def advice(
+    trace: TraceData, prop: core.Property, goal: Goal | None = None, machine: Machine | None = None
+) -> tuple[str, ...]:
     """Hints for a lasso that exists only for lack of fairness. `goal` is what a "temporal" property waits for."""
     if trace.instance is None or trace.loop_start is None or not trace.instance.spec.actions:
         return ()
