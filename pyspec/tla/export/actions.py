@@ -101,7 +101,7 @@ def _switches(action: core.Action, module: Module) -> tuple[list[core.Expr], cor
 
     They must come first, because nothing in an action that is off can be an error.
     """
-    if any(one.name == action.name for one in module.instance.spec.actions):
+    if not module.is_off(action):
         return [], action.body
     for at, statement in enumerate(action.body):
         if isinstance(statement, core.When) and is_lit(module.concrete.expr(statement.cond), False):

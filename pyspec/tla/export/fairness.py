@@ -81,8 +81,10 @@ class Conditions:
                 return scope(one.domain)
             ranges[one.name] = analysis.item_range(one.domain, ranges)
         within = analysis.value_range(value, ranges)
+        if cardinality(within) > FEW and self.module.is_off(action):
+            return doc("{}")
         if cardinality(within) > FEW and self._occurring is not None:
-            return self._listed(value, action, self._occurring.get(action.name, set()))
+            return self._listed(value, action, self._occurring[action.name])
         if cardinality(within) > MANY:
             reason = f"a parameter of the fair action {action.name} has over {MANY:,} values, and those that occur "
             raise Unsupported(f"{reason}are not known: the model has over {MOST_STATES:,} states", action.span)

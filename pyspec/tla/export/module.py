@@ -77,6 +77,10 @@ class Module:
             return self.name("const", name)
         return self.once("const", name, lambda found: self.add(found, *self.derived[name](self.scope())))
 
+    def is_off(self, action: core.Action) -> bool:
+        """Whether a constant of the model turns an action off."""
+        return all(one.name != action.name for one in self.instance.spec.actions)
+
     def element(self, sort: str, name: str) -> str:
         """The model value for an element of a sort."""
         return self.name(("element", sort), model_value(name))

@@ -240,6 +240,7 @@ CASES: dict[str, tuple[str, str]] = {
     "recursion": (RECURSION, "holds"),
     "weak_assumption": (TEMPORAL % "weakly_fair", "enters"),
     "strong_assumption": (TEMPORAL % "strongly_fair", "holds"),
+    "always_alone": (UP + "liveness low: always x < 2", "low"),
     "initially": (UP + "initially one: x == 1", "one"),
     "formula_and_limit": (UP + "liveness low: always x < 2\nmodel ci: limit x < 2", "holds"),
     # TLC tries both sides of a disjunction in an action.
@@ -262,6 +263,7 @@ CASES: dict[str, tuple[str, str]] = {
     "weak_fairness": (FLICKER % "fair", "enters"),
     "strong_fairness": (FLICKER % "strongly fair", "holds"),
     "fairness_for_each_message": (MANY_MESSAGES, "holds"),
+    "fair_action_that_is_off": (MANY_MESSAGES + "const ON: bool = false\nfair action a(m in sent): when ON", "holds"),
     "fairness_of_a_group": (
         COUNTER + "action a: x = 1\naction b: x = 3 if x == 2 else 2\nfair a, b\nliveness one: eventually x == 1",
         "one",
