@@ -14,9 +14,10 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.walk import expressions
+from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
-from pyspec.native.codegen.guards import early_guards
+from pyspec.native.codegen.guards import open_early_guards
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
 from pyspec.native.data.values import initializer, tight
@@ -72,7 +73,7 @@ class over:
         """Iterates `{x in S where p}` or `{(x, y) for x in S, y in T if p}` without building the set, since its
         elements come in canonical order without duplicates. None if it can fail, because that error must precede the
         loop body."""
-        em, before = self.em, self.em.fallible
+        em, before, errors = self.em, self.em.fallible, self.em.errors
         if not _orderly(e):
             return None
         with em.capture() as lines, ExitStack() as scope:
@@ -86,7 +87,7 @@ class over:
                 em.line(f"if ({truth(em, e.cond)}) {{")
                 ends.insert(0, "}")
             item = em.named(emit(em, e.body))
-        if em.fallible != before:
+        if em.errors != errors or (em.fallible != before and not em.tuned):
             em.fallible = before
             return None
         em.out += lines
@@ -100,7 +101,7 @@ class over:
             isinstance(x, core.StateVar | core.Prime | core.Call) or (isinstance(x, core.Local) and x.name in known)
             for x in expressions(e)
         )
-        if varies or not d.MOST_ELEMENTS < _turns(e) <= MOST_LISTED:
+        if varies or not may_be_listed(e):
             return None
         try:
             found = evaluate(e, Scope())
@@ -263,9 +264,9 @@ def _orderly(e: core.SetComp) -> bool:
     return names == [gen.var for gen in e.gens] and all(isinstance(gen.domain.type, t.Set) for gen in e.gens)
 
 
-def _turns(e: core.SetComp) -> float:
-    """The number of iterations of a comprehension over types and ranges."""
-    return math.prod(_size(gen.domain) for gen in e.gens)
+def may_be_listed(e: core.SetComp) -> bool:
+    """Whether a comprehension ranges over types and ranges of a size for which a table of its elements pays."""
+    return d.MOST_ELEMENTS < math.prod(_size(gen.domain) for gen in e.gens) <= MOST_LISTED
 
 
 def _size(domain: core.Expr) -> float:
@@ -297,13 +298,11 @@ def quant(em: Em, e: core.Quant) -> V:
     with over(em, e.domain) as item, em.bound(e.var, em.named(item)):
         start = len(em.out)
         lines, cond = captured(em, e.body)
-        guards = list(early_guards(em, e))
-        for guard in guards:
-            em.line(f"if ({truth(em, guard)}) {{")
+        guards = open_early_guards(em, e)
         em.out += lines
         em.kept(em.out, start)
         decided = f"if ({'' if stop else '!'}({cond.text})) {{ {out.text} = {int(stop)}; goto {done}; }}"
-        em.line(decided + "}" * len(guards))
+        em.line(decided + "}" * guards)
     em.line(f"{done}:;")
     return out
 
@@ -338,7 +337,8 @@ def set_comp(em: Em, e: core.SetComp) -> V:
             return
         if e.cond is not None:
             em.line(f"if ({truth(em, e.cond)}) {{")
-        value = em.named(emit(em, e.body))
+        with assuming(em, e.cond):
+            value = em.named(emit(em, e.body))
         result.append(d.sized_set(value.dom, most))
         add_to_set(em, V(name, result[0]), value)
         if e.cond is not None:
@@ -366,7 +366,8 @@ def seq_comp(em: Em, e: core.SeqComp) -> V:
         with loop as item, em.bound(e.gen.var, em.named(item)):
             if e.cond is not None:
                 em.line(f"if ({truth(em, e.cond)}) {{")
-            value = emit(em, e.body)
+            with assuming(em, e.cond):
+                value = emit(em, e.body)
             dom = d.DSeq(value.dom, d.room(loop.most))
             append(em, V(name, dom), value)
             if e.cond is not None:

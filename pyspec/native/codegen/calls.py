@@ -28,12 +28,13 @@ def call(em: Em, e: core.Call) -> V:
         em.made[key] = _function(em, em.functions[e.name], [a.dom for a in args])
     made = em.made[key]
     em.fallible += made.text in em.can_fail
+    em.errors += made.text in em.erring
     return em.temp(made.dom, f"{made.text}({', '.join(arguments(em, args))})")
 
 
 def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     """Emits the C function for a `def` with these argument domains. Returns its name with the result's domain."""
-    name, before = em.fresh("f"), em.fallible
+    name, before, errors = em.fresh("f"), em.fallible, em.errors
     with em.body("s") as lines:
         params = parameters(em, f, doms)
         args = [em.env[param] for param, _ in f.params]
@@ -41,6 +42,8 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{{em.mark(f.name)}"
     if em.fallible != before:
         em.can_fail.add(name)
+    if em.errors != errors:
+        em.erring.add(name)
     loops, calls = (sum(word in line for line in lines) for word in ("for (", "(cx, s"))
     costly = not args and (loops > 1 or calls)
     if em.once and (loops or costly or f.cycle) and (cases := _cases(doms, value.dom)):

@@ -71,8 +71,9 @@ Rules = Mapping[Any, Callable[["Em", Any], V]]
 class Em:
     """The state of the code generator for one model, including the function body being written."""
 
-    def __init__(self, spec: core.Spec, rules: Rules, operators: Rules) -> None:
+    def __init__(self, spec: core.Spec, rules: Rules, operators: Rules, tuned: bool = True) -> None:
         self.spec, self.rules, self.operators = spec, rules, operators
+        self.tuned = tuned  # whether to use the optimizations that are newer than release 0.2.0: see keys.py
         self.types = Types()
         self.vars = {v.name: _cell(v, f"v{i}") for i, v in enumerate(spec.vars)}
         self.functions = {f.name: f for f in spec.functions}
@@ -91,6 +92,10 @@ class Em:
         self.calls: dict[str, tuple[str, int, int]] = {}  # cached functions: C type, cache size, variables read
         self.fallible = 0  # how many places that can fail have been emitted
         self.can_fail: set[object] = set()  # expressions with such a place, by identity, and C functions, by name
+        self.errors = 0  # like `fallible`, without the places that can only run out of room
+        self.erring: set[str] = set()  # the C functions with such a place
+        self.cases: dict[V, frozenset[str]] = {}  # of union values: see cases.py
+        self.built: dict[int, core.Expr] = {}  # by identity, the questions that need their set: see unbuilt.py
         self.read_by = reading(spec.functions)  # the variables that each function reads
         self.recursing: dict[str, Callable[[core.Call, list[V]], V]] = {}  # emits calls within the cycles being written
         self.bits: dict[
@@ -140,13 +145,13 @@ class Em:
     @contextmanager
     def body(self, state: str, prime: str = "n") -> Iterator[list[str]]:
         """Starts a new function body with only the global names in scope."""
-        kept = self.env, self.state, self.prime
-        self.env, self.state, self.prime = dict(self.always), state, prime
+        kept = self.env, self.state, self.prime, self.cases
+        self.env, self.state, self.prime, self.cases = dict(self.always), state, prime, {}
         try:
             with self.capture() as lines:
                 yield lines
         finally:
-            self.env, self.state, self.prime = kept
+            self.env, self.state, self.prime, self.cases = kept
 
     def temp(self, dom: Dom, text: str) -> V:
         """A new local variable."""
@@ -179,9 +184,14 @@ class Em:
             self.spans.append(span)
         return self._span_ids[span]
 
+    def may_fail(self) -> None:
+        """Counts a place where an evaluation error can occur."""
+        self.fallible += 1
+        self.errors += 1
+
     def fail(self, kind: str, span: Span) -> str:
         """A statement that reports an evaluation error."""
-        self.fallible += 1
+        self.may_fail()
         return f"fail(cx, {KINDS[kind]}, {self.span(span)});"
 
     def fail_if(self, cond: str, kind: str, span: Span) -> None:

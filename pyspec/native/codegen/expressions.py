@@ -9,8 +9,9 @@ from typing import Any
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.model.instances.evaluate import enum_value
-from pyspec.native.codegen.bind import append, choose, domain, fold, map_comp, quant, seq_comp, set_comp
+from pyspec.native.codegen.bind import append, choose, domain, fold, map_comp, seq_comp, set_comp
 from pyspec.native.codegen.calls import call
+from pyspec.native.codegen.cases import assuming, decided
 from pyspec.native.codegen.convert import add_to_set, convert
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
 from pyspec.native.codegen.structures import (
@@ -25,6 +26,7 @@ from pyspec.native.codegen.structures import (
     tuple_expr,
     with_field,
 )
+from pyspec.native.codegen.unbuilt import quantifier
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
@@ -66,8 +68,13 @@ def choose_branch(em: Em, cond: str, then: tuple[list[str], V], other: tuple[lis
 
 
 def _if(em: Em, e: core.IfExpr) -> V:
+    if (known := decided(em, e.cond)) is not None:
+        return emit(em, e.then if known else e.other)
     cond = truth(em, e.cond)
-    return choose_branch(em, cond, captured(em, e.then), captured(em, e.other), e.span)
+    with assuming(em, e.cond):
+        then = captured(em, e.then)
+    with assuming(em, e.cond, False):
+        return choose_branch(em, cond, then, captured(em, e.other), e.span)
 
 
 def _let(em: Em, e: core.LetExpr) -> V:
@@ -92,7 +99,7 @@ EXPRESSIONS: dict[type, Callable[[Em, Any], V]] = {
     core.Op: _op,
     core.IfExpr: _if,
     core.LetExpr: _let,
-    core.Quant: quant,
+    core.Quant: quantifier,
     core.SetComp: set_comp,
     core.SeqComp: seq_comp,
     core.MapComp: map_comp,

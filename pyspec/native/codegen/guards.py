@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.model.instances.walk import locals_in, nodes
+from pyspec.native.codegen.cases import assuming, learn
 from pyspec.native.codegen.emitter import Em, captured
 
 MOST_NODES = 14  # the largest condition that is duplicated
@@ -28,6 +29,22 @@ def early_guards(em: Em, outer: core.Quant) -> Iterator[core.Expr]:
         used = locals_in(guard)
         if outer.var in used and not inner & used and sum(1 for _ in nodes(guard)) <= MOST_NODES:
             yield guard
+
+
+def open_early_guards(em: Em, outer: core.Quant) -> int:
+    """Emits the `early_guards` of a quantifier, and returns the number of blocks opened."""
+    opened = 0
+    with assuming(em, None):
+        for guard in list(early_guards(em, outer)):
+            before = em.errors, em.fallible
+            lines, value = captured(em, guard)
+            if em.errors != before[0]:  # it was safe only after a test of a union's case that is not hoisted
+                em.errors, em.fallible = before
+                continue
+            em.out += [*lines, f"if ({value.text}) {{"]
+            learn(em, guard, True)
+            opened += 1
+    return opened
 
 
 def hoisted(em: Em, body: core.Block, inner: tuple[core.Param, ...]) -> tuple[core.Block, int]:

@@ -68,9 +68,11 @@ class Model:
 
     HOISTS = True
 
-    def __init__(self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = ()) -> None:
+    def __init__(
+        self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = (), tuned: bool = True
+    ) -> None:
         self.instance, self.spec, self.classes = instance, instance.spec, classes
-        self.em = Em(self.spec, EXPRESSIONS, OPERATORS)
+        self.em = Em(self.spec, EXPRESSIONS, OPERATORS, tuned)
         self.em.always[VARIANT] = V("(int64_t)cx->g->o.variant", d.DInt(0, MOST_VARIANTS))
         self.layout = make_layout(self.em)
         self.em.bits = {name: bits_of(cells) for name, cells in self.layout.cells.items()}

@@ -9,6 +9,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.native.codegen import sequences as seqs
 from pyspec.native.codegen import sets
+from pyspec.native.codegen.cases import assuming, learn
 from pyspec.native.codegen.common import Emit, args_of, equal, operands
 from pyspec.native.codegen.emitter import Em, V, captured, truth
 from pyspec.native.data import domains as d
@@ -17,7 +18,11 @@ from pyspec.native.data.domains import ANY_INT, BOOL, INT_MAX, INT_MIN
 
 def _chain(em: Em, e: core.Op, stop: bool) -> V:
     """Emits `and` or `or` with short-circuit evaluation."""
-    parts = [captured(em, a) for a in e.args]
+    parts = []
+    with assuming(em, None):
+        for a in e.args:
+            parts.append(captured(em, a))
+            learn(em, a, not stop)
     if not any(lines for lines, _ in parts[1:]):
         em.out += parts[0][0]
         return V("(" + (" || " if stop else " && ").join(v.text for _, v in parts) + ")", BOOL)
@@ -33,7 +38,8 @@ def _chain(em: Em, e: core.Op, stop: bool) -> V:
 
 def _implies(em: Em, e: core.Op) -> V:
     left = truth(em, e.args[0])
-    lines, right = captured(em, e.args[1])
+    with assuming(em, e.args[0]):
+        lines, right = captured(em, e.args[1])
     if id(e) in em.cover_ids:
         lines.insert(0, f"cx->cover[{em.cover_ids[id(e)]}] = 1;")
     if not lines:
@@ -48,6 +54,9 @@ def _implies(em: Em, e: core.Op) -> V:
 
 def _eq(negate: bool) -> Emit:
     def write(em: Em, e: core.Op) -> V:
+        left, right = e.args
+        if em.tuned and isinstance(right, core.SetLit | core.SeqLit | core.BagLit) and not right.items:
+            return V(f"{'' if negate else '!'}{sets.has_elements(em, left)}", BOOL)
         a, b = operands(em, e)
         return V(f"{'!' if negate else ''}{equal(em, a, b, e.span)}", BOOL)
 
@@ -70,7 +79,7 @@ def _arith(op: str, sign: str) -> Emit:
         lo, hi = _bounds(op, a.dom, b.dom)
         if lo >= INT_MIN and hi <= INT_MAX:
             return V(f"({a.text} {sign} {b.text})", d.DInt(lo, hi))
-        em.fallible += 1
+        em.may_fail()
         dom = d.DInt(max(lo, INT_MIN), min(hi, INT_MAX))
         return em.temp(dom, f"{op}_checked(cx, {a.text}, {b.text}, {em.span(e.span)})")
 
@@ -80,7 +89,7 @@ def _arith(op: str, sign: str) -> Emit:
 def _negate(em: Em, a: V, span: Span) -> V:
     assert isinstance(a.dom, d.DInt)
     if a.dom.lo == INT_MIN:
-        em.fallible += 1
+        em.may_fail()
         return em.temp(ANY_INT, f"sub_checked(cx, 0, {a.text}, {em.span(span)})")
     return V(f"(-{a.text})" if not a.text.startswith("-") else f"(0 - ({a.text}))", d.DInt(-a.dom.hi, -a.dom.lo))
 
@@ -107,7 +116,8 @@ def _divide(op: str) -> Emit:
             lo, hi = min(b.dom.lo + 1, 0), max(b.dom.hi - 1, 0)
             text = f"({a.text} % {b.text})" if positive else f"mod_floor({a.text}, {b.text})"
             return em.temp(d.DInt(lo, hi), text)
-        em.fallible += a.dom.lo == INT_MIN
+        if a.dom.lo == INT_MIN:
+            em.may_fail()
         most = max(abs(a.dom.lo), abs(a.dom.hi))
         lo, hi = (0, a.dom.hi) if positive else (max(-most, INT_MIN), min(most, INT_MAX))
         text = f"({a.text} / {b.text})" if positive else f"div_floor(cx, {a.text}, {b.text}, {em.span(e.span)})"

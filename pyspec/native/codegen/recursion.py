@@ -113,5 +113,5 @@ class _Cycle:
         """Emits a call. `depth` is the C text of its depth and of the stack address at the entry to the cycle."""
         em, signature = self.em, self.signature(f, args)
         given = [convert(em, a, dom, span) for a, dom in zip(args, signature.doms[:-1], strict=True)]
-        em.fallible += 1
+        em.may_fail()
         return em.temp(signature.doms[-1], f"{signature.name}({', '.join([*arguments(em, given), *depth])})")

@@ -7,10 +7,11 @@ from typing import Any
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as t
+from pyspec.native.codegen import unbuilt
 from pyspec.native.codegen.bind import over
 from pyspec.native.codegen.common import Emit, args_of
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, set_size
-from pyspec.native.codegen.emitter import Em, V
+from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, INT_MIN
 
@@ -55,8 +56,14 @@ def _holds(em: Em, item: V, many: V) -> str:
 
 def set_in(em: Em, e: core.Op) -> V:
     """Membership in a set or bag."""
-    item, many = args_of(em, e)
-    return V(contains(em, item, many, e.span), BOOL)
+    item = em.named(emit(em, e.args[0]))
+    direct = unbuilt.contains(em, item, e.args[1])
+    return V(direct or contains(em, item, em.named(emit(em, e.args[1])), e.span), BOOL)
+
+
+def has_elements(em: Em, many: core.Expr) -> str:
+    """C condition: a set, bag or sequence is not empty."""
+    return unbuilt.has_elements(em, many) or f"({set_size(em.named(emit(em, many)))} != 0)"
 
 
 _MASK_OPS = {"union": "({a} | {b})", "inter": "({a} & {b})", "diff": "({a} & ~{b})"}

@@ -13,6 +13,7 @@ from typing import Any
 from pyspec.lang import core
 from pyspec.model.instances.walk import assigned, nodes
 from pyspec.native.codegen.bind import copy_of, over
+from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import convert, get_part
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.codegen.sequences import as_key, seq_item
@@ -132,7 +133,8 @@ def splits(block: core.Block) -> bool:
 
 def _when(w: Statements, s: core.When, then: Next) -> None:
     w.em.line(f"if (!({w.expr(s.cond).text})) {w.abandon()}")
-    then()
+    with assuming(w.em, s.cond):
+        then()
 
 
 def _let(w: Statements, s: core.Let, then: Next) -> None:
@@ -152,9 +154,10 @@ def _if(w: Statements, s: core.If, then: Next) -> None:
     inside = then if not w.again and (splits(s.then) or splits(s.other)) else None
     after, written = set(run.dirty), set(run.written)
     em.line(f"if ({cond}) {{")
-    for branch in (s.then, s.other):
+    for taken, branch in ((True, s.then), (False, s.other)):
         dirty, mine = set(run.dirty), set(run.written)
-        w.block(branch, inside or (lambda: None))
+        with assuming(em, s.cond, taken):
+            w.block(branch, inside or (lambda: None))
         after |= run.dirty
         written |= run.written
         run.dirty, run.written = dirty, mine
@@ -199,7 +202,8 @@ def _any(w: Statements, s: core.Any, then: Next) -> None:
         def inner() -> None:
             if s.cond is not None:
                 em.line(f"if (!({w.expr(s.cond).text})) {w.abandon()}")
-            then()
+            with assuming(em, s.cond):
+                then()
 
         saves = w.scope(inner)
     em.out += saves

@@ -7,6 +7,7 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as t
+from pyspec.native.codegen.cases import decided
 from pyspec.native.codegen.convert import convert, empty_set, get_part, make_prod
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
@@ -69,7 +70,8 @@ def case_field(em: Em, e: core.CaseField) -> V:
     dom = value.dom
     assert isinstance(dom, d.DSum)
     index = case_index(e.item.type, e.case)
-    em.fail_if(f"!{is_case(value, index)}", "case", e.span)
+    if not decided(em, core.IsCase(t.Bool(), e.item, e.case)):
+        em.fail_if(f"!{is_case(value, index)}", "case", e.span)
     record = dom.cases[index]
     assert record.type is not None
     if dom.rep == "struct":

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
-from pyspec.native.codegen.model import Generated, generate
+from pyspec.native.codegen.model import Generated, Model, generate
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import Code, code_of
@@ -51,6 +51,8 @@ def compile_model(
     }
     switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
     if parts["SAVED"]:
+        released = Model(instance, symmetry, tuned=False).write().keys.released
+        made = replace(made, keys=made.keys._replace(released=released))
         switch += f"#define RELEASED_KEY 0x{made.keys.released:016x}ULL\n"
     code = code_of(switch + made.source, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
