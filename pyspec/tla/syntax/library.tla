@@ -133,6 +133,9 @@ Remove(s, x) == Select_(LAMBDA y : y # x, s)
 ReplaceAll(s, old, new) == [i \in DOMAIN s |-> IF s[i] # old THEN s[i] ELSE new]
 SelectInSeq(s, Test(_)) ==
     FoldSet_(LAMBDA i, found : IF found = 0 /\ Test(s[i]) THEN i ELSE found, 0, 1..Len(s))
+SelectInSubSeq(s, from, to, Test(_)) ==
+    FoldSet_(LAMBDA i, found : IF found = 0 /\ Test(s[i]) THEN i ELSE found, 0, from..to)
+SelectLastInSubSeq(s, from, to, Test(_)) == Max_({i \in from..to : Test(s[i])} \cup {0})
 SelectLastInSeq(s, Test(_)) == Max_({i \in 1..Len(s) : Test(s[i])} \cup {0})
 InsertAt(s, i, x) == Append(SubSeq(s, 1, i - 1), x) \o SubSeq(s, i, Len(s))
 ReplaceAt(s, i, x) == [s EXCEPT ![i] = x]

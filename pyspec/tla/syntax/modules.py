@@ -24,7 +24,7 @@ _OPAQUE = re.compile(
 )
 #: TLC with the community modules runs these operators as Java, whatever a copy of their module says.
 _IN_JAVA = re.compile(
-    "Fold(Set|Seq|Left|Right|Function|FunctionOnSet|Bag)|SetToSeqs?|IsPrefix|SelectInSeq|LongestCommonPrefix"
+    "Fold(Set|Seq|Left|Right|Function|FunctionOnSet|Bag)|SetToSeqs?|IsPrefix|Select(Last)?In(Sub)?Seq|LongestCommonPrefix"
 )
 
 

@@ -55,6 +55,10 @@ class Code:
         """The expression as an operand that needs this precedence."""
         return self.doc if self.level >= level else group("(", indent(SOFT, group(self.doc)), SOFT, ")")
 
+    def hanging(self) -> Doc:
+        """The expression after the start of a statement, so that its further lines are indented once."""
+        return indent(self.doc) if self.level in (Level.OR, Level.AND) else self.doc
+
     def as_head(self) -> Doc:
         """The expression as the condition of a statement that opens a block."""
         return self.at(Level.ATOM + 1 if is_long(self.doc, 80) else Level.IF)
@@ -199,7 +203,7 @@ def chain(arms: Sequence[tuple[Code, Code]], last: Code | None = None) -> Code:
 
 def binding(name: str, value: Code) -> Doc:
     """The statement `let name = value`."""
-    return group(Comment(value.comment), f"let {name} = ", indent(value.doc))
+    return group(Comment(value.comment), f"let {name} = ", value.hanging())
 
 
 def with_names(lets: Sequence[tuple[str, Code]], body: Code) -> Code:
@@ -239,7 +243,7 @@ def image(item: Code, binders: Binders, condition: Code = TRUE, kind: str = "set
     """A comprehension of a set or, with `kind` "seq", of a sequence."""
     parts = [item.at(Level.IF), SPACE, "for ", head(binders)]
     parts += [] if condition is TRUE else [SPACE, "if ", condition.at(Level.OR)]
-    opening, closing = "{}" if kind == "set" else "[]"
+    opening, closing = ("{", "}") if kind == "set" else ("[", "]")
     return Code(bracketed(opening, [group(*parts)], closing), Rep(kind, (item.rep,)), exact=item.exact)
 
 

@@ -90,25 +90,32 @@ class Types(Output):
             self.named_types[rep] = declare(rep, hint)
         return self.named_types[rep]
 
+    def _new_type(self, wish: str, own: bool = False) -> str:
+        return self.new_global(wish, own, is_type=True)
+
+    def _is_free(self, name: str) -> bool:
+        return not any(name in names for names in (self.globals, self.promised, self.locals, self.members))
+
     def _type_name(self, original: str | None, hint: str, suffix: str) -> str:
         if original and identifier(original) not in self.globals:
-            return self.new_global(original, own=True)
+            return self._new_type(original, own=True)
         wish = capitalized(hint)
-        free = len(wish) > 1 and wish not in self.globals and wish not in self.promised
-        return self.new_global(wish if free else wish + suffix)
+        free = len(wish) > 1 and self._is_free(wish)
+        return self._new_type(wish if free else wish + suffix)
 
     def _names(self, rep: Rep, hint: str) -> Named:
         original = self.set_names.get(frozenset(rep.atoms))
-        named = Named(self._type_name(original, hint or word_of(rep.atoms[0]), "Kind"))
+        named = Named(self._type_name(original, hint or f"{word_of(rep.atoms[0])}_kind", "Kind"))
         for atom in rep.atoms:
             if self.is_sort(rep):
-                named.cases[atom] = self.new_global(word_of(atom), own=True)
+                named.cases[atom] = self._new_type(word_of(atom), own=True)
             else:
                 named.cases[atom] = numbered(
-                    field_name(word_of(atom)), {*named.cases.values(), *self.locals}.__contains__
+                    field_name(word_of(atom)), {*named.cases.values(), *self.locals, *self.type_names}.__contains__
                 )
         members = list(named.cases.values())
         self.labels.update(members)
+        self.members.update(members)
         declaration = Declaration("types", named.name, f"enum {named.name}: {', '.join(members)}", original or "")
         if self.is_sort(rep):
             declaration.doc, declaration.setting = f"sort {named.name}", bracketed(f"{named.name} = {{", members, "}")
@@ -123,7 +130,7 @@ class Types(Output):
         named = Named(self._type_name(original, hint, "Record"))
         for name, part in zip(rep.fields, rep.parts):
             named.fields[name] = numbered(field_name(name), lambda one: one in named.fields.values())
-            self.type(part, named.name + "_" + name if name == rep.tag or len(name) < 3 else name)
+            self.type(part, name if len(name) > 6 and self._is_free(capitalized(name)) else f"{named.name}_{name}")
         for case in rep.cases:
             wish = self._case_name(rep, case, named.name)
             named.cases[case] = named.name if len(rep.cases) == 1 else self._new_case(wish, named.name)
@@ -148,9 +155,9 @@ class Types(Output):
         return self.record_names.get(frozenset([frozenset(case.fields)]), special)
 
     def _new_case(self, wish: str, union: str) -> str:
-        if wish[:1].isalpha() and wish not in self.globals and wish not in self.promised and wish not in self.locals:
-            return self.new_global(wish)
-        return self.new_global(wish + union if wish[:1].isalpha() else union + wish)
+        if wish[:1].isalpha() and self._is_free(wish):
+            return self._new_type(wish)
+        return self._new_type(wish + union if wish[:1].isalpha() else union + wish)
 
     def _mixed(self, rep: Rep, hint: str) -> Named:
         named = Named(self._type_name(None, hint, "Value"))
@@ -159,7 +166,7 @@ class Types(Output):
         for part in rep.parts:
             text = self.type(part, hint + "_fields")
             word = text if part.kind == "names" else part.category()
-            named.cases[part] = self.new_global(named.name + capitalized(word))
+            named.cases[part] = self._new_type(named.name + capitalized(word))
             named.fields[part] = _WRAPPED.get(word) or field_name(word.lower())
 
         def cases(bounds: Bounds) -> Doc:

@@ -3,10 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyspec.tla.translate.steps import Planner, Statement
-from pyspec.tla.translate.terms import Symbol, Term, Unsupported, binder, junction, let, name_of, operation
+from pyspec.tla.translate.terms import (
+    Function,
+    Symbol,
+    Term,
+    Unsupported,
+    binder,
+    call,
+    is_cheap,
+    junction,
+    let,
+    name_of,
+    operation,
+)
 
 
 @dataclass
@@ -33,8 +45,9 @@ def initial_states(predicate: Term, variables: Sequence[Symbol]) -> Initial:
         for one in reversed(lets):
             term = let(one.symbol, one.term, term) if one.symbol else term
         plain = picked.isdisjoint(term.free) and not statement.blocks
-        if statement.kind == "let":
-            lets.append(statement)
+        if statement.kind == "let" and statement.symbol:
+            named = call(Function(statement.symbol.name, term.span, (), term, origin=statement), (), term.span)
+            lets.append(statement if term.free or is_cheap(term) else replace(statement, term=named))
         elif statement.kind == "any" and statement.symbol:
             picked.add(statement.symbol)
             exact = False

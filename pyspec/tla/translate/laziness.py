@@ -162,8 +162,3 @@ class Laziness:
 def may_stop(statement: Statement) -> bool:
     """Whether a statement can abandon its step."""
     return any(one.kind in ("when", "any", "choose", "fail") for one in statement.within())
-
-
-def is_cheap(term: Term) -> bool:
-    """Whether a term has no loop."""
-    return (not term.symbols or term.kind == "let") and term.kind != "call" and all(map(is_cheap, term.args))

@@ -124,9 +124,9 @@ def written_atom(w: Writer, term: Term) -> Atom | None:
 
 def is_one_of(w: Writer, term: Term, atoms: Sequence[Atom]) -> Code:
     """Whether a term is one of some atoms. The test of a tag field is that of a case."""
-    if term.kind == "apply" and (record := w.rep(term.args[0]).alternative("record")):
-        if record.tag and record.tag == atom_of(term.args[1]):
-            return w.is_case(w.operand(term.args[0], "record"), [case for case in record.cases if case.tag in atoms])
+    record = w.rep(term.args[0]).alternative("record") if term.kind == "apply" else None
+    if record and record.tag and record.tag == atom_of(term.args[1]):
+        return w.is_case(w.operand(term.args[0], "record"), [case for case in record.cases if case.tag in atoms])
     value = w.emit(term)
     if value.rep == NOTHING:
         raise Dead

@@ -67,8 +67,8 @@ class Ordering(Functions):
             least = c.chosen(self.new_local("x"), c.display([one, other], set_of(rep)), TRUE)
             return c.negated(c.compared(other, "==", least))
         if rep.kind == "tuple":
-            keys = [c.number(index + 1) for index in range(len(rep.parts))]
-            return self._by_first_difference([(self.lookup(one, key), self.lookup(other, key)) for key in keys])
+            places = [c.number(index + 1) for index in range(len(rep.parts))]
+            return self._by_first_difference([(self.lookup(one, key), self.lookup(other, key)) for key in places])
         if rep.kind == "set":
             either = c.infix(one, "|", other, Level.UNION, rep)
             differing = c.infix(either, "-", c.infix(one, "&", other, Level.INTERSECTION, rep), Level.SUM, rep)

@@ -24,6 +24,7 @@ RESERVED = frozenset(BUILTINS) | frozenset(
 )
 #: Stands for the name of a declaration in its own text, so that equal declarations can be merged.
 SELF = "\N{SECTION SIGN}"
+_SETTINGS = frozenset({"view", "limit", "capacity", "symmetry", "expect"})  # not names in a model
 _KEYWORDS = frozenset(word for word in RESERVED if word not in BUILTINS) - {"enabled", "taken", "network", "others"}
 
 
@@ -95,6 +96,9 @@ class Output:
         self.globals: set[str] = set()
         self.promised: set[str] = set()  # TLA+ names, which their own definitions get
         self.labels: set[str] = set()  # of actions, properties and enum members, which only a local name cannot have
+        self.members: set[str] = set()
+        self.type_names: set[str] = set()
+        self.variable_names: set[str] = set()
         self.locals: set[str] = set()
         self.frame = Frame()
         self.merged: dict[tuple[str, str], str] = {}
@@ -104,15 +108,21 @@ class Output:
         """Keeps names for the definitions that have them in TLA+."""
         self.promised |= set(map(identifier, names))
 
-    def new_global(self, wish: str, own: bool = False) -> str:
-        """An unused global name. With `own`, it is for the TLA+ definition of that name."""
-        wish = identifier(wish)
+    def new_global(self, wish: str, own: bool = False, is_type: bool = False) -> str:
+        """An unused global name. With `own`, it is for the TLA+ definition of that name.
+
+        An enum member would hide a type or a case of the same name, so `is_type` keeps the two apart.
+        """
+        wish = identifier(wish, RESERVED if wish in self.variable_names else RESERVED | _SETTINGS)
 
         def is_taken(name: str) -> bool:
+            if is_type and name in self.members:
+                return True
             return name in self.globals or name in self.locals or (name in self.promised and not (own and name == wish))
 
         name = numbered(wish, is_taken)
         self.globals.add(name)
+        self.type_names.update([name] if is_type else [])
         return name
 
     def new_local(self, wish: str) -> str:
@@ -147,7 +157,9 @@ class Output:
             text = text.replace(placeholder, SELF)
         key = (declaration.name, text)
         if key not in self.merged:
-            self.merged[key] = declaration.name = self.new_global(declaration.name, bool(declaration.original))
+            self.merged[key] = declaration.name = self.new_global(
+                declaration.name, bool(declaration.original), is_type=text.startswith("type ")
+            )
             self.declarations.append(declaration)
         if placeholder:
             self.placeholders[placeholder] = self.merged[key]

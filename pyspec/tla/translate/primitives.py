@@ -84,6 +84,8 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return _DERIVED[name, len(args)](*args)
     if name == "\\times":
         return Term("product", span, args)
+    if name == "TLCGet" and [arg.value for arg in args] == ["-Dtlc2.tool.impl.Tool.cdot"]:
+        return literal("true", span)  # whether actions can be composed
     if name == "BOOLEAN":
         return Term("set", span, (literal(False, span), literal(True, span)))
     if name in ("Nat", "Int", "STRING"):

@@ -243,8 +243,8 @@ class Resolver:
             if passed != first or (self.mode.primed, self.mode.next) != function.origin:
                 return _unsupported("a recursive call with another operator argument, or under a prime", span)
             function.recursive = True
-            for symbol, value in zip(function.parameters, filter(None, values)):
-                symbol.varies |= value.reads_state()
+            for symbol, term in zip(function.parameters, filter(None, values)):
+                symbol.varies |= term.reads_state()
             return Term("call", span, tuple(filter(None, values)), function)
         names: dict[str, Meaning] = {}
         given: dict[Symbol, Term] = {}
@@ -446,7 +446,7 @@ def _selected(node: Node, selectors: Sequence[Node]) -> Node | None:
             node = operands[int(selector.value) - 1]
         elif labelled and not selector.args:
             node = labelled[0].args[0]
-        else:
+        elif selector.name != "colon":
             return None
     return node
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
@@ -128,8 +129,9 @@ class Scopes:
         self.loading: list[str] = []
         self.settings: dict[tuple[str, str], Assignment | Override] = {}
         self.by_name: dict[str, Assignment | Override] = {}
-        for given in (*config.assignments, *config.overrides):
-            if "!" in given.name.text or not given.name.text[0].isalnum() or getattr(given, "arguments", ()):
+        configured: list[Assignment | Override] = [*config.assignments, *config.overrides]
+        for given in configured:
+            if not re.fullmatch(r"\w+", given.name.text) or (isinstance(given, Assignment) and given.arguments):
                 raise error("E0028", "cannot translate this: only a plain name can be replaced", given.name.span)
             self.by_name[given.name.text] = given
             module = modules.find(given.module, given.name.span) if given.module else modules.root
@@ -170,7 +172,8 @@ class Scopes:
         return context.exported[module.span.file + name]
 
     def _load(self, module: Module, context: _Context) -> Scope:
-        scope, exported = Scope(), {}
+        scope = Scope()
+        exported: dict[str, Meaning] = {}
         scope.replaced = context.replaced
         self.loading.append(module.name)
         for unit in module.units:

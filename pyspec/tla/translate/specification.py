@@ -38,16 +38,15 @@ class Specification:
     def declare(self) -> None:
         """Declares everything. A property that cannot be translated becomes an omission of the behaviour."""
         behaviour = self.behaviour
-        self.w.labels.update(identifier(one.name) for one in (*behaviour.actions, *behaviour.properties))
+        self.w.labels.update(identifier(one.name) for one in behaviour.actions)
+        self.w.labels.update(identifier(one.name) for one in behaviour.properties)
         for variable in behaviour.variables:
             self.forms[self.w.variables[variable.now]] = self._typed(variable)
         for variable in behaviour.variables:
             self._variable(variable)
         for condition in behaviour.initial.conditions:
             with self.w.inside(Frame()):
-                self._add(
-                    "variables", "", group("init where ", indent(self.w.condition(condition).doc)), condition.span
-                )
+                self._add("variables", "", group("init where ", self.w.condition(condition).hanging()), condition.span)
         self._model()
         for action in behaviour.actions:
             self._action(action)
@@ -82,9 +81,7 @@ class Specification:
             value = w.exact(w.emit(term, set_of(rep))) if several else w.emit(term, rep)
 
         def text(bounds: Bounds) -> Doc:
-            return group(
-                f"var {name}: {w.type(rep, name, name, bounds)} {'in' if several else '='} ", indent(value.doc)
-            )
+            return group(f"var {name}: {w.type(rep, name, name, bounds)} {'in' if several else '='} ", value.hanging())
 
         w.declarations.append(Declaration("variables", name, text, unit.name, term.span, unit.comment))
         self.origins[name] = Origin(unit.name, unit.span)
@@ -101,12 +98,16 @@ class Specification:
             self._add("variables", self.refused, f"var {self.refused}: bool = false", Span(), why)
             tests.append(c.negated(Code(self.refused, BOOL)))
         for test in tests:
-            called = test if re.fullmatch(r"\w+\(\)", test.text) else w.helper("within_limit", {}, lambda: test)  # noqa: B023
-            self.limits.append(called.text.removesuffix("()"))
-            self.settings.append(f"limit {called.text}")
+            self.limits.append(self._called("within_limit", test))
+            self.settings.append(f"limit {self.limits[-1]}()")
         if behaviour.view:
             with w.inside(Frame()):
-                self.settings.append(group("view ", indent(w.exact(w.emit(behaviour.view)).doc)))
+                self.settings.append(f"view {self._called('View', w.emit(behaviour.view))}()")
+
+    def _called(self, wish: str, value: Code) -> str:
+        """The name of a function without parameters that has this value."""
+        called = value if re.fullmatch(r"\w+\(\)", value.text) else self.w.helper(wish, {}, lambda: value)
+        return called.text.removesuffix("()")
 
     def _action(self, action: Action) -> None:
         w = self.w
@@ -130,7 +131,7 @@ class Specification:
         if not self.refused:
             return []
         allowed = self.w.condition(junction("and", self.behaviour.step_limits, Span()))
-        return [group(f"{self.refused} = ", indent(c.negated(allowed).doc))]
+        return [group(f"{self.refused} = ", c.negated(allowed).hanging())]
 
     def _properties(self) -> None:
         behaviour = self.behaviour
@@ -160,10 +161,9 @@ class Specification:
                 ("initially", formula) if kind == "liveness" else (kind, Code(f"always {formula.text}", formula.rep))
             )
         head = f"{kind} {self._label(one.name, one.span, suffix='_' + kind)}"
+        lines = formula.as_body()
         if kind in ("liveness", "assume"):
             lines = formula.lines if len(formula.lines) == 1 else (formula.doc,)
-        else:
-            lines = formula.as_body()
         line = group(head, ": ", lines[0])
         doc = block(head, lines) if len(lines) > 1 or is_long(line) else line
         self._add("properties", head.split()[1], doc, one.span, one.comment)

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead
+from pyspec.tla.translate.conversions import covers
 from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
 from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, flat, group, indent
 from pyspec.tla.translate.laziness import may_stop
@@ -111,7 +112,7 @@ def _when(w: Writer, statement: Statement) -> list[Doc]:
     w.frame.tags = w.laziness.narrowed(statement.term, w.frame.tags)
     if condition.text in ("true", "false"):
         return [] if condition.text == "true" else ["when false"]
-    return [group("when ", indent(condition.doc))]
+    return [group("when ", condition.hanging())]
 
 
 def _let(w: Writer, statement: Statement) -> list[Doc]:
@@ -135,7 +136,8 @@ def _any(w: Writer, statement: Statement) -> list[Doc]:
 
 
 def _branches(w: Writer, statement: Statement) -> list[list[Doc]]:
-    before, after, arms = w.frame.assigned, set(), []
+    before, after = w.frame.assigned, set()
+    arms: list[list[Doc]] = []
     for arm in statement.blocks:
         w.frame.assigned = set(before)
         arms.append(_block(w, arm, statement.term if statement.kind == "if" and not arms else None))
@@ -183,7 +185,7 @@ def _perform(w: Writer, statement: Statement) -> list[Doc]:
 
 
 def _store(place: Doc, operator: str, value: Code) -> Doc:
-    return group(flat(place).removesuffix("!"), f" {operator} ", indent(value.doc))
+    return group(flat(place).removesuffix("!"), f" {operator} ", value.hanging())
 
 
 def _assign(w: Writer, statement: Statement) -> list[Doc]:
@@ -210,11 +212,18 @@ def _update(w: Writer, place: Code, old: Symbol, value: Term, variable: Symbol) 
             lines += _change(w, place, change, variable)
             w.frame.assigned.add(variable)
         return lines
-    if value.kind in _COMPOUND and place.rep.kind in ("int", "set", "seq") and w.rep(value.args[1]) == place.rep:
-        if w.rep(value.args[0]) == place.rep and value.args[0].kind in ("name", "apply"):
-            if w.emit(value.args[0]).text == place.text and not place.text.endswith("!"):
-                return [_store(place.doc, _COMPOUND[value.kind], w.emit(value.args[1], place.rep))]
+    if _is_compound(w, place, value):
+        return [_store(place.doc, _COMPOUND[value.kind], w.emit(value.args[1], place.rep))]
     return [_store(place.doc, "=", w.emit(value, place.rep))]
+
+
+def _is_compound(w: Writer, place: Code, value: Term) -> bool:
+    """Whether an assignment can be written with `+=` or `-=`."""
+    if value.kind not in _COMPOUND or place.rep.kind not in ("int", "set", "seq") or place.text.endswith("!"):
+        return False
+    left, right = value.args
+    alike = w.rep(left) == place.rep and covers(place.rep, w.rep(right))
+    return alike and left.kind in ("name", "apply") and w.emit(left).text == place.text
 
 
 def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]:

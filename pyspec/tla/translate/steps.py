@@ -117,7 +117,8 @@ class Planner:
     def _branches(self, term: Term, assigned: frozenset[Symbol]) -> bool:
         if term.kind == "if":
             return self._is_open(term, assigned) and not self._is_open(term.args[0], assigned)
-        return self._is_open(term, assigned) and (term.kind == "or" or (term.kind == "call" and not term.value.recursive))
+        splits = term.kind == "or" or (term.kind == "call" and not term.value.recursive)
+        return splits and self._is_open(term, assigned)
 
     def _branch(self, term: Term, assigned: frozenset[Symbol], rest: list[Term]) -> Plan:
         """Plans a disjunction, IF or call. Each branch gets its own copy of `rest`."""

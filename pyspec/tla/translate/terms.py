@@ -254,3 +254,8 @@ def fingerprint(term: Term, known: dict[object, object]) -> object:
         inner["depth"] = (depth,)
     parts = tuple(fingerprint(arg, inner if arg is term.args[-1] else known) for arg in term.args)
     return term.kind, repr(term.value), parts
+
+
+def is_cheap(term: Term) -> bool:
+    """Whether a term has no loop."""
+    return (not term.symbols or term.kind == "let") and term.kind != "call" and all(map(is_cheap, term.args))

@@ -94,9 +94,10 @@ def _inferred(behaviour: Behaviour, evaluator: Evaluator) -> Inference:
         for binding in action.bindings:
             types.bind(binding.symbol, binding.term, each=binding.ranges)
         types.statements(action.body)
-    for term in (*behaviour.initial.conditions, *behaviour.limits, *behaviour.step_limits, behaviour.view):
-        if term:
-            types.term(term)
+    for term in filter(
+        None, (*behaviour.initial.conditions, *behaviour.limits, *behaviour.step_limits, behaviour.view)
+    ):
+        types.term(term)
     for one in list(behaviour.properties):
         try:
             types.term(one.formula)
@@ -127,6 +128,7 @@ def _writer(behaviour: Behaviour, types: Inference) -> Writer:
     performed = [one.term for action in behaviour.actions for top in action.body for one in top.within()]
     calls = [term for term in (*terms, *performed) if term.kind == "call"]
     writer.promise(term.value.name for term in calls if not is_atom(term.value.body.value))
+    writer.variable_names = {one.now.name for one in behaviour.variables}
     writer.variables = {one.now: writer.new_global(one.now.name, own=True) for one in behaviour.variables}
     _name_ranges(writer, behaviour, constants)
     return writer

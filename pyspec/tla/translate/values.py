@@ -54,7 +54,7 @@ def shown(atom: Atom) -> str:
     if isinstance(atom, ModelValue):
         return atom.name
     escapes = {"\\": "\\\\", '"': '\\"', "\n": "\\n", "\t": "\\t", "\r": "\\r", "\f": "\\f"}
-    return '"' + atom.translate(str.maketrans(escapes)) + '"'
+    return '"' + "".join(escapes.get(char, char) for char in atom) + '"'
 
 
 class Order:

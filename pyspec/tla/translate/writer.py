@@ -7,14 +7,14 @@ from dataclasses import replace
 
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead, Level
-from pyspec.tla.translate.layout import group, indent
-from pyspec.tla.translate.laziness import Laziness, is_cheap
+from pyspec.tla.translate.layout import group
+from pyspec.tla.translate.laziness import Laziness
 from pyspec.tla.translate.ordering import Ordering
 from pyspec.tla.translate.output import SELF, Declaration, Frame
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import BOOL, NOTHING, Rep, set_of
 from pyspec.tla.translate.result import Bounds
-from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of
+from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of, is_cheap
 from pyspec.tla.translate.values import Table, Value
 
 #: Generates a term. The result may have another representation than the wanted one, and is then converted.
@@ -251,8 +251,8 @@ class Writer(Ordering):
         capacities: dict[str, int] = {}
         _measure([value], rep, "", capacities)
         head = f"const {SELF}: {self.type(rep, function.name, '', Bounds(capacities=capacities))}"
-        declaration.doc = head if frame.elements else group(head, " = ", indent(body.doc))
-        declaration.setting = group(f"{SELF} = ", indent(body.doc)) if frame.elements else None
+        declaration.doc = head if frame.elements else group(head, " = ", body.hanging())
+        declaration.setting = group(f"{SELF} = ", body.hanging()) if frame.elements else None
         return Code(self.declare(declaration), rep)
 
     def binders(self, symbols: Sequence[Symbol], sets: Sequence[Term]) -> list[tuple[str, Code]] | None:
@@ -269,7 +269,8 @@ class Writer(Ordering):
 
 def _is_simple(value: Term) -> bool:
     """Whether a value is written out at each use instead of being named."""
-    return value.kind in ("name", "literal", "undefined") or atom_of(value) is not None or value.temporal
+    is_constant = value.kind == "call" and value.value.origin is not None
+    return value.kind in ("name", "literal", "undefined") or is_constant or value.temporal
 
 
 def _measure(values: Sequence[Value], rep: Rep, slot: str, capacities: dict[str, int]) -> None:
