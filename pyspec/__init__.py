@@ -37,7 +37,7 @@ def load(
     """Loads one model of a specification: from a file, from the library by name ("raft"), or from a text.
 
     `overrides` are sizes, constants and budgets by name: `load("raft", Server=5, crashes=1)`. Raises SpecError with
-    every error that was found.
+    every error that was found. A TLA+ module also takes `config` and `libraries`: see docs/tla-import.md.
     """
     from functools import partial
     from pathlib import Path
@@ -49,13 +49,19 @@ def load(
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import instantiate
     from pyspec.native.search import engine
+    from pyspec.run.search import tla
     from pyspec.run.search.discovery import locate
 
     if (path is None) == (text is None):
         raise TypeError("load takes either a path or text=")
     path = None if path is None else locate(path, folders=False)
-    spec = load_spec(path) if path is not None else load_text(text or "")
     chosen = (flaws,) if isinstance(flaws, str) else tuple(flaws)
+    if tla.is_tla(path):
+        from pyspec.run.search.tla_model import TlaStateModel
+
+        path = tla.model(path, overrides.pop("config", None), overrides.pop("libraries", ()))
+        return TlaStateModel(path, model, overrides, chosen, _native if engine.available() else None)
+    spec = load_spec(path) if path is not None else load_text(text or "")
     instance = instantiate(spec, model, overrides, chosen)
     source = read(Path(path)) if path is not None else Source("<text>", text or "")
     asker = Asker(source, model, overrides, chosen)
@@ -101,6 +107,10 @@ def implements(
 
     caller = sys._getframe(1)
     place = Span(os.path.abspath(caller.f_code.co_filename), caller.f_lineno, 1)
+    if str(spec).endswith((".tla", ".cfg")):
+        from pyspec.run.search import tla
+
+        spec = tla.beside(place.file, spec, settings.pop("config", None), settings.pop("libraries", ()))
     declared = Declaration(
         place, spec, role, nodes, roles, model, flaws, faults, ignore, runs, steps, timescale, settings
     )

@@ -36,7 +36,8 @@ NAVIGATION = {
     "How to": [
         "finding-a-bug", "exploring", "comparing", "checking-in-ci", "testing", "your-code", "simulator",
         "other-languages", "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
-        "refinement", "clusters", "databases", "large-models", "diagrams", "sphinx-and-mkdocs", "tla-export",
+        "refinement", "clusters", "databases", "large-models", "diagrams", "sphinx-and-mkdocs",
+        "tla-import", "tla-export",
     ],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
     "Reference": ["glossary", "language", "cli", "python", "errors", "formats", "performance", "api"],

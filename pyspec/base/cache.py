@@ -28,12 +28,14 @@ _ENTRIES = {
     "": rf"{_COMMON}|grammar-[0-9][\w.+]*-[a-z]+-?[0-9]+\.lark",
     "native": rf"{_COMMON}|[0-9a-f]{{32}}\.(so|sum)",
     "verdicts": _RECORD,
+    "tla": _RECORD,
     "proofs/[0-9a-f]{2}": _RECORD,
     "hypothesis/constants": r"[0-9a-f]{16}",
 }
 #: Folder -> the names of pyspec's temporary files in it.
 _TEMPORARY = {
     "verdicts": _PART,
+    "tla": rf"\.{_RECORD}\.[a-z0-9_]{{8}}",
     "proofs/[0-9a-f]{2}": _PART,
     _WORK: r"model\.(c|o|so|sum)",
     f"native/{_WORK}": r"model\.(c|o|so|sum)",

@@ -48,7 +48,7 @@ def _is_skipped(folder: Path) -> bool:
 
 def distinct(paths: Iterable[str]) -> list[str]:
     """Removes paths that name the same file as an earlier one."""
-    first: dict[str, str] = {}
-    for path in paths:
-        first.setdefault(os.path.realpath(path), path)
+    first: dict[tuple[str, object], str] = {}
+    for path in paths:  # a TLA+ module with another configuration is another specification
+        first.setdefault((os.path.realpath(path), getattr(path, "config", None)), path)
     return list(first.values())

@@ -38,6 +38,7 @@ COMMANDS: Final[dict[str, tuple[str, str]]] = {
     "watch": ("watch", "Check again whenever a specification is saved."),
     "lsp": ("lsp", "Run the language server for editors."),
     "mcp": ("mcp", "Run the Model Context Protocol server for assistants."),
+    "import": ("import_tla", "Translate a TLA+ module and its configuration into a specification."),
     "show": ("show", "Show a specification: summary, core, or Python."),
     "export": ("export", "Write a specification as TLA+, for TLC."),
     "fmt": ("fmt", "Format specifications in place."),

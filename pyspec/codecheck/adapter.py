@@ -13,10 +13,12 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import library
+from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.conform.inference import Checker
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.lang.queries.phrases import load_vocabulary
 
 ATTRIBUTE = "__pyspec_implements__"
@@ -108,6 +110,8 @@ def prepare(cls: type) -> Adapter:
     _check_methods(cls, given)
     path = None if given.spec is None else _spec_path(given)
     spec = None if path is None else load_vocabulary(path).spec
+    if spec is not None and spec.origin is not None and spec.origin.omissions:
+        raise SpecError(spec.origin.omissions)
     roles = _roles(given, spec)
     checker = _checker(given, spec, roles)
     return Adapter(
@@ -163,6 +167,8 @@ def _check_methods(cls: type, given: Declaration) -> None:
 def _spec_path(given: Declaration) -> str:
     if not isinstance(given.spec, str | os.PathLike):
         raise given.invalid(f"the specification must be a path or a library name, not {given.spec!r}")
+    if isinstance(given.spec, ForeignPath):
+        return given.spec
     name, folder = os.fspath(given.spec), os.path.dirname(given.place.file)
     path = os.path.join(folder, name)
     if os.path.isfile(path):
@@ -176,6 +182,10 @@ def _spec_path(given: Declaration) -> str:
 def _roles(given: Declaration, spec: core.Spec | None) -> dict[Any, list[str]]:
     """The nodes of each role. Without a specification, the only role may be None."""
     known = [role.name for role in spec.roles] if spec else []
+    if spec and spec.origin and given.role is None:
+        keys = [var.type.key for var in spec.vars if isinstance(var.type, ty.Map)]
+        known = list(dict.fromkeys(key.name for key in keys if isinstance(key, ty.Sort))) or ["node"]
+        known = known if len(known) == 1 else []
     if given.roles is None:
         if spec and given.role is None and not known:
             raise given.invalid(f"{spec.name} declares no role", "name the sort of the nodes with role=")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Protocol
@@ -120,7 +121,7 @@ def state_graph(
 ) -> Diagram:
     """The state graph of a model, whole or projected (see `pyspec.lang.queries.projection`). Raises SpecError,
     EvaluationError, and NotExact if a limit was reached."""
-    spec, name, projection = prepare(str(path), by, model, overrides)
+    spec, name, projection = prepare(os.fspath(path), by, model, overrides)
     instance = instantiate(spec, MODEL if projection else model, overrides, flaws)
     graph = Graphing(instance, name, projection, max_states, max_seconds)
     return graph.diagram(stutter=stutter, most=max_nodes)

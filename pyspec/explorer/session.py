@@ -68,7 +68,7 @@ class Session:
         leaving the session unchanged."""
         if self.of_log:
             raise WalkError("this path comes from a log: validate the log again instead")
-        source, numbers = read(Path(self.source.file)), self.path.numbers()
+        source, numbers = read(self.source.file), self.path.numbers()
         spec = elaborate(link(source))
         instance = self.choice.instance(spec)
         self.source, self.spec = source, spec

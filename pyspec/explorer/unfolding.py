@@ -21,10 +21,11 @@ from pyspec.lang.queries.projection import Projection
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Atom, Map, Value, show
+from pyspec.model.data.values import Atom, Map, Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
+from pyspec.model.traces.text import show_in
 from pyspec.model.traces.trace import Step, Trace
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import CannotBuild
@@ -203,7 +204,8 @@ class Unfolding:
         """The value of a node, as lines of text."""
         pairs = list(zip(self.columns, self.parts[number].key))
         lone = len(pairs) == 1 and isinstance(pairs[0][1], Atom)
-        return [show(v, c.type) if lone else f"{c.label} = {show(v, c.type)}" for c, v in pairs]
+        texts = [(c.label, show_in(self.machine.instance.spec, v, c.type)) for c, v in pairs]
+        return [text if lone else f"{name} = {text}" for name, text in texts]
 
     def about(self) -> str:
         """Describes how much of the graph has been explored."""

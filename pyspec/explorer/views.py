@@ -18,6 +18,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.ask import FILE
 from pyspec.model.data.values import Bag, Map, Value, ordered, show
+from pyspec.model.traces.text import show_in
 
 MOST_MOVES = 150
 AROUND = 40  # how many steps of a long path are listed before and after the position
@@ -68,11 +69,12 @@ def state(session: Session) -> Html:
         value, key = now[var.name], var.type.key if isinstance(var.type, ty.Map) else None
         grouped = isinstance(key, ty.Sort) and isinstance(value, Map) and 0 < len(value) <= MOST_COLUMNS
         (wide.setdefault(getattr(key, "name", ""), []) if grouped else rest).append(var)
-    tables = [_matrix(name, found, now, old) for name, found in wide.items()]
+    spec = session.instance.spec
+    tables = [_matrix(spec, name, found, now, old) for name, found in wide.items()]
     if rest:
         rows = [
-            tag("tr", tag("th", _short(var), scope="row", title=var.doc), _cell(now[var.name], old[var.name], var.type))
-            for var in rest
+            tag("tr", tag("th", _short(v), scope="row", title=v.doc), _cell(spec, now[v.name], old[v.name], v.type))
+            for v in rest
         ]
         tables.append(tag("table", tag("caption", "shared" if wide else "state"), tag("tbody", rows)))
     return join([tag("div", table, class_="scrolls", tabindex=0, role="group", aria_label="state") for table in tables])
@@ -82,7 +84,7 @@ def _short(var: core.Var) -> str:
     return var.name.rpartition(".")[2] if var.kind == "field" else var.name
 
 
-def _matrix(sort: str, found: list[core.Var], now: dict[str, Value], old: dict[str, Value]) -> Html:
+def _matrix(spec: core.Spec, sort: str, found: list[core.Var], now: dict[str, Value], old: dict[str, Value]) -> Html:
     first = now[found[0].name]
     assert isinstance(first, Map)
     head = tag("tr", tag("td"), [tag("th", show(key), scope="col") for key in first])
@@ -90,28 +92,32 @@ def _matrix(sort: str, found: list[core.Var], now: dict[str, Value], old: dict[s
     for var in found:
         value, before, inner = now[var.name], old[var.name], var.type.value if isinstance(var.type, ty.Map) else None
         assert isinstance(value, Map) and isinstance(before, Map)
-        cells = [_cell(value[key], before[key], inner) for key in value]
+        cells = [_cell(spec, value[key], before[key], inner) for key in value]
         rows.append(tag("tr", tag("th", _short(var), scope="row", title=var.doc), cells))
     return tag("table", tag("caption", sort), tag("thead", head), tag("tbody", rows))
 
 
-def _cell(value: Value, old: Value, of: ty.Type | None) -> Html:
+def _cell(spec: core.Spec, value: Value, old: Value, of: ty.Type | None) -> Html:
     """A table cell with a value. A set or bag of messages has one per line, with additions and removals marked."""
     item = of.item if isinstance(of, ty.Set | ty.Bag) else None
     if isinstance(item, ty.Record) and isinstance(value, frozenset | Bag) and isinstance(old, frozenset | Bag):
-        items = list(_items(value, old, item)) or [tag("li", tag("small", "none"))]
+        items = list(_items(spec, value, old, item)) or [tag("li", tag("small", "none"))]
         return tag("td", tag("ul", items, class_="messages"))
     if value == old:
-        return tag("td", show(value, of))
-    return tag("td", tag("ins", show(value, of)), " ", tag("small", f"was {show(old, of)}"), class_="changed")
+        return tag("td", show_in(spec, value, of))
+    return tag(
+        "td", tag("ins", show_in(spec, value, of)), " ", tag("small", f"was {show_in(spec, old, of)}"), class_="changed"
+    )
 
 
-def _items(value: frozenset[Value] | Bag, old: frozenset[Value] | Bag, item: ty.Type) -> Iterator[Html]:
+def _items(
+    spec: core.Spec, value: frozenset[Value] | Bag, old: frozenset[Value] | Bag, item: ty.Type
+) -> Iterator[Html]:
     now = _counts(value)
     was = _counts(old)
     for one in ordered(frozenset(now) | frozenset(was)):
         count, before = now.get(one, 0), was.get(one, 0)
-        text = show(one, item) + (f" ({max(count, before)} times)" if max(count, before) > 1 else "")
+        text = show_in(spec, one, item) + (f" ({max(count, before)} times)" if max(count, before) > 1 else "")
         kind = "ins" if count > before else "del" if count < before else "span"
         yield tag("li", tag(kind, text))
 

@@ -6,6 +6,7 @@ text -> lexer (logical lines) -> parser (syntax.File) -> link (Linked) -> declar
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.origin import Translated
 from pyspec.base.source import Source, Span
 from pyspec.lang import core
 from pyspec.lang.desugar import elaborate as phases
@@ -19,7 +20,7 @@ def load_spec(path: str | Path) -> core.Spec:
 
     Raises SpecError with every error that was found.
     """
-    return load(files.read(Path(path)))
+    return load(files.read(path))
 
 
 def load_text(text: str, file: str = "<text>") -> core.Spec:
@@ -32,7 +33,8 @@ def load(source: Source, texts: files.Texts = files.DISK) -> core.Spec:
     try:
         return phases.elaborate(files.link(source, texts))
     except SpecError as wrong:
-        if wrong.diagnostics[0].code.startswith(("E00", "E01")):  # file and syntax errors already have their hints
+        # File and syntax errors already have their hints, and a fix to a translation is of no use.
+        if isinstance(source, Translated) or wrong.diagnostics[0].code.startswith(("E00", "E01")):
             raise
         from pyspec.lang.text.recovery import with_fixes
 

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.export import export as export
     from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
     from pyspec.run.verbs.flaws import flaws as flaws
+    from pyspec.run.verbs.importing import ImportRun as ImportRun
+    from pyspec.run.verbs.importing import import_tla as import_tla
     from pyspec.run.verbs.mutate import MutateRun as MutateRun
     from pyspec.run.verbs.mutate import mutate as mutate
     from pyspec.run.verbs.observe import ObservedTrace as ObservedTrace
@@ -41,6 +43,7 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.simulate import simulate as simulate
     from pyspec.run.verbs.validate import ValidateRun as ValidateRun
     from pyspec.run.verbs.validate import validate as validate
+    from pyspec.tla.model import TlaModel as TlaModel
 
 #: The public names of each module. A module is imported on first use, so that a command loads only its own.
 _EXPORTS = {
@@ -54,9 +57,11 @@ _EXPORTS = {
     "verbs.validate": ("validate", "ValidateRun"),
     "verbs.observe": ("observe", "ObserveRun", "ObservedTrace"),
     "verbs.refine": ("refine", "RefineRun"),
+    "verbs.importing": ("import_tla", "ImportRun"),
     "verbs.results": ("Result", "Search", "PropertyVerdict", "FlawVerdict"),
     "verbs.arguments": ("UsageError",),
     "search.shards": ("Shard",),
+    ".tla.model": ("TlaModel",),
 }
 __all__ = [name for names in _EXPORTS.values() for name in names]
 
@@ -68,5 +73,5 @@ def __dir__() -> list[str]:
 def __getattr__(name: str) -> Any:
     for module, names in _EXPORTS.items():
         if name in names:
-            return getattr(import_module(f"{__name__}.{module}"), name)
+            return getattr(import_module(f".{module}", __name__), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

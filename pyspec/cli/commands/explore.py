@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import sys
 import webbrowser
-from pathlib import Path
 
 import click
 
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
-from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.search import tla
 
 
 @click.command("explore")
@@ -47,7 +47,9 @@ def command(
 
     if bool(logs) != bool(mapping):
         raise click.UsageError("--log and --map must be given together")
-    session = Session(read(Path(spec)), Choice(model, consts, flaws))
+    spec = tla.fitted(spec, "roomy")
+    session = Session(read(spec), Choice(model, consts, flaws))
+    code = RunResult(tla.report_omissions(make_console(stderr=True), spec)).exit_code
     try:
         if place is not None:
             session.restore(place)
@@ -70,8 +72,8 @@ def command(
         try:
             server.serve_forever()
         except KeyboardInterrupt:
-            return exits.OK
-    return exits.OK
+            return code
+    return code
 
 
 def has_display() -> bool:

@@ -7,7 +7,6 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -88,7 +87,7 @@ def load_walk(spec: str, model: str | None, consts: tuple[tuple[str, str], ...],
             if progress:
                 progress.close()
 
-    source, loaded = read(Path(spec)), load(spec)
+    source, loaded = read(spec), load(spec)
     instance = instantiate(loaded, model, dict(consts), flaws)
     return Walk(instance, search, Asker(source, model, dict(consts), flaws))
 

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import click
 
+from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 
+LIBRARY_HELP = "For SPEC.tla: a folder with other modules. Repeatable; $TLA_PATH is searched too."
 UNITS = {
     "": 1,
     "B": 1,
@@ -81,18 +84,36 @@ def _options(*decorators: Decorate) -> Decorate:
 
 def find_all(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
     """Resolves library names in a SPEC argument to paths (a click callback)."""
-    return tuple(map(locate, value)) if isinstance(value, tuple) else locate(value)
+    paths = tuple(map(locate, value if isinstance(value, tuple) else (value,)))
+    config, libraries = context.meta.get("tla.config"), context.meta.get("tla.library", ())
+    if (config or libraries) and not any(map(tla.is_tla, paths)):
+        raise click.UsageError("--config and --library are for a TLA+ module")
+    paths = tuple(tla.model(path, config, libraries) if tla.is_tla(path) else path for path in paths)
+    return paths if isinstance(value, tuple) else paths[0]
+
+
+def _tla_options() -> Decorate:
+    """--config and --library. They are read first, and become part of the path of a TLA+ module."""
+
+    def keep(context: click.Context, parameter: click.Parameter, value: Any) -> None:
+        context.meta[f"tla.{parameter.name}"] = value
+
+    option = partial(click.option, is_eager=True, expose_value=False, callback=keep)
+    return _options(
+        option("--config", metavar="FILE.cfg", help="For SPEC.tla: its TLC configuration (default: SPEC.cfg)."),
+        option("--library", multiple=True, metavar="DIR", help=LIBRARY_HELP),
+    )
 
 
 def spec_argument() -> Decorate:
     """The SPEC argument: one file, or a name of the library."""
-    return click.argument("spec", metavar="SPEC", callback=find_all)
+    return _options(click.argument("spec", metavar="SPEC", callback=find_all), _tla_options())
 
 
 def specs_argument(library: bool = True, required: bool = True) -> Decorate:
     """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
-    callback = find_all if library else None
-    return click.argument("specs", nargs=-1, required=required, metavar="SPEC...", callback=callback)
+    argument = partial(click.argument, "specs", nargs=-1, required=required, metavar="SPEC...")
+    return _options(argument(callback=find_all), _tla_options()) if library else argument()
 
 
 def const_option() -> Decorate:

@@ -44,14 +44,16 @@ class Targets:
         if not change.unseen:
             writable = self._stepper.foreign_writes
             pinned.update({place: (change.node, shown) for place, shown in own.items() if place[0] in writable})
-        return Target(self._stepper, change.node, change.view + others)
+        # A translation has no roles, so any action might seem to change another node's variables and change them back.
+        translated = self._stepper.model.instance.spec.origin is not None
+        return Target(self._stepper, change.node, change.view + others, fixed=len(others) if translated else 0)
 
 
 class Target:
-    """Measures how far a state is from a view."""
+    """Measures how far a state is from a view. No step may change the last `fixed` variables of the view."""
 
-    def __init__(self, stepper: Stepper, node: str, view: tuple[Shown, ...]) -> None:
-        self._stepper, self.node, self.view = stepper, node, view
+    def __init__(self, stepper: Stepper, node: str, view: tuple[Shown, ...], fixed: int = 0) -> None:
+        self._stepper, self.node, self.view, self._fixed = stepper, node, view, fixed
         private = stepper.private[node]
         self._places = [
             (True, private.index(shown.variable), shown)
@@ -94,7 +96,10 @@ class Target:
         return False
 
     def is_past(self, own: Values, shared: Values, before_crash: bool) -> bool:
-        """Return whether a variable that only grows is above its value in the view, in the state after any crash."""
+        """Return whether a variable that only grows is above its value in the view, in the state after any crash,
+        or a fixed one differs from it."""
+        if self._fixed and any(self.distances(own, shared)[-self._fixed :]):
+            return True
         if before_crash:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):
                 own, shared = move.own, move.shared

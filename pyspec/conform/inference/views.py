@@ -49,6 +49,7 @@ class Views:
 
     def __init__(self, spec: core.Spec, instance: Instance, nodes: Mapping[str, Atom | None]) -> None:
         self._spec, self._nodes = spec, nodes
+        self._keys = {node: _keys_named(node, instance) for node, atom in nodes.items() if atom is None}
         self._kept = {var.name for var in instance.spec.vars}
         self._decoder = _Decoder(instance)
         self._last: dict[str, dict[str, tuple[object, Shown]]] = {node: {} for node in nodes}
@@ -65,8 +66,9 @@ class Views:
             if var.name in self._kept and var.kind in ("var", "field"):
                 key = var.type.key if isinstance(var.type, ty.Map) else None
                 keyed = atom is not None and isinstance(key, ty.Sort) and key.name == atom.type
+                keyed = keyed or var.name in self._keys.get(node, ())
                 if keyed or var.kind == "var":
-                    short = var.name.rpartition(".")[2]
+                    short = self._spec.origin.name(var.name) if self._spec.origin else var.name.rpartition(".")[2]
                     found[var.name if short in found else short] = (var, keyed)
         return found
 
@@ -96,14 +98,17 @@ class Views:
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
+        extends = known is not None and _extends(value, known[0])
+        if self._spec.origin is not None:
+            value = self._spec.origin.from_python(var.name, value, of_one_key=keyed)
         try:
-            if known is not None and isinstance(of, ty.Seq) and _extends(value, known[0]):
+            if known is not None and isinstance(of, ty.Seq) and extends:
                 pattern = self._decoder.extended(known[1], value, of)
             else:
                 pattern = self._decoder.decode(value, of)
         except _Mismatch as problem:
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
-        key = self._nodes[node] if keyed else None
+        key = (self._nodes[node] or self._keys[node][var.name]) if keyed else None
         if not (exact := is_exact(pattern)):
             self.partly_shown.add(var.name)
         return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()))
@@ -122,6 +127,16 @@ class Views:
             hint = "ghost variables are computed from the inferred steps: leave it out"
         message = f"the view of {node} has `{name}`, which is not one of its variables in {self._spec.name}"
         return error("E0837", message, hint=hint)
+
+
+def _keys_named(node: str, instance: Instance) -> dict[str, Any]:
+    """In a translation, nodes may also be strings or integers: for each map, the key that has the node's name."""
+    spec = instance.spec
+    if spec.origin is None:
+        return {}
+    maps = [(var.name, var.type.key) for var in spec.vars if isinstance(var.type, ty.Map)]
+    names = (node, f'"{node}"')
+    return {name: key for name, of in maps for key in values_of(of) if spec.origin.show(key, of, spec) in names}
 
 
 _IMMUTABLE = frozenset({int, str, bool, float, bytes, type(None), type(...)})

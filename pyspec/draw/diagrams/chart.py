@@ -222,6 +222,8 @@ class _Builder:
         shown = {param.name for param in action.params if param.shown}
         lane_args = [(n, v) for n, v in step.args if n in shown and n != "self"]
         first = next((p.name for p in actors(action) if isinstance(dict(step.args).get(p.name), Atom)), None)
+        if self.instance.spec.origin is not None:
+            return label(self.trace, step)
         rest = [v for n, v in lane_args if n != first or show(v) not in self.nodes]
         return action_text(action) + (f"({', '.join(map(show, rest))})" if rest else "")
 
@@ -274,7 +276,9 @@ def _place(line: str, nodes: dict[str, str]) -> tuple[str, str] | None:
 def _values(name: str, value: Value, state: State, nodes: dict[str, str]) -> Iterator[str]:
     """A variable as lines that `_place` understands: one for each node, or one."""
     kind = state.TYPES.get(name)
-    if isinstance(value, Map) and any(isinstance(key, Atom) and key.name in nodes for key in value):
+    if state.ORIGIN is not None:
+        yield f"{state.ORIGIN.name(name)} = {state.ORIGIN.show_variable(name, value)}"
+    elif isinstance(value, Map) and any(isinstance(key, Atom) and key.name in nodes for key in value):
         inner = kind.value if isinstance(kind, ty.Map) else None
         for key, one in value.items():
             yield f"{name.rpartition('.')[2]}[{show(key)}] = {show(one, inner)}"

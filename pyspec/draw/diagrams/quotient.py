@@ -17,8 +17,8 @@ from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.data.values import Atom, Map, Value, show, sort_key
-from pyspec.model.traces.text import label
+from pyspec.model.data.values import Atom, Map, Value, sort_key
+from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Trace
 
 MOST_NODES = 30  # more are unreadable
@@ -173,7 +173,7 @@ def _limits(explored: Explored) -> tuple[str, ...]:
 def _node(explored: Explored, found: Quotient, number: int, shown: tuple[Column, ...], spec: core.Spec) -> Node:
     pairs = list(zip(shown, found.values[number]))
     lone = len(pairs) == 1 and isinstance(pairs[0][1], Atom)
-    lines = [show(v, c.type) if lone else f"{c.label} = {show(v, c.type)}" for c, v in pairs]
+    lines = [show_in(spec, v, c.type) if lone else f"{c.label} = {show_in(spec, v, c.type)}" for c, v in pairs]
     title = tuple(wrap(lines[0], TITLE, NODE_WIDTH, bold=True)) if lone else ()
     detail = () if lone else tuple(part for line in lines for part in wrap(line, DETAIL, NODE_WIDTH))
     count, depth = found.states[number], explored.depth(found.first[number])

@@ -16,7 +16,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value, show
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.text import label
+from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Step, Trace
 
 
@@ -157,9 +157,9 @@ class _Builder:
         short = var.name.rpartition(".")[2] if var.kind != "budget" else f"{var.name.partition('.')[2]} left"
         if isinstance(value, Map) and isinstance(old, Map) and isinstance(var.type, ty.Map) and self._owned(value):
             for key in value:
-                yield show(key), _entry(short, value[key], old[key], var.type.value)
+                yield show(key), _entry(self.spec, short, value[key], old[key], var.type.value)
         else:
-            yield GLOBAL, _entry(short, value, old, var.type)
+            yield GLOBAL, _entry(self.spec, short, value, old, var.type)
 
     def _owned(self, value: Map) -> bool:
         return bool(value) and all(isinstance(key, Atom) and key.name in self.nodes for key in value)
@@ -182,5 +182,5 @@ class _Builder:
         return found
 
 
-def _entry(name: str, value: Value, old: Value, of: ty.Type) -> Entry:
-    return Entry(name, show(value, of), show(old, of) if old != value else None)
+def _entry(spec: core.Spec, name: str, value: Value, old: Value, of: ty.Type) -> Entry:
+    return Entry(name, show_in(spec, value, of), show_in(spec, old, of) if old != value else None)

@@ -28,6 +28,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from pyspec.base.nodes import tree_node
+from pyspec.base.origin import Origin
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.expressions import (
     BagLit,
@@ -297,6 +298,7 @@ class Spec:
     messages: tuple[MessageInfo, ...] = ()
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
+    origin: Origin | None = field(default=None, compare=False, repr=False, kw_only=True)  # of a translation
 
 
 __all__ = [

@@ -226,4 +226,5 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         messages=messages,
         refines=tuple(out.refines),
         files=linked.files,
+        origin=linked.origin,
     )

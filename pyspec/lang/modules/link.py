@@ -12,6 +12,7 @@ from itertools import chain
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
@@ -33,6 +34,7 @@ class Linked:
     decls: tuple[s.Decl, ...]
     files: tuple[str, ...]
     abstracts: tuple[Abstract, ...] = ()
+    origin: Origin | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,11 +56,21 @@ def _nearest(path: Path) -> str | None:
     return closest(path.name, sorted(one.name for one in path.parent.glob("*.pspec")))
 
 
-def read(path: Path, span: Span | None = None) -> Source:
-    """Read a file as text.
+def read(path: str | Path, span: Span | None = None) -> Source:
+    """Read a specification as text; one in another language is translated.
 
     Raises SpecError if it cannot be read or is not text.
     """
+    if isinstance(path, ForeignPath):
+        return path.source()
+    if Path(path).suffix == ".tla":
+        hint = "translate it with `pyspec import`; in Python, pass pyspec.run.TlaModel(PATH) instead of the path"
+        raise error("E0003", f"{path} is a TLA+ module, which cannot be used here", Span(str(path)), hint)
+    return read_text(Path(path), span)
+
+
+def read_text(path: Path, span: Span | None = None) -> Source:
+    """Read any text file. Raises SpecError."""
     shown = str(path)
     at = span or Span(shown, 1, 1, 1, 1)
     try:
@@ -96,7 +108,10 @@ DISK = Texts()
 
 def link(source: Source, texts: Texts = DISK) -> Linked:
     """Parse a file and, recursively, what it imports."""
-    return link_file(parse(source), texts)
+    linked = link_file(parse(source), texts)
+    if not isinstance(source, Translated):
+        return linked
+    return dataclasses.replace(linked, files=source.origin.files, origin=source.origin)
 
 
 def link_file(main: s.File, texts: Texts = DISK) -> Linked:

@@ -42,7 +42,7 @@ def load_vocabulary(path: str | Path) -> Vocabulary:
     Raises SpecError with every error that was found.
     """
     try:
-        return Vocabulary(*elaborated(link(read(Path(path)))))
+        return Vocabulary(*elaborated(link(read(path))))
     except RecursionError:
         raise error("E0105", "something here is nested too deeply", Span(str(path), 1, 1, 1, 1)) from None
 

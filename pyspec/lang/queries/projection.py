@@ -9,7 +9,6 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Final
 
 from pyspec.base.diagnostics import SpecError, error
@@ -94,7 +93,7 @@ def load_projected(path: str | Source, projection: Projection, model: str | None
 
     The view is a tuple, or for "s in Server:" a map to tuples. Raises SpecError.
     """
-    linked = link(path if isinstance(path, Source) else read(Path(path)))
+    linked = link(path if isinstance(path, Source) else read(path))
     span = projection.expressions[0].span
     value: s.Expr = s.TupleDisplay((*projection.expressions, s.Literal(False, span=span)), span=span)
     if projection.member is not None:

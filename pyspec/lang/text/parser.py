@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import is_dataclass, replace
 from functools import lru_cache
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.source import Source
+from pyspec.base.origin import Origin, Translated
+from pyspec.base.source import Source, Span
 from pyspec.lang import syntax
 from pyspec.lang.text.lalr import chunks, declaration, expression, role_item
 from pyspec.lang.text.lexer import Line, lex
@@ -19,6 +22,12 @@ def parse(source: Source) -> syntax.File:
 
     Raises SpecError with a diagnostic for each declaration, or line of one, that has a syntax error.
     """
+    if isinstance(source, Translated):
+        return _translated(source, source.origin)
+    return _parsed(source)
+
+
+def _parsed(source: Source) -> syntax.File:
     lexed = lex(source)
     if any(d.code == "E0105" for d in lexed.diagnostics):
         raise SpecError(lexed.diagnostics)
@@ -30,6 +39,28 @@ def parse(source: Source) -> syntax.File:
     from pyspec.lang.text.recovery import syntax_errors  # slow to load, and needed only after an error
 
     raise SpecError(syntax_errors(source))
+
+
+def _translated(source: Source, origin: Origin) -> syntax.File:
+    """Parse a translation, and give each node the position of its original."""
+    try:
+        file = _parsed(source)
+    except SpecError as wrong:
+        raise SpecError([replace(one, span=origin.place(one.span)) for one in wrong.diagnostics]) from None
+    pending: list[Any] = [file.decls]
+    moved: set[int] = set()
+    while pending:
+        node = pending.pop()
+        if isinstance(node, tuple | list):
+            pending += node
+        elif is_dataclass(node) and id(node) not in moved:
+            moved.add(id(node))
+            for name in node.__dataclass_fields__:
+                if isinstance(part := getattr(node, name), Span):
+                    setattr(node, name, origin.place(part))
+                elif not isinstance(part, str | None):
+                    pending.append(part)
+    return file
 
 
 def parse_expression(lines: list[Line], file: str) -> syntax.Expr:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from typing import Any, ClassVar, Self
 
+from pyspec.base.origin import Origin
 from pyspec.lang.core import types as ty
 from pyspec.model.data.values import Map, Value, show
 
@@ -18,6 +19,7 @@ class State:
     __slots__ = ()
     NAMES: ClassVar[dict[str, str]] = {}
     TYPES: ClassVar[dict[str, ty.Type]] = {}
+    ORIGIN: ClassVar[Origin | None] = None  # of a translated specification, whose states print in its notation
 
     def but(self, **changes: Value) -> Self:
         """This state with other values for some variables."""
@@ -37,6 +39,9 @@ class State:
             return Group(
                 name, {full[len(name) + 1 :]: v for full, v in self.values().items() if full.startswith(name + ".")}
             )
+        for generated in self.ORIGIN.variables if self.ORIGIN else ():
+            if self.ORIGIN and self.ORIGIN.name(generated) == name:
+                return self.values()[generated]  # type: ignore[return-value]
         raise AttributeError(f"there is no variable or role {name}")
 
     def __dir__(self) -> list[str]:
@@ -46,7 +51,10 @@ class State:
     def rows(self) -> Iterator[tuple[str, str]]:
         """Each variable and its value as text."""
         for name, value in self.values().items():
-            yield name, show(value, self.TYPES.get(name))
+            if self.ORIGIN is None:
+                yield name, show(value, self.TYPES.get(name))
+            elif name in self.ORIGIN.variables:
+                yield self.ORIGIN.name(name), self.ORIGIN.show_variable(name, value)
 
     def __str__(self) -> str:
         return "\n".join(f"{name} = {value}" for name, value in self.rows())

@@ -56,6 +56,7 @@ class Machine:
         self.State: type[State] = self._space["State"]
         self.State.NAMES = {attribute: name for name, attribute in names.attributes().items()}
         self.State.TYPES = {var.name: var.type for var in instance.spec.vars}
+        self.State.ORIGIN = instance.spec.origin
         self.runners = tuple(self._runner(action) for action in instance.spec.actions)
         self._properties = {prop.name: prop for prop in instance.spec.properties if prop.kind in PREDICATES}
         self._stateful = stateful(instance.spec)
@@ -99,6 +100,10 @@ class Machine:
     def initial(self) -> list[State]:
         """Every initial state, in order."""
         return self.located(lambda: list(self._space["initial"]()))
+
+    def each_initial(self) -> Iterator[State]:
+        """The initial states, one by one."""
+        return self._each(self._space["initial"])
 
     def arguments(self, runner: Runner, state: State) -> list[Args]:
         """The arguments an action may be tried with."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from pyspec.base.origin import Origin
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.errors import EvaluationError
@@ -43,11 +44,23 @@ def trace_text(trace: TraceData) -> str:
     return "\n".join([*lines, *_because(trace)])
 
 
+def show_in(spec: core.Spec, value: Value, of: ty.Type | None) -> str:
+    """Format a value in the notation of its specification, which for a translation is that of the original."""
+    return show(value, of) if spec.origin is None else spec.origin.show(value, of, spec)
+
+
+def _origin(instance: Instance | None) -> Origin | None:
+    """The original whose notation to use, if the specification is a translation."""
+    return None if instance is None else instance.spec.origin
+
+
 def _because(trace: TraceData) -> list[str]:
     found = explanation(trace)
     if not found or trace.failing is None:
         return []
-    return ["", f"  {trace.failing.name} is false:", *(f"    {line}" for line in found)]
+    origin = _origin(trace.instance)
+    name = origin.name(trace.failing.name) if origin else trace.failing.name
+    return ["", f"  {name} is false:", *(f"    {line}" for line in found)]
 
 
 def explanation(trace: TraceData) -> list[str]:
@@ -60,6 +73,8 @@ def explanation(trace: TraceData) -> list[str]:
         return []
     if prop.kind == "deadlock_free":
         return ["no action is enabled, and the state is not terminal"]
+    if origin := _origin(trace.instance):
+        return origin.explanation(trace, prop)
     if prop.kind == "law":
         return _for_values(prop, trace.failing, trace.instance)
     if prop.kind == "temporal":
@@ -122,6 +137,8 @@ def label(trace: TraceData, step: Step) -> str:
     action = trace.instance.action(step.action) if trace.instance is not None else None
     if action is None:
         return repr(step)
+    if origin := _origin(trace.instance):
+        return origin.label(step.action, [value for _, value in step.args])
     shown = [(p.name, value) for p, (_, value) in zip(action.params, step.args, strict=False) if p.shown]
     return _LABELS.get(action.kind, _of_action)(action, shown)
 
@@ -192,6 +209,8 @@ _LABELS: dict[str, Callable[[core.Action, Shown], str]] = {
 
 def initial(state: State, instance: Instance | None) -> list[str]:
     """One line for each variable of the first state. A map with one value for all keys is abbreviated."""
+    if _origin(instance):
+        return [f"{name} = {text}" for name, text in state.rows()]
     lines = []
     for name, value in state.values().items():
         kind = state.TYPES.get(name)
@@ -206,6 +225,8 @@ def initial(state: State, instance: Instance | None) -> list[str]:
 def changes(before: State, after: State, instance: Instance | None) -> list[str]:
     """The changes made by a step, one line for each changed location."""
     old, new = before.values(), after.values()
+    if origin := _origin(instance):
+        return [line for name in old if old[name] != new[name] for line in origin.changes(name, old[name], new[name])]
     kinds = {var.name: var.kind for var in instance.spec.vars} if instance is not None else {}
     lines: list[str] = []
     for name in old:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.run.proofs.falsifying import search_model, violated
@@ -48,7 +47,7 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
         return report | {"reason": reason, "exit_code": exits.FAILED, "seconds": 0.0, "rounds": 0}
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
     left = max(1.0, max_seconds - (cpu_time() - began))
-    found = confirmed(read(Path(path)), spec, suggest(spec, _explore, Options(left, proof), on_progress), proof)
+    found = confirmed(read(path), spec, suggest(spec, _explore, Options(left, proof), on_progress), proof)
     return report | {
         "status": found.status,
         "reason": found.reason,

@@ -15,6 +15,7 @@ from pyspec.run.reports import exits
 Json = Mapping[str, Any]
 
 EXCERPT = 100_000  # characters
+NOT_TRANSLATED = "E0024"
 
 
 @dataclass(frozen=True)
@@ -155,10 +156,17 @@ def of_search(report: Json, *, strict: bool = False) -> list[Outcome]:
     found = [_with_trace(one, report.get("error_trace")) for one in errors]
     found += [_of_property(report, one) for one in report["properties"]]
     found += [_of_expectation(report, one) for one in report["expectations"]]
+    found += of_omissions(report)
     found += _of_whole_search(report, found)
     if strict and not _is_unfinished(report):
         found += _of_strict(report)
     return [replace(found[0], seconds=report["seconds"]), *found[1:]]
+
+
+def of_omissions(report: Json) -> list[Outcome]:
+    """An unfinished check for each part of a TLA+ model that is not translated."""
+    omitted = [one for one in report["warnings"] if one.get("code") == NOT_TRANSLATED]
+    return [_of_diagnostic(report, suite_of(report) or "translation", one, exits.BUDGET) for one in omitted]
 
 
 def expected_violations(report: Json) -> set[str]:
@@ -256,7 +264,9 @@ def of_simulation(report: Json) -> list[Outcome]:
     """The checks of random walks. A property that they leave undecided is no failure, unless a budget ran out."""
     undecided = () if report["stopped_by"] else (exits.BUDGET,)
     return [
-        replace(one, problem="", skipped="no violation in the random walks") if one.exit_code in undecided else one
+        replace(one, problem="", skipped="no violation in the random walks")
+        if one.exit_code in undecided and one.code != NOT_TRANSLATED
+        else one
         for one in of_search(report)
     ]
 

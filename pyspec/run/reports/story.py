@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.outcomes import RunResult, unexpected_violations
+from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import Report, exit_code, never_fired, violated_runs
 from pyspec.run.reports.text import Line, Printer, count, duration, plain, plural, size
@@ -167,6 +167,9 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"failed: a flaw changes nothing{cached}", "bold red")
     if report["errors"]:
         return Line(f"error: the specification has an evaluation error{cached}", "bold red")
+    if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
+        parts = plural(len(omitted), "part")
+        return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")
     if code == exits.BUDGET and "runs" in report and not report["stopped_by"]:
         return Line(f"no violation in {plural(report['runs'], 'random run')} (seed {report['seed']}); no proof", "bold")
     if code == exits.BUDGET and report["verdict"] == "unknown" and not report["stopped_by"]:

@@ -9,7 +9,7 @@ from pathlib import Path
 from pyspec.base.diagnostics import error
 from pyspec.base.folders import ENVIRONMENT, SKIPPED, distinct, files_in
 from pyspec.base.library import find, library
-from pyspec.run.search import sources
+from pyspec.run.search import sources, tla
 
 __all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate", "specifications"]
 
@@ -17,6 +17,8 @@ __all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate
 def locate(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
     """The path for a path or a library name, as `find` gives it. Raises SpecError, with a hint, for an unknown name."""
     name = find(spec, folders=folders)
+    if tla.is_tla(name) and not os.path.isdir(name):
+        return tla.model(name)
     if os.path.exists(name) or not name.isidentifier():
         return name
     from pyspec.lang.text.messages import nearest

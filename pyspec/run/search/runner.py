@@ -6,16 +6,17 @@ import fnmatch
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
-from pyspec.run.search import cache, sources
+from pyspec.run.search import cache, sources, tla
 from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
 
@@ -56,6 +57,10 @@ def load(path: str, read: Callable[[Path], core.Spec] | None = None) -> core.Spe
     The last specification is reused while its files are unchanged. `read` replaces `load_spec`.
     """
     known = _loaded(path, os.path.abspath(path))
+    if isinstance(path, ForeignPath):
+        read_from = sources.resolve(path)
+        known.spec, known.read_from = tla.load(path), read_from
+        return known.spec
     if known.spec is not None and known.current():
         return known.spec
     from pyspec.lang import load_spec
@@ -166,15 +171,18 @@ def search(
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
 
-    instance, first, expects = (together and together.prepared.get(request)) or prepared(request, spec)
     named, pristine = request.only or (), is_pristine(request)
+    request = in_generated_names(request, spec)
+    instance, first, expects = (together and together.prepared.get(request)) or prepared(request, spec)
     request = leaving_out(request, spec)
     wanted = {needs_symmetry(e) for e in expects}
     full_only = request.symmetry and not first.symmetry
     usable = done is not None and not (full_only and done.symmetry)
     result = execute_on(first, instance, progress, together, done if usable else None)
+    if spec.origin is not None:
+        result = spec.origin.in_original_terms(result, with_omissions=not named)
     report = {**of_result(result, request.path), "known_mistakes": known_mistakes(request, result)}
-    if pristine:
+    if pristine and spec.origin is None:
         report["warnings"] = [*map(to_json, lint(spec)), *report["warnings"]]
     report["asked"], report["each"] = list(named), request.keep_going or bool(named)
     report["constants"] = describe_constants(instance)
@@ -204,6 +212,14 @@ def search(
             report["stopped_by"] = second["stopped_by"]
             report["verdict"] = "incomplete" if report["verdict"] == "holds" else report["verdict"]
     return report
+
+
+def in_generated_names(request: Request, spec: core.Spec) -> Request:
+    """For a translation, replaces each property that a request names by the parts that stand for it."""
+    if spec.origin is None:
+        return request
+    parts = partial(spec.origin.generated, among=[one.name for one in spec.properties])
+    return replace(request, only=request.only and parts(request.only), without=parts(request.without))
 
 
 def known_mistakes(request: Request, result: CheckResult) -> list[dict[str, str]]:
@@ -305,7 +321,25 @@ def execute_on(
 def execute(
     request: Request, instance: Instance, progress: Progress | None, together: Together | None = None
 ) -> CheckResult:
-    """Runs the engine that was asked for; `auto` is the native one unless it cannot run this model on this machine."""
+    """Runs the engine that was asked for; `auto` is the native one unless it cannot run this model on this machine.
+
+    The search of a translation is repeated if it overflows a guessed bound.
+    """
+    if instance.spec.origin is None:
+        return _execute(request, instance, progress, together)
+    spent: list[float] = []
+
+    def once(bounded: Instance) -> CheckResult:
+        left = request.max_seconds and max(request.max_seconds - sum(spent), 0.001)
+        result = _execute(replace(request, max_seconds=left), bounded, progress, None)
+        spent.append(result.seconds)
+        return replace(result, seconds=sum(spent))
+
+    result: CheckResult = instance.spec.origin.searched(instance, dict(request.consts), once)
+    return result
+
+
+def _execute(request: Request, instance: Instance, progress: Progress | None, together: Together | None) -> CheckResult:
     if request.engine == "python":
         return execute_python(request, instance, progress)
     if request.soon and request.engine == "auto":

@@ -15,6 +15,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from pyspec.base.origin import ForeignPath
+from pyspec.base.program import digest
 from pyspec.base.text import Undecodable, read_text
 
 _MAX_BYTES = 4_000_000  # the linker refuses larger files
@@ -35,6 +37,9 @@ class Sources:
 
 def resolve(path: str) -> Sources:
     """Finds the sources of a specification. Missing and unreadable files are part of the fingerprint, not errors."""
+    if isinstance(path, ForeignPath):
+        read = path.files()
+        return Sources(read, (), hashlib.sha256(json.dumps(list(map(digest, read))).encode()).hexdigest())
     files, absent = [path], []
     graph: list[tuple[str | None, list[int | None]]] = []
     for file in files:  # grows while it is read

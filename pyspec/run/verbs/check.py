@@ -12,7 +12,7 @@ from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import discovery
+from pyspec.run.search import discovery, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.files import searched
 from pyspec.run.search.runner import Request
@@ -126,6 +126,7 @@ class _Plan:
 
 def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -> CheckRun:
     paths = discovery.affected(names) if plan.changed else spec_files(names)
+    paths = [tla.fitted(path, "tight") for path in paths]
     plan.validate(len(paths))
     strict, snapshot, shard = plan.strict, plan.snapshot, plan.shard
     mine = shard.share(paths) if shard else paths

@@ -18,6 +18,7 @@ from pyspec.draw.measures import page
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
+from pyspec.run.search import tla
 from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
@@ -132,11 +133,14 @@ class Drawn:
     notes: list[str] = field(default_factory=list)
     printed: str | None = None
     status: dict[str, str] = field(default_factory=dict)
+    complete: bool = True  # False if a part of a TLA+ model is not translated
 
     @property
     def exit_code(self) -> int:
-        """1 if --check found a file that is not up to date, else 0."""
-        return exits.OK if all(status == CURRENT for status in self.status.values()) else exits.FAILED
+        """1 if --check found a file that is not up to date, 3 if the translation is not complete, else 0."""
+        if any(status != CURRENT for status in self.status.values()):
+            return exits.FAILED
+        return exits.OK if self.complete else exits.BUDGET
 
     def report(self) -> dict[str, object]:
         """The object of `--json`."""
@@ -148,6 +152,13 @@ class Drawn:
 
 def draw(wanted: Wanted) -> Drawn:
     """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
+    wanted = dataclasses.replace(wanted, spec=tla.fitted(wanted.spec, "roomy"))
+    drawn = tla.until_it_fits(wanted.spec, lambda: _draw(wanted))
+    omitted = [f"{found.span}: {found.message}" for found in tla.omissions(wanted.spec)]
+    return dataclasses.replace(drawn, notes=[*drawn.notes, *omitted], complete=not omitted)
+
+
+def _draw(wanted: Wanted) -> Drawn:
     _check_suffix(wanted.output or ".")
     maker = Maker(wanted)
     pictures = list(maker.pictures())

@@ -22,6 +22,7 @@ from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
 from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration
+from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import (
     Constants,
@@ -116,13 +117,15 @@ def prove(
     if not paths:
         raise UsageError("none of these specifications has a law")
     _prepare(paths, asked.export, recheck)
+    omitted: list[outcomes.Outcome] = []
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
+        omitted += () if reports[-1].get("verdict") == "error" else tla.report_omissions(out, path)
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)
-    result = RunResult(tuple(one for report in reports for one in outcomes.of_proof(report)))
+    result = RunResult((*(one for report in reports for one in outcomes.of_proof(report)), *omitted))
     if shard:
         whole = shard.to_json("prove", paths, (asked.decides(), suggest, explain), results=reports, **result.to_json())
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import Diagnostic, error
@@ -10,6 +11,7 @@ from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.arguments import (
@@ -57,9 +59,13 @@ def simulate(
 
     known_engine(engine)
     positive(runs=runs, steps=steps, threads=threads, max_seconds=max_seconds)
-    path, out = locate(spec, folders=False), Transcript(on_line)
+    path, out = tla.fitted(locate(spec, folders=False), "roomy"), Transcript(on_line)
     instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
-    walked = _walked(instance, engine, threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
+    walk = partial(_walked, engine=engine, threads=threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
+    if origin := instance.spec.origin:
+        walked = origin.in_original_terms(origin.searched(instance, dict(as_constants(consts)), walk))
+    else:
+        walked = walk(instance)
     report = {**of_result(walked, path), "constants": describe_constants(instance), "seed": seed, "runs": runs}
     report["each"] = True
     story.write(out, report)

@@ -16,6 +16,7 @@ from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration, plain, plural
+from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.verbs.arguments import (
     Constants,
@@ -91,6 +92,7 @@ def validate(
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
+    found += tla.report_omissions(out, path)
     whole["exit_code"] = code = RunResult(found).exit_code
     return ValidateRun(
         exit_code=code, text=out.text, outcomes=found, _json=whole, traces=tuple(results), diagnoses=tuple(diagnoses)

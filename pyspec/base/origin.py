@@ -1,0 +1,85 @@
+"""The interface to specifications that are translated from another language."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.source import Source, Span
+
+
+@dataclass(frozen=True, slots=True)
+class Translated(Source):
+    """A source whose text is a translation of its file."""
+
+    origin: Origin
+
+
+class ForeignPath(str, ABC):
+    """The path of a file in another language. Reading it as a specification gives its translation."""
+
+    @abstractmethod
+    def source(self) -> Translated:
+        """The translation. Raises SpecError."""
+
+    @abstractmethod
+    def files(self) -> tuple[str, ...]:
+        """Every file that the translation may depend on, this one first."""
+
+
+class Origin(ABC):
+    """The original of a translated specification: its positions, names and notation.
+
+    Values, types, instances, traces and results are those of the translation.
+    """
+
+    files: tuple[str, ...]
+    variables: tuple[str, ...]  # the generated ones that stand for variables of the original
+    omissions: tuple[Diagnostic, ...]  # what was not translated
+
+    @abstractmethod
+    def place(self, span: Span) -> Span:
+        """The position in the original for one in the translation."""
+
+    @abstractmethod
+    def name(self, generated: str) -> str:
+        """The original name of a variable, action or property."""
+
+    @abstractmethod
+    def generated(self, names: Sequence[str], among: Sequence[str]) -> tuple[str, ...]:
+        """For each original name, the generated names that stand for it. An unknown name is kept."""
+
+    @abstractmethod
+    def show(self, value: object, of: Any, spec: Any) -> str:
+        """A value of a type, in the original notation."""
+
+    @abstractmethod
+    def show_variable(self, variable: str, value: object) -> str:
+        """The value of a variable, in the original notation."""
+
+    @abstractmethod
+    def changes(self, variable: str, old: object, new: object) -> list[str]:
+        """One line for each part of a variable that a step changes."""
+
+    @abstractmethod
+    def label(self, action: str, arguments: Sequence[object]) -> str:
+        """An action with its arguments."""
+
+    @abstractmethod
+    def explanation(self, trace: Any, prop: Any) -> list[str]:
+        """Why a property is false at the end of a trace."""
+
+    @abstractmethod
+    def from_python(self, variable: str, value: object, *, of_one_key: bool) -> object:
+        """Converts plain Python data in the shape of the original to the shape of the generated variable."""
+
+    @abstractmethod
+    def searched(self, instance: Any, overrides: Any, search: Callable[[Any], Any]) -> Any:
+        """The result of `search(instance)`. It is repeated with wider bounds while a guessed bound overflows."""
+
+    @abstractmethod
+    def in_original_terms(self, result: Any, *, with_omissions: bool = True) -> Any:
+        """The result of a search with the original's names, and with what was not translated."""

@@ -1,0 +1,68 @@
+"""What `pyspec.load` returns for a TLA+ model."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from pyspec.check.ask import Asker
+from pyspec.check.statemodel import Choice, Engine, StateModel
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Value
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.traces.result import Assessment, CheckResult
+from pyspec.run.search import tla
+from pyspec.tla.loading import NO_CAPACITIES
+
+
+class TlaStateModel(StateModel):
+    """Steps are taken without bounds, and searches use guessed ones. What is not translated gives a warning."""
+
+    def __init__(
+        self,
+        path: str,
+        model: str | None,
+        overrides: Mapping[str, Value],
+        flaws: tuple[str, ...],
+        native: Engine | None,
+    ) -> None:
+        self._imported, self._overrides = tla.imported(path), overrides
+        instance = instantiate(self._imported.spec("open"), model, {**NO_CAPACITIES, **overrides}, flaws)
+        super().__init__(instance, native, Asker(self._imported.source("roomy"), model, overrides))
+        for found in tla.omissions(path):
+            warnings.warn(f"{found.span}: {found.message}", stacklevel=3)
+
+    def steps(self, state: State, action: str | Choice, /, **args: Value) -> list[State]:
+        """Every outcome of an action. A TLA+ name covers each generated action that has these parameters."""
+        origin = self.instance.spec.origin
+        if origin is None or isinstance(action, Choice):
+            return super().steps(state, action, **args)
+        parts = origin.generated([action], self.actions)
+        fitting = [
+            a.name for a in self.instance.spec.actions if a.name in parts and {p.name for p in a.params} == {*args}
+        ]
+        return [after for name in fitting or parts[:1] for after in StateModel.steps(self, state, name, **args)]
+
+    def check(self, *, engine: str = "auto", **options: Any) -> CheckResult:
+        """Searches all reachable states, with the options of `StateModel.check`."""
+        origin = self.instance.spec.origin
+        assert origin is not None
+        if only := options.get("only"):
+            options["only"] = origin.generated(only, [one.name for one in self.instance.spec.properties])
+        result = self._searched(lambda instance: StateModel(instance, self._native).check(engine=engine, **options))
+        return origin.in_original_terms(result, with_omissions=not only)  # type: ignore[no-any-return]
+
+    def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
+        """Random walks. The result is `ok` if none finds a violation, and everything was translated."""
+        origin, result = self.instance.spec.origin, super().simulate(runs, depth, seed)
+        assert origin is not None
+        passed = partial(Assessment, result.ok and not origin.omissions)
+        return replace(origin.in_original_terms(result), assess=passed)  # type: ignore[no-any-return]
+
+    def _searched(self, search: Callable[[Instance], CheckResult]) -> CheckResult:
+        spec = self._imported.spec("tight")
+        assert spec.origin is not None
+        return spec.origin.searched(instantiate(spec, None, self._overrides), self._overrides, search)  # type: ignore[no-any-return]

@@ -1,0 +1,153 @@
+"""Finds the files of a TLA+ model: the module, its configuration, and the modules that it may use.
+
+This needs no parser, so that a cached verdict is found quickly.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.origin import ForeignPath
+from pyspec.base.source import Span
+from pyspec.base.text import Undecodable, read_text
+from pyspec.tla.config import Config, embedded_config, parse_config
+
+MOST_BYTES = 4 << 20
+_WORD = re.compile(r"\w+")
+_ALGORITHM = re.compile(r"--(fair\s+)?algorithm\s+\w+")
+_TRANSLATION = re.compile(r"BEGIN TRANSLATION[^\n]*\n(?!\s*\\\*+\s*END TRANSLATION)")
+
+
+class ModelFiles(ForeignPath):
+    """The path of a TLA+ module, with its configuration and the folders in which to look for other modules."""
+
+    config: str | None
+    libraries: tuple[str, ...]
+
+    def __new__(
+        cls,
+        module: str | os.PathLike[str],
+        config: str | os.PathLike[str] | None = None,
+        libraries: Iterable[str | os.PathLike[str]] = (),
+    ) -> ModelFiles:
+        """`module` may also be a .cfg file, for the module of the same name."""
+        path = os.fspath(module)
+        if path.endswith(".cfg") and config is None:
+            path, config = path.removesuffix(".cfg") + ".tla", path
+        made = super().__new__(cls, path)
+        made.config = None if config is None else os.fspath(config)
+        several = [libraries] if isinstance(libraries, str | os.PathLike) else libraries
+        made.libraries = tuple(os.fspath(one) for one in several)
+        return made
+
+    def config_file(self) -> Path:
+        """The file with the configuration. As in TLC, `.cfg` may be left out, and it may be beside the module."""
+        module = Path(self)
+        if self.config is None:
+            beside = module.with_suffix(".cfg")
+            return module if not beside.exists() and embedded_config(_text(module), module.stem) else beside
+        names = (self.config, f"{self.config}.cfg")
+        candidates = [folder / name for folder in (Path(), module.parent) for name in names]
+        return next((one for one in candidates if os.path.isfile(one)), candidates[0])
+
+    def read_config(self) -> Config:
+        """Reads the configuration. Raises SpecError if it or the module is missing or invalid."""
+        module, file = Path(self), self.config_file()
+        if not os.path.isfile(module):
+            raise error("E0001", f"there is no file {module}", Span(str(module)))
+        for folder in self.libraries:
+            if not os.path.isdir(folder):
+                raise error("E0001", f"there is no library folder {folder}", Span(folder))
+        if not os.path.isfile(file):
+            raise error("E0021", f"there is no configuration {file}", Span(str(module)), _other_models(module))
+        try:
+            # Only comments can have characters outside ASCII, and older editors save them in a code page.
+            text = _read(file)
+        except OSError as wrong:
+            raise error("E0002", f"cannot read {file}: {wrong.strerror or wrong}", Span(str(file))) from None
+        except Undecodable as wrong:
+            raise error("E0003", f"cannot read {file}: {wrong.why}", Span(str(file))) from None
+        return parse_config(embedded_config(text, file.stem) or "" if file.suffix == ".tla" else text, str(file))
+
+    def search_path(self) -> tuple[Path, ...]:
+        """The folders for modules that are not beside this one: the libraries, then $TLA_PATH.
+
+        A model of the Toolbox also looks in the folder of its specification.
+        """
+        folders = [*self.libraries, *filter(None, os.environ.get("TLA_PATH", "").split(os.pathsep))]
+        home = _toolbox_home(Path(self))
+        return (*map(Path, folders), *([home] if home else []))
+
+    def files(self) -> tuple[str, ...]:
+        """The module, its configuration, and each module in reach whose name occurs in one of the others."""
+        known: dict[str, Path] = {}
+        for folder in (Path(self).parent, *self.search_path()):
+            with suppress(OSError):
+                known = {one.stem: one for one in folder.iterdir() if one.suffix == ".tla" and one.is_file()} | known
+        known.pop(Path(self).stem, None)
+        modules = [Path(self)]
+        for module in modules:  # grows while it is read
+            modules += [known.pop(name) for name in sorted(known.keys() & set(_WORD.findall(_text(module))))]
+        originals = [original for _, original in self._copies(modules)]
+        return (self, *dict.fromkeys(map(str, (self.config_file(), *modules[1:], *originals))))
+
+    def _copies(self, modules: Iterable[Path]) -> list[tuple[Path, Path]]:
+        """The modules that the Toolbox copied into this model's folder, each with its original."""
+        home = _toolbox_home(Path(self))
+        return [(copy, home / copy.name) for copy in modules if home and (home / copy.name).is_file()]
+
+    def untranslated_algorithm(self) -> SpecError | None:
+        """The error for a PlusCal algorithm without a translation in this module or one that it may use."""
+        for file in self.files():
+            text = _text(Path(file))
+            if (found := _ALGORITHM.search(text)) and not _TRANSLATION.search(text):
+                line = text.count("\n", 0, found.start()) + 1
+                hint = "translate it in the Toolbox or VS Code, or with `java -cp tla2tools.jar pcal.trans FILE`"
+                return error("E0022", "this PlusCal algorithm has not been translated", Span(file, line, 1), hint)
+        return None
+
+    def outdated_copies(self) -> list[str]:
+        """Notes on the modules that the Toolbox copied into this model's folder, and that have been edited since."""
+        return [
+            f"the Toolbox's copy {copy} was checked; it differs from {original}"
+            for copy, original in self._copies(map(Path, self.files()))
+            if copy.suffix == ".tla" and _text(copy) != _text(original)
+        ]
+
+
+def _read(file: Path) -> str:
+    try:
+        return read_text(file, most_bytes=MOST_BYTES)
+    except Undecodable:
+        return read_text(file, "latin-1", MOST_BYTES)
+
+
+def _text(file: Path) -> str:
+    try:
+        return _read(file) if os.path.isfile(file) else ""
+    except (OSError, Undecodable):
+        return ""
+
+
+def _toolbox_home(module: Path) -> Path | None:
+    """For `FOLDER/NAME.toolbox/MODEL/MC.tla`, the FOLDER."""
+    toolbox = Path(os.path.abspath(module)).parent.parent
+    return toolbox.parent if toolbox.suffix == ".toolbox" else None
+
+
+def _other_models(module: Path) -> str:
+    """A hint that names the models and configurations near a module that has none."""
+    folder = module.parent
+    saved = sorted((folder / f"{module.stem}.toolbox").glob("*/MC.cfg"))
+    configs = sorted(folder.glob("*.cfg"))
+    beside = [one for one in configs if module.stem in _WORD.findall(_text(one.with_suffix(".tla")))]
+    if models := [str(one.with_suffix(".tla")) for one in (*saved, *beside) if "_SnapShot_" not in one.parent.name]:
+        return f"name one of the models of {module.stem}: {', '.join(models[:5])}"
+    if configs:
+        return f"name one with --config, such as {', '.join(map(str, configs[:5]))}"
+    return "write one with a line such as `SPECIFICATION Spec`, the constants and the invariants"

@@ -1,0 +1,168 @@
+"""Translates a TLA+ model, with bounds that are guessed, remembered, and widened when a search overflows them."""
+
+from __future__ import annotations
+
+import importlib.util
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import cached_property, lru_cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.origin import Translated
+from pyspec.base.source import Span
+from pyspec.lang import core, load
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.result import CheckResult, Verdict, overall
+from pyspec.tla import bounds as guessing
+from pyspec.tla import stored
+from pyspec.tla.files import ModelFiles
+from pyspec.tla.notation import NOT_TRANSLATED, Notation
+from pyspec.tla.translate.result import Bounds, Translation
+
+if TYPE_CHECKING:
+    from pyspec.model.traces.trace import Trace
+    from pyspec.tla.translate.translator import Translator
+
+#: Overrides for an instance that only the interpreter runs, where room costs nothing.
+NO_CAPACITIES = {"capacity set": 1 << 16, "capacity seq": 1 << 16}
+
+
+def imported(files: ModelFiles) -> Imported:
+    """The import of a model. The last one is reused while its files are unchanged."""
+    return _imported(stored.key(files), files)
+
+
+@lru_cache(maxsize=1)
+def _imported(key: str, files: ModelFiles) -> Imported:
+    return Imported(files, key)
+
+
+class Imported:
+    """One TLA+ model and its translations. Without a `key`, the cache is not used. Raises SpecError."""
+
+    def __init__(self, files: ModelFiles, key: str | None = None) -> None:
+        self.files, self.key = files, key
+        self.config = files.read_config()
+        self._written: dict[str, Translation] = {}  # by the text of the bounds
+        self._sources: dict[tuple[str, str], Translated] = {}
+        self._specs: dict[str, core.Spec] = {}
+        self._bounds: Bounds | None = None
+        if known := key and stored.load(key):
+            self._bounds, self._written[repr(known[0])] = known
+
+    @cached_property
+    def _translator(self) -> Translator:
+        if not all(map(importlib.util.find_spec, ("tree_sitter", "tree_sitter_tlaplus"))):
+            hint = "install it with pip install 'pyspec[tla]'"
+            raise error("E0023", "reading TLA+ needs the extra `tla`", Span(str(self.files)), hint)
+        from pyspec.tla.translate.translator import Translator
+
+        return Translator(Path(self.files), self.config, self.files.search_path())
+
+    def translation(self, bounds: Bounds) -> Translation:
+        """The translation with these bounds."""
+        if repr(bounds) not in self._written:
+            try:
+                self._written[repr(bounds)] = self._translator.write(bounds)
+            except SpecError as wrong:
+                raise self.files.untranslated_algorithm() or wrong from None
+            except RecursionError:
+                raise error(NOT_TRANSLATED, "definitions are nested too deeply", Span(str(self.files))) from None
+        return self._written[repr(bounds)]
+
+    def bounds(self, fit: str) -> Bounds:
+        """The current bounds for a `Fit`."""
+        if fit == "open":
+            return Bounds()
+        if self._bounds is None:
+            self._keep(self._guess())
+        assert self._bounds is not None
+        return self._bounds if fit == "tight" else guessing.roomy(self._bounds)
+
+    def source(self, fit: str) -> Translated:
+        """The translation with the current bounds."""
+        bounds = self.bounds(fit)
+        if (fit, repr(bounds)) not in self._sources:
+            translation = self.translation(bounds)
+            self._sources[fit, repr(bounds)] = Translated(self.files, translation.text, _Origin(self, fit, translation))
+        return self._sources[fit, repr(bounds)]
+
+    def spec(self, fit: str) -> core.Spec:
+        """The loaded translation with the current bounds."""
+        source = self.source(fit)
+        if source.text not in self._specs:
+            try:
+                self._specs[source.text] = load(source)
+            except SpecError as wrong:
+                raise SpecError([_invalid(one) for one in wrong.diagnostics[:3]]) from None
+        return replace(self._specs[source.text], origin=source.origin)
+
+    def widen(self, problem: Diagnostic, trace: Trace | None = None) -> bool:
+        """Makes room for what an evaluation error names. Returns False if it is no overflow of a guessed bound."""
+        if problem.code not in guessing.OVERFLOWS or self._bounds is None:
+            return False
+        sample = None
+        if trace is not None and trace.instance is not None and problem.code != "E0612":
+            sorts = {name: trace.instance.sort(name).elements for name in trace.instance.spec.sorts}
+            sample = self._sample(sorts)
+            sample.walk_from([sample.machine.state(state.values()) for state in trace.states()])
+        wider = guessing.widened(self._bounds, problem, sample)
+        if wider is not None:
+            self._keep(wider)
+        return wider is not None
+
+    def _guess(self) -> Bounds:
+        if not guessing.needs_bounds(self.translation(Bounds())):
+            return Bounds()
+        sample = self._sample({})
+        sample.walk_from_start()
+        return sample.bounds()
+
+    def _sample(self, sorts: Mapping[str, object]) -> guessing.Sample:
+        spec = self.spec("open")
+        instance = instantiate(replace(spec, properties=()), None, {**sorts, **NO_CAPACITIES})
+        return guessing.Sample(self.translation(Bounds()), Machine(instance))
+
+    def _keep(self, bounds: Bounds) -> None:
+        self._bounds = bounds
+        if self.key is not None and self.key == stored.key(self.files):
+            stored.store(self.key, bounds, self.translation(bounds))
+
+
+def _invalid(found: Diagnostic) -> Diagnostic:
+    message = f"this is not translated correctly ({found.code} in the translation: {found.message})"
+    return Diagnostic(NOT_TRANSLATED, message, found.span, "if SANY accepts the module, please report this")
+
+
+class _Origin(Notation):
+    def __init__(self, model: Imported, fit: str, translation: Translation) -> None:
+        notes = model.files.outdated_copies()
+        notes += ["ALIAS is not applied: counterexamples show the variables"] if model.config.alias else []
+        super().__init__(translation, model.files.files(), tuple(notes))
+        self._model: Imported | None = None if fit == "open" else model
+        self._fit = fit
+
+    def __getstate__(self) -> dict[str, object]:
+        """Worker processes get the notation only: the parser's trees cannot be pickled."""
+        return {**vars(self), "_model": None}
+
+    def searched(
+        self, instance: Instance, overrides: Mapping[str, object], search: Callable[[Instance], CheckResult]
+    ) -> CheckResult:
+        """The result of `search(instance)`. It is repeated with wider bounds while a guessed bound overflows."""
+        if self._model and self._model.source(self._fit).origin is not self:  # an earlier search has widened them
+            instance = instantiate(self._model.spec(self._fit), None, overrides)
+        result, rounds = search(instance), 0
+        while self._model and result.error and self._model.widen(result.error, result.error_trace):
+            if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
+                return replace(result, error=None, error_trace=None, verdict=_without_error(result))
+            result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
+        again = f"a guessed bound was too small: the search was repeated {'once' if rounds == 1 else f'{rounds} times'}"
+        return replace(result, notes=(*result.notes, again)) if rounds else result
+
+
+def _without_error(result: CheckResult) -> Verdict:
+    return overall([one.verdict for one in result.properties], failed=False, stopped=True)

@@ -1,0 +1,34 @@
+"""`TlaModel`: a TLA+ module with its configuration, usable wherever the path of a specification is."""
+
+from __future__ import annotations
+
+import copy
+from typing import Literal
+
+from pyspec.base.origin import Translated
+from pyspec.tla.files import ModelFiles
+
+#: How a translation bounds integers and collections: not at all (for proofs, logs and programs), generously (for
+#: interactive use), or as guessed (for searches).
+Fit = Literal["open", "roomy", "tight"]
+
+
+class TlaModel(ModelFiles):
+    """The path of a TLA+ module, with the configuration to use and folders in which to look for other modules.
+
+    `TlaModel("Raft.tla", config="small.cfg", libraries=["lib"])`. The default configuration is `Raft.cfg`.
+    """
+
+    fit: Fit = "open"
+
+    def fitted(self, fit: Fit) -> TlaModel:
+        """The same model, to be translated with other bounds."""
+        made = copy.copy(self)
+        made.fit = fit
+        return made
+
+    def source(self) -> Translated:
+        """The translation. Raises SpecError."""
+        from pyspec.tla.loading import imported
+
+        return imported(self).source(self.fit)

@@ -1,0 +1,141 @@
+"""Presents the positions, names, values, traces and results of a translation in the terms of its TLA+ modules."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.origin import Origin
+from pyspec.base.source import Span
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.values import show
+from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult
+from pyspec.model.traces.steps import TraceData
+from pyspec.tla import values
+from pyspec.tla.explaining import Explanation
+from pyspec.tla.forms import FormsByType
+from pyspec.tla.python_values import converted
+from pyspec.tla.translate.result import MapForm, OptionForm, Translation
+
+NOT_TRANSLATED = "E0024"
+_WORST_FIRST = ("violated", "incomplete", "unknown", "holds")
+_INDEX = re.compile(r"index (-?\d+) of a sequence of length (\d+)")
+#: Evaluation errors in the words of TLA+, where the message of the translation would mislead.
+_ERRORS = {
+    "E0604": "a sequence is applied to an argument outside its domain",
+    "E0605": "a function is applied to an argument outside its domain",
+    "E0606": "a function is applied outside its domain, or a value is not of the kind that is needed here",
+    "E0607": "CHOOSE finds no value, a function is applied outside its domain, or a sequence is empty",
+    "E0609": "a record does not have this field, or a value is not of the kind that is needed here",
+}
+_UNBOUNDED = "if the state grows without end, add a CONSTRAINT; otherwise raise the bound in an imported copy"
+
+
+class Notation(Origin):
+    """The way back from one translation. `notes` are added to the result of each search."""
+
+    def __init__(self, translation: Translation, files: tuple[str, ...], notes: tuple[str, ...]) -> None:
+        self.translation, self.files, self.notes = translation, files, notes
+        self.variables = tuple(translation.variables)
+        self.omissions = tuple(
+            Diagnostic(NOT_TRANSLATED, f"{one.name} is not translated: {one.reason}", one.span)
+            for one in translation.omissions
+        )
+        self._lines = sorted(translation.lines)
+        self._forms: FormsByType | None = None
+
+    def place(self, span: Span) -> Span:
+        """The TLA+ text that a generated line comes from, or else the nearest line before it."""
+        at = bisect_right(self._lines, span.line)
+        return self.translation.lines[self._lines[at - 1]] if at else Span(self.files[0], 1, 1, 1, 1)
+
+    def name(self, generated: str) -> str:
+        """The TLA+ name of a declaration."""
+        known = self.translation.names.get(generated)
+        return known.name if known else generated
+
+    def generated(self, names: Sequence[str], among: Sequence[str]) -> tuple[str, ...]:
+        """For each TLA+ name, the declarations that come from it; an unknown name is kept."""
+        return tuple(one for name in names for one in [g for g in among if self.name(g) == name] or [name])
+
+    def show(self, value: object, of: ty.Type | None, spec: core.Spec) -> str:
+        """A value of a type, as TLC prints it."""
+        if of is None:
+            return show(value)
+        self._forms = self._forms or FormsByType(self.translation.variables, spec)
+        return values.text(values.read(value, self._forms.of(of)))
+
+    def show_variable(self, variable: str, value: object) -> str:
+        """The value of a variable, as TLC prints it."""
+        form = self.translation.variables.get(variable)
+        return show(value) if form is None else values.text(values.read(value, form))
+
+    def changes(self, variable: str, old: object, new: object) -> list[str]:
+        """One line for each part of a variable that a step changes."""
+        form = self.translation.variables.get(variable)
+        if form is None:
+            return []
+        return list(values.changes(self.name(variable), values.read(old, form), values.read(new, form)))
+
+    def label(self, action: str, arguments: Sequence[object]) -> str:
+        """An action with its arguments: `Vote(a1, 2)`."""
+        known = self.translation.names.get(action)
+        given = zip(arguments, known.parameters if known else (), strict=False)
+        inner = ", ".join(values.text(values.read(value, form)) for value, (_, form) in given)
+        return self.name(action) + (f"({inner})" if inner else "")
+
+    def explanation(self, trace: TraceData, prop: core.Property) -> list[str]:
+        """The bound variables and definitions that make a property false, and the variables that it reads."""
+        return Explanation(self, self.translation.names, trace).of(prop)
+
+    def from_python(self, variable: str, value: object, *, of_one_key: bool) -> object:
+        """Converts what a program shows of a variable, or of its value for one node."""
+        form = self.translation.variables.get(variable)
+        if of_one_key and isinstance(form, MapForm):
+            form = OptionForm(form.value, "") if form.partial else form.value
+        return value if form is None else converted(value, form)
+
+    def in_original_terms(self, result: CheckResult, *, with_omissions: bool = True) -> CheckResult:
+        """The result with one entry for each TLA+ property and action, and with what was not translated.
+
+        Warnings about the generated text are left out.
+        """
+        omitted = self.omissions if with_omissions else ()
+        return replace(
+            result,
+            verdict="unknown" if omitted and result.verdict == "holds" else result.verdict,
+            properties=tuple(_one_property(name, parts) for name, parts in self._by_name(result.properties).items()),
+            actions=tuple(
+                ActionCount(name, sum(part.fired for part in parts), parts[0].span)
+                for name, parts in self._by_name(result.actions).items()
+            ),
+            warnings=(*omitted, *(one for one in result.warnings if one.code.startswith("W09"))),
+            error=result.error and _in_tla_words(result.error),
+            notes=(*self.notes, *result.notes),
+        )
+
+    def _by_name(self, parts: Sequence[Any]) -> dict[str, list[Any]]:
+        found: dict[str, list[Any]] = {}
+        for part in parts:
+            found.setdefault(self.name(part.name), []).append(part)
+        return found
+
+
+def _one_property(name: str, parts: list[PropertyResult]) -> PropertyResult:
+    """A temporal property such as a refinement is checked in parts. The worst verdict counts."""
+    worst = min(parts, key=lambda part: _WORST_FIRST.index(part.verdict))
+    mixed = worst.verdict != "violated" and len({part.kind for part in parts}) > 1
+    return replace(worst, name=name, kind="property" if mixed else worst.kind)
+
+
+def _in_tla_words(found: Diagnostic) -> Diagnostic:
+    if found.code in ("E0601", "E0608", "E0612"):
+        return replace(found, hint=_UNBOUNDED)
+    if index := _INDEX.match(found.message):
+        return replace(found, message=f"a sequence of length {index[2]} is applied to {int(index[1]) + 1}")
+    return replace(found, message=_ERRORS.get(found.code, found.message))

@@ -1,0 +1,69 @@
+"""The cache of translations and their bounds. A record's name depends on every file that may have been read."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.files import write_whole
+from pyspec.base.program import digest, identity
+from pyspec.base.source import Span
+from pyspec.tla.files import ModelFiles
+from pyspec.tla.translate import result
+from pyspec.tla.translate.result import Bounds, Translation
+
+_CLASSES = {name: kind for name, kind in vars(result).items() if dataclasses.is_dataclass(kind)} | {"Span": Span}
+
+
+def key(files: ModelFiles) -> str:
+    """The name of the record for a model. Paths count, because a translation has positions in these files."""
+    return _checksum(json.dumps([identity("tla", "lang"), [(file, digest(file)) for file in files.files()]]))
+
+
+def load(name: str) -> tuple[Bounds, Translation] | None:
+    """The stored translation, or None if there is none or it is damaged."""
+    with suppress(OSError, ValueError):
+        record = cache_dir() / "tla" / f"{name}.json"
+        checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
+        if checksum == _checksum(text):
+            used(record)
+            bounds, translation = _decoded(json.loads(text))
+            return bounds, translation
+    return None
+
+
+def store(name: str, bounds: Bounds, translation: Translation) -> None:
+    """Stores a translation, unless the cache cannot be written."""
+    text = json.dumps(_encoded((bounds, translation)))
+    with suppress(OSError):
+        write_whole(cache_dir() / "tla" / f"{name}.json", f"{_checksum(text)}\n{text}")
+        added(len(text))
+
+
+def _checksum(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def _encoded(value: Any) -> Any:
+    """Plain JSON, in which each list begins with the name of its class."""
+    if dataclasses.is_dataclass(value):
+        return [type(value).__name__, *(_encoded(getattr(value, one.name)) for one in dataclasses.fields(value))]
+    if isinstance(value, Mapping):
+        return ["dict", *map(_encoded, value.items())]
+    if isinstance(value, frozenset):
+        return ["frozenset", *map(_encoded, value)]
+    return ["tuple", *map(_encoded, value)] if isinstance(value, tuple | list) else value
+
+
+def _decoded(value: Any) -> Any:
+    if not isinstance(value, list):
+        return value
+    name, parts = value[0], map(_decoded, value[1:])
+    collection: Any = {"dict": dict, "tuple": tuple, "frozenset": frozenset}.get(name)
+    made: Any = _CLASSES.get(name)
+    return collection(parts) if collection else made(*parts)

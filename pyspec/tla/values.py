@@ -1,0 +1,113 @@
+"""TLA+ values: reads those of a translation back through their forms, and prints them as TLC does."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from pyspec.model.data.values import sort_key
+from pyspec.tla.translate import result as f
+
+LONG = 60  # characters of an old and a new value side by side
+_FIELD = re.compile(r'"(\w*[A-Za-z]\w*)"', re.ASCII)
+
+
+@dataclass(frozen=True)
+class Set:
+    """A set."""
+
+    items: tuple[TlaValue, ...]
+
+
+@dataclass(frozen=True)
+class Function:
+    """A function, which includes records, sequences and tuples."""
+
+    pairs: tuple[tuple[TlaValue, TlaValue], ...]
+
+    @property
+    def is_sequence(self) -> bool:
+        """Whether the domain is 1..n."""
+        return all(key == str(index) for index, (key, _) in enumerate(self.pairs, 1))
+
+
+#: Booleans, integers, strings and model values are their TLA+ text.
+TlaValue = str | Set | Function
+
+
+def read(value: Any, form: f.Form) -> TlaValue:
+    """The TLA+ value that a value of the translation stands for."""
+    match form:
+        case f.BoolForm():
+            return "TRUE" if value else "FALSE"
+        case f.IntForm():
+            return str(value)
+        case f.NameForm(names):
+            return names.get(value.name) or str(value.name)
+        case f.OptionForm(item, absent):
+            return absent if value is None else read(value, item)
+        case f.SetForm(_, item):
+            return Set(tuple(read(one, item) for one in sorted(value, key=sort_key)))
+        case f.MixedForm(wrapped, names):
+            field, inner = wrapped.get(value._name, ("", None))
+            return names[value._name] if inner is None else read(value[field], inner)
+    return Function(tuple(_pairs(value, form)))
+
+
+def _pairs(value: Any, form: f.Form) -> Iterator[tuple[TlaValue, TlaValue]]:
+    match form:
+        case f.SeqForm(_, item):
+            yield from ((str(index), read(one, item)) for index, one in enumerate(value, 1))
+        case f.TupleForm(items):
+            yield from ((str(index + 1), read(value[index], item)) for index, item in enumerate(items))
+        case f.MapForm(key, item, partial):
+            present = [(k, v) for k, v in value.items() if v is not None or not partial]
+            yield from ((read(k, key), read(v, item)) for k, v in present)
+        case f.PairsForm(_, key, item):
+            yield from ((read(k, key), read(v, item)) for k, v in sorted(value, key=sort_key))
+        case f.RecordForm(fields, tags):
+            yield from ((f'"{name}"', tag) for name, tag in tags.items())
+            yield from ((f'"{name}"', read(value[field], item)) for field, (name, item) in fields.items())
+        case f.UnionForm(cases):
+            yield from _pairs(value, cases[value._name])
+
+
+def text(value: TlaValue) -> str:
+    """A value in TLA+ notation."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, Set):
+        return "{" + ", ".join(map(text, value.items)) + "}"
+    if value.is_sequence:
+        return "<<" + ", ".join(text(item) for _, item in value.pairs) + ">>"
+    if all(_field(key) for key, _ in value.pairs):
+        return "[" + ", ".join(f"{_field(key)} |-> {text(item)}" for key, item in value.pairs) + "]"
+    return "(" + " @@ ".join(f"{text(key)} :> {text(item)}" for key, item in value.pairs) + ")"
+
+
+def _field(key: TlaValue) -> str | None:
+    found = _FIELD.fullmatch(key) if isinstance(key, str) else None
+    return found[1] if found else None
+
+
+def changes(path: str, old: TlaValue, new: TlaValue) -> Iterator[str]:
+    """One line for each part of a value that differs, with the expression that selects it."""
+    if old == new:
+        return
+    whole = f"{path}: {text(old)} -> {text(new)}"
+    is_long = len(whole) - len(path) > LONG
+    if isinstance(old, Function) and isinstance(new, Function):
+        before, after = dict(old.pairs), dict(new.pairs)
+        shifted = old.is_sequence and any(after.get(key, item) != item for key, item in old.pairs)
+        if before.keys() == after.keys() or (is_long and not shifted):
+            for key in before | after:
+                inner = f"{path}.{_field(key)}" if _field(key) else f"{path}[{text(key)}]"
+                yield from changes(inner, before.get(key, "(undefined)"), after.get(key, "(undefined)"))
+            return
+    if isinstance(old, Set) and isinstance(new, Set) and is_long:
+        for sign, these, others in (("-=", old, set(new.items)), ("+=", new, set(old.items))):
+            yield from (f"{path} {sign} {text(item)}" for item in these.items if item not in others)
+        return
+    yield whole
