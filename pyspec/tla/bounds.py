@@ -1,32 +1,17 @@
-"""Guesses the ranges and capacities that the native engine needs, from random walks of the unbounded translation.
-
-The walks have a fixed seed and a fixed amount of work, so the guess is the same on every machine. A guess that is too
-small is an evaluation error in the search, and `widened` then makes room.
-"""
+"""The ranges and capacities that the native engine needs: guessed from a sample, and widened after an overflow."""
 
 from __future__ import annotations
 
 import math
-import random
 import re
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from itertools import islice
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
 from pyspec.model.instances.concrete import LARGE
-from pyspec.model.interpreter.machine import Machine, Runner
 from pyspec.tla.translate import result as f
 
-WORK = 12_000  # of one sample: each run of an action counts 1, and each new state more
-NEW_STATE = 3
-LONGEST = 120  # steps of one walk
-MOST_INITIAL = 500
-MOST_TRIED = 200  # arguments of one action, and successors for one argument, in one step
 MOST_CAPACITY, MOST_DEPTH, MOST_INT = 4096, 4096, 2**31 - 1
 OVERFLOWS = ("E0601", "E0608", "E0612")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
@@ -93,87 +78,22 @@ def needs_bounds(translation: f.Translation) -> bool:
     return any(isinstance(one, f.IntForm) or _needs_capacity(one, {}) for one in slots(translation.variables.values()))
 
 
-class Sample:
-    """The least and greatest integers, and the largest collections, that random walks have stored in each slot."""
+class Extremes:
+    """The least and greatest integer, and the largest collection, that each slot has held."""
 
-    def __init__(self, translation: f.Translation, machine: Machine) -> None:
-        self.machine, self.variables = machine, translation.variables
+    def __init__(self, variables: Mapping[str, f.Form]) -> None:
+        self.variables = variables
         self.ranges: dict[str, tuple[int, int]] = {}
         self.sizes: dict[str, int] = {}
-        self.grown: dict[str, int] = {}  # for each slot, the work done when it last grew
-        self.work = 0
-        self._chance = random.Random(0)
+        self.growing: set[str] = set()  # slots that grew since this was last cleared
         self._seen: set[tuple[int, object]] = set()
-        self._states: set[State] = set()
-        self._records: list[State] = []  # states in which a slot grew: walks from there find the extremes sooner
-        self._taken = dict.fromkeys((runner.name for runner in machine.runners), 0)
 
-    def walk_from_start(self) -> None:
-        """Walks from the initial states."""
-        initial: list[State] = []
-        with suppress(EvaluationError):  # the search reports it
-            initial += islice(self.machine.each_initial(), MOST_INITIAL)
-        self._walks([state for state in initial if self._visit(state)])
+    def record_state(self, values: Mapping[str, object]) -> bool:
+        """Records the values of the variables. Returns whether a slot grew."""
+        return any([self.record(values[name], form) for name, form in self.variables.items()])  # noqa: C419
 
-    def walk_from(self, states: list[State]) -> None:
-        """Walks from the end of a path, after visiting all successors of its last state."""
-        if not states:
-            self.walk_from_start()
-            return
-        starts = [state for state in states if self._visit(state)][-1:]
-        with suppress(EvaluationError):
-            starts += [after for _, _, after in self.machine.successors(states[-1]) if self._visit(after)]
-        self._walks(starts)
-
-    def _walks(self, starts: list[State]) -> None:
-        end, idle = self.work + WORK, 0
-        while starts and self.work < end and idle < 20:
-            known = len(self._states)
-            guided = self._records and self._chance.random() < 0.6
-            state: State | None = self._chance.choice(self._records[-12:] if guided else starts)
-            for _ in range(LONGEST):
-                if state is not None and self.work < end:
-                    state = self._step(state)
-            idle = idle + 1 if len(self._states) == known else 0
-
-    def _step(self, state: State) -> State | None:
-        """A random successor within the constraints. Actions that were rarely taken are preferred."""
-        order = sorted(self.machine.runners, key=lambda one: self._chance.random() * (3 + self._taken[one.name]))
-        for runner in order:
-            with suppress(EvaluationError):
-                if (after := self._take(runner, state)) is not None:
-                    self._taken[runner.name] += 1
-                    return after
-        return None
-
-    def _take(self, runner: Runner, state: State) -> State | None:
-        choices = self.machine.arguments(runner, state)
-        self._chance.shuffle(choices)
-        for arguments in choices[:MOST_TRIED]:
-            found = list(islice(self.machine.each_run(runner, state, arguments), MOST_TRIED))
-            self.work += 1 + len(found)
-            if inside := [after for after in found if after != state and self._visit(after)]:
-                return self._chance.choice(inside)
-        return None
-
-    def _visit(self, state: State) -> bool:
-        """Records a state, and returns whether it is within the constraints. Those beyond are stored too."""
-        grew = False
-        if state not in self._states:
-            self._states.add(state)
-            self.work += NEW_STATE
-            values = state.values()
-            for name, form in self.variables.items():
-                grew |= self._record(values[name], form)
-        try:
-            inside = self.machine.within_limits(state)
-        except EvaluationError:
-            return False
-        if grew and inside:
-            self._records.append(state)
-        return inside
-
-    def _record(self, value: Any, form: f.Form) -> bool:
+    def record(self, value: Any, form: f.Form) -> bool:
+        """Records a value. Returns whether a slot grew."""
         if value is None or isinstance(form, f.BoolForm | f.NameForm) or (id(form), value) in self._seen:
             return False
         self._seen.add((id(form), value))
@@ -186,9 +106,9 @@ class Sample:
             grew = len(value) > self.sizes.get(form.slot, 0)
             self.sizes[form.slot] = max(len(value), self.sizes.get(form.slot, 0))
         if grew and isinstance(form, f.IntForm | Sized):
-            self.grown[form.slot] = self.work
+            self.growing.add(form.slot)
         for item, inner in _items(value, form):
-            grew |= self._record(item, inner)
+            grew |= self.record(item, inner)
         return grew
 
     def bounds(self) -> f.Bounds:
@@ -202,20 +122,17 @@ class Sample:
         capacities = {one.slot: self._capacity(one) for one in sized}
         return f.Bounds(ranges, capacities, max([8, *capacities.values()]))
 
-    def _still_growing(self, slot: str) -> bool:
-        return self.grown.get(slot, 0) > WORK // 4
-
     def _range(self, slot: str) -> tuple[int, int]:
         low, high = self.ranges[slot]
         low = 0 if 0 < low <= max(2, high - low) else low
-        spare = (high - low) // 2 + 1 if self._still_growing(slot) or high - low > 8 else 0
+        spare = (high - low) // 2 + 1 if slot in self.growing or high - low > 8 else 0
         low -= spare if low < -2 else 0
         bits = max(high + spare - low, 1).bit_length()  # the values up to the next power of two take no more bits
         return max(low, -MOST_INT - 1), min(low + 2**bits - 1, MOST_INT)
 
     def _capacity(self, form: Sized) -> int:
         size = self.sizes.get(form.slot, 0)
-        if isinstance(form, f.SeqForm) and size <= 8 and not self._still_growing(form.slot):
+        if isinstance(form, f.SeqForm) and size <= 8 and form.slot not in self.growing:
             return size + 1
         return min(size + 2 + size // 3, max(size, MOST_CAPACITY))
 
@@ -241,7 +158,7 @@ def _items(value: Any, form: f.Form) -> Iterator[tuple[Any, f.Form]]:
             yield value[wrapped[value._name][0]], wrapped[value._name][1]
 
 
-def widened(old: f.Bounds, problem: Diagnostic, sample: Sample | None) -> f.Bounds | None:
+def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bounds | None:
     """Bounds with room for what overflowed, and for what a sample from there on has seen. None at the limits.
 
     The sample shows which slot overflowed. It does not see a value that is built and never stored, so then every slot

@@ -20,6 +20,7 @@ from pyspec.tla import bounds as guessing
 from pyspec.tla import stored
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
+from pyspec.tla.sampling import Sample
 from pyspec.tla.translate.result import Bounds, Translation
 
 if TYPE_CHECKING:
@@ -108,8 +109,8 @@ class Imported:
         if trace is not None and trace.instance is not None and problem.code != "E0612":
             sorts = {name: trace.instance.sort(name).elements for name in trace.instance.spec.sorts}
             sample = self._sample(sorts)
-            sample.walk_from([sample.machine.state(state.values()) for state in trace.states()])
-        wider = guessing.widened(self._bounds, problem, sample)
+            sample.from_path([sample.machine.state(state.values()) for state in trace.states()])
+        wider = guessing.widened(self._bounds, problem, sample and sample.extremes)
         if wider is not None:
             self._keep(wider)
         return wider is not None
@@ -118,13 +119,13 @@ class Imported:
         if not guessing.needs_bounds(self.translation(Bounds())):
             return Bounds()
         sample = self._sample({})
-        sample.walk_from_start()
-        return sample.bounds()
+        sample.from_start()
+        return sample.extremes.bounds()
 
-    def _sample(self, sorts: Mapping[str, object]) -> guessing.Sample:
+    def _sample(self, sorts: Mapping[str, object]) -> Sample:
         spec = self.spec("open")
         instance = instantiate(replace(spec, properties=()), None, {**sorts, **NO_CAPACITIES})
-        return guessing.Sample(self.translation(Bounds()), Machine(instance))
+        return Sample(self.translation(Bounds()), Machine(instance))
 
     def _keep(self, bounds: Bounds) -> None:
         self._bounds = bounds

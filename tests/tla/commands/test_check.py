@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import pyspec
-from pyspec.tla import bounds, loading
+from pyspec.tla import bounds, loading, sampling
 from tests.tla.commands.conftest import Command, write
 
 PLAIN = "INIT Init\nNEXT Next\nCHECK_DEADLOCK FALSE\n"
@@ -57,7 +57,7 @@ def test_sequences_count_from_one(command: Command) -> None:
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_guess_that_is_too_small_is_widened(command: Command, monkeypatch: pytest.MonkeyPatch, engine: str) -> None:
-    monkeypatch.setattr(bounds, "WORK", 8)
+    monkeypatch.setattr(sampling, "WORK", 8)
     write(f"Queue_{engine}", QUEUE)  # widened bounds are remembered for each module
     found = command(f"check Queue_{engine}.tla --engine {engine} --json")
     assert (found.code, found.json["distinct"]) == (0, 13 * 14 // 2)
@@ -72,7 +72,7 @@ def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Comman
 
 
 def test_growth_without_end_is_an_error_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bounds, "WORK", 8)
+    monkeypatch.setattr(sampling, "WORK", 8)
     monkeypatch.setattr(bounds, "MOST_CAPACITY", 12)
     write("Grows", "EXTENDS Sequences\nVARIABLE s\nInit == s = <<>>\nNext == s' = Append(s, TRUE)")
     found = command("check Grows.tla --engine python")

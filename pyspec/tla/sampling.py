@@ -1,0 +1,139 @@
+"""Samples the states of an unbounded translation, to guess its bounds and its size.
+
+The search is a random depth-first one with restarts. It has a fixed seed and a fixed amount of work, so the sample is
+the same on every machine.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+
+from pyspec.lang import core
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.instances.walk import bodies, nodes
+from pyspec.model.interpreter.machine import Machine
+from pyspec.tla.bounds import Extremes, parts, slots
+from pyspec.tla.forms import FormsByType
+from pyspec.tla.translate.result import IntForm, Translation, UnionForm
+
+WORK = 9_000  # of one sample: each try of an action and each successor counts 1, and a new state NEW_STATE
+NEW_STATE = 4
+LONGEST = 150  # steps of one walk
+MOST_LISTED, MOST_INITIAL = 20_000, 200  # initial states that are listed, and those of them that are used
+MOST_RUNS = 200  # successors of an action with one choice of arguments
+
+
+class Sample:
+    """A sample of the states of one machine. Evaluation errors are skipped: the search reports them."""
+
+    def __init__(self, translation: Translation, machine: Machine) -> None:
+        self.machine, self.extremes = machine, Extremes(translation.variables)
+        self.work = self.new = self.revisits = 0
+        self._chance = random.Random(0)
+        #: For each state that was seen, the successors that have not been followed yet.
+        self._untried: dict[State, Iterator[State]] = {}
+        self._open: list[State] = []  # those that may have some
+        self._records: list[State] = []  # those in which a slot grew: walks from there find the extremes sooner
+        self._taken = dict.fromkeys((runner.name for runner in machine.runners), 0)
+
+    def from_start(self) -> None:
+        """Samples from the initial states."""
+        initial: list[State] = []
+        with suppress(EvaluationError):
+            initial += islice(self.machine.each_initial(), MOST_LISTED)
+        if len(initial) == MOST_LISTED:
+            self._assume_constants()
+        self._record_literals()
+        for state in initial[-1:] + self._chance.sample(initial, min(len(initial), MOST_INITIAL)):
+            self._visit(state)
+        self._search(WORK // 3)
+        self.extremes.growing.clear()
+        self.new = self.revisits = 0
+        self._search(WORK - WORK // 3)
+        if not self._open:
+            self.extremes.growing.clear()
+
+    def from_path(self, states: list[State]) -> None:
+        """Samples from the end of a path, and visits all successors of its last state."""
+        if not states:
+            self.from_start()
+            return
+        self._visit(states[-1])
+        for after in self._successors(states[-1]):
+            self._visit(after)
+        self._search(WORK)
+
+    def _assume_constants(self) -> None:
+        """The initial states that were not listed may hold any integer that the model has as a constant."""
+        instance = self.machine.instance
+        chosen = [self.extremes.variables.get(var.name) for var in instance.spec.vars if var.choices is not None]
+        for form in slots(filter(None, chosen)):
+            for value in instance.constants.values():
+                if isinstance(form, IntForm) and type(value) is int:
+                    self.extremes.record(value, form)
+
+    def _record_literals(self) -> None:
+        """A record must fit its type even if it is never stored, so the literal fields of all records count."""
+        spec = self.machine.instance.spec
+        forms = FormsByType(self.extremes.variables, spec)
+        for node in (node for body in bodies(spec) for node in nodes(body)):
+            if isinstance(node, core.RecordExpr | core.CaseExpr):
+                form = forms.of(node.type)
+                form = (
+                    form.cases[node.case] if isinstance(form, UnionForm) and isinstance(node, core.CaseExpr) else form
+                )
+                for inner, value in zip(parts(form), node.fields, strict=False):
+                    if isinstance(value, core.Lit) and isinstance(inner, IntForm) and type(value.value) is int:
+                        self.extremes.record(value.value, inner)
+
+    def _search(self, work: int) -> None:
+        end = self.work + work
+        while self._open and self.work < end:
+            if self._records and self._chance.random() < 0.5:
+                state = self._chance.choice(self._records[-12:])
+            else:
+                state = self._open[at := self._chance.randrange(len(self._open))]
+                if (first := self._step(state)) is None:
+                    del self._open[at]
+                state = first or state
+            for _ in range(LONGEST):
+                if self.work >= end or (after := self._step(state)) is None:
+                    break
+                state = after
+
+    def _step(self, state: State) -> State | None:
+        """A new successor within the constraints, or None if all have been seen."""
+        return next(filter(self._visit, self._untried[state]), None)
+
+    def _successors(self, state: State) -> Iterator[State]:
+        """The successors in random order, by preference those of actions that were rarely taken."""
+        order = sorted(self.machine.runners, key=lambda one: self._chance.random() * (3 + self._taken[one.name]))
+        for runner in order:
+            with suppress(EvaluationError):
+                choices = self.machine.arguments(runner, state)
+                self._chance.shuffle(choices)
+                for arguments in choices:
+                    found = list(islice(self.machine.each_run(runner, state, arguments), MOST_RUNS))
+                    self._chance.shuffle(found)
+                    self.work += 1 + len(found)
+                    self._taken[runner.name] += bool(found)
+                    yield from (after for after in found if after != state)
+
+    def _visit(self, state: State) -> bool:
+        """Records a state, and returns whether it is new and within the constraints. Those beyond are stored too."""
+        if state in self._untried:
+            self.revisits += 1
+            return False
+        self._untried[state] = self._successors(state)
+        self.work, self.new = self.work + NEW_STATE, self.new + 1
+        grew = self.extremes.record_state(state.values())
+        with suppress(EvaluationError):
+            if self.machine.within_limits(state):
+                self._open.append(state)
+                self._records += [state] if grew else []
+                return True
+        return False
