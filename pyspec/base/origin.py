@@ -38,6 +38,7 @@ class Origin(ABC):
 
     files: tuple[str, ...]
     variables: tuple[str, ...]  # the generated ones that stand for variables of the original
+    optimize = False  # whether a search will probably run long enough to compile it with optimization at once
     omissions: tuple[Diagnostic, ...]  # what was not translated
 
     @abstractmethod

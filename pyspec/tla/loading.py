@@ -14,7 +14,6 @@ from pyspec.base.origin import Translated
 from pyspec.base.source import Span
 from pyspec.lang import core, load
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.tla import bounds as guessing
 from pyspec.tla import stored
@@ -27,6 +26,8 @@ if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
     from pyspec.tla.translate.translator import Translator
 
+#: Above this many characters, optimizing takes too long to do it on a guess.
+LONG_TEXT = 40_000
 #: Overrides for an instance that only the interpreter runs, where room costs nothing.
 NO_CAPACITIES = {"capacity set": 1 << 16, "capacity seq": 1 << 16}
 
@@ -51,6 +52,7 @@ class Imported:
         self._sources: dict[tuple[str, str], Translated] = {}
         self._specs: dict[str, core.Spec] = {}
         self._bounds: Bounds | None = None
+        self.looks_large = False
         if known := key and stored.load(key):
             self._bounds, self._written[repr(known[0])] = known
 
@@ -109,7 +111,7 @@ class Imported:
         if trace is not None and trace.instance is not None and problem.code != "E0612":
             sorts = {name: trace.instance.sort(name).elements for name in trace.instance.spec.sorts}
             sample = self._sample(sorts)
-            sample.from_path([sample.machine.state(state.values()) for state in trace.states()])
+            sample.from_path(trace.states())
         wider = guessing.widened(self._bounds, problem, sample and sample.extremes)
         if wider is not None:
             self._keep(wider)
@@ -120,12 +122,13 @@ class Imported:
             return Bounds()
         sample = self._sample({})
         sample.from_start()
+        self.looks_large = sample.looks_large
         return sample.extremes.bounds()
 
     def _sample(self, sorts: Mapping[str, object]) -> Sample:
         spec = self.spec("open")
         instance = instantiate(replace(spec, properties=()), None, {**sorts, **NO_CAPACITIES})
-        return Sample(self.translation(Bounds()), Machine(instance))
+        return Sample(self.translation(Bounds()), instance)
 
     def _keep(self, bounds: Bounds) -> None:
         self._bounds = bounds
@@ -145,6 +148,7 @@ class _Origin(Notation):
         super().__init__(translation, model.files.files(), tuple(notes))
         self._model: Imported | None = None if fit == "open" else model
         self._fit = fit
+        self.optimize = model.looks_large and len(translation.text) < LONG_TEXT
 
     def __getstate__(self) -> dict[str, object]:
         """Worker processes get the notation only: the parser's trees cannot be pickled."""

@@ -6,33 +6,65 @@ the same on every machine.
 
 from __future__ import annotations
 
+import math
 import random
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence, Sized
 from contextlib import suppress
+from functools import partial
 from itertools import islice
+from types import SimpleNamespace
+from typing import Any
 
 from pyspec.lang import core
+from pyspec.model.data import operators
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import bodies, nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.tla.bounds import Extremes, parts, slots
 from pyspec.tla.forms import FormsByType
 from pyspec.tla.translate.result import IntForm, Translation, UnionForm
 
-WORK = 9_000  # of one sample: each try of an action and each successor counts 1, and a new state NEW_STATE
-NEW_STATE = 4
+#: The work of one sample. A try of an action and a successor count 1; so do ITEMS rounds of a loop in an expression.
+WORK, NEW_STATE, ITEMS = 12_000, 4, 12
+#: A longer translation gets more work, up to MOST_TIMES as much, because a wrong guess costs a longer compilation.
+CHARACTERS, MOST_TIMES = 15_000, 4
 LONGEST = 150  # steps of one walk
-MOST_LISTED, MOST_INITIAL = 20_000, 200  # initial states that are listed, and those of them that are used
+MOST_INITIAL = 200
 MOST_RUNS = 200  # successors of an action with one choice of arguments
 
 
-class Sample:
-    """A sample of the states of one machine. Evaluation errors are skipped: the search reports them."""
+class _Spent(Exception):
+    """The work is used up in the middle of an evaluation."""
 
-    def __init__(self, translation: Translation, machine: Machine) -> None:
-        self.machine, self.extremes = machine, Extremes(translation.variables)
-        self.work = self.new = self.revisits = 0
+
+class _Metered(Machine):
+    """An interpreter that counts the rounds of its loops as `work`, and raises _Spent above `most`."""
+
+    work, most = 0.0, math.inf
+
+    def _load(self) -> dict[str, Any]:
+        space = super()._load()
+        loops = {name: partial(self._counted, getattr(operators, name)) for name in ("elements", "each")}
+        space["rt"] = SimpleNamespace(**vars(operators) | loops)
+        return space
+
+    def _counted(self, listed: Callable[..., Sized], *arguments: object) -> Sized:
+        items = listed(*arguments)
+        self.work += len(items) / ITEMS
+        if self.work > self.most:
+            raise _Spent
+        return items
+
+
+class Sample:
+    """A sample of the states of an instance. Evaluation errors are skipped: the search reports them."""
+
+    def __init__(self, translation: Translation, instance: Instance) -> None:
+        self.machine, self.extremes = _Metered(instance), Extremes(translation.variables)
+        self._budget = WORK * min(max(len(translation.text) / CHARACTERS, 1), MOST_TIMES)
+        self._new = self._revisits = 0
         self._chance = random.Random(0)
         #: For each state that was seen, the successors that have not been followed yet.
         self._untried: dict[State, Iterator[State]] = {}
@@ -40,32 +72,46 @@ class Sample:
         self._records: list[State] = []  # those in which a slot grew: walks from there find the extremes sooner
         self._taken = dict.fromkeys((runner.name for runner in machine.runners), 0)
 
+    @property
+    def looks_large(self) -> bool:
+        """Whether the end of the sample still met few states twice, as is usual from 100,000 states on."""
+        return bool(self._open) and self._revisits < 0.3 * self._new
+
     def from_start(self) -> None:
         """Samples from the initial states."""
-        initial: list[State] = []
-        with suppress(EvaluationError):
-            initial += islice(self.machine.each_initial(), MOST_LISTED)
-        if len(initial) == MOST_LISTED:
-            self._assume_constants()
         self._record_literals()
+        initial = self._initial()
         for state in initial[-1:] + self._chance.sample(initial, min(len(initial), MOST_INITIAL)):
             self._visit(state)
-        self._search(WORK // 3)
+        self._search(self._budget / 3)
         self.extremes.growing.clear()
-        self.new = self.revisits = 0
-        self._search(WORK - WORK // 3)
+        self._new = self._revisits = 0
+        self._search(self._budget * 2 / 3)
         if not self._open:
             self.extremes.growing.clear()
 
-    def from_path(self, states: list[State]) -> None:
+    def from_path(self, states: Sequence[State]) -> None:
         """Samples from the end of a path, and visits all successors of its last state."""
         if not states:
             self.from_start()
             return
-        self._visit(states[-1])
-        for after in self._successors(states[-1]):
-            self._visit(after)
-        self._search(WORK)
+        last = self.machine.state(states[-1].values())
+        for state in (last, *self._successors(last)):
+            self._visit(state)
+        self._search(self._budget)
+
+    def _initial(self) -> list[State]:
+        """The initial states, or as many of them as the work allows."""
+        found: list[State] = []
+        self.machine.most = self._budget / 3
+        try:
+            with suppress(EvaluationError):
+                for state in self.machine.each_initial():
+                    found.append(state)
+        except _Spent:
+            self._assume_constants()
+        self.machine.most = math.inf
+        return found
 
     def _assume_constants(self) -> None:
         """The initial states that were not listed may hold any integer that the model has as a constant."""
@@ -90,9 +136,15 @@ class Sample:
                     if isinstance(value, core.Lit) and isinstance(inner, IntForm) and type(value.value) is int:
                         self.extremes.record(value.value, inner)
 
-    def _search(self, work: int) -> None:
-        end = self.work + work
-        while self._open and self.work < end:
+    def _search(self, work: float) -> None:
+        end = self.machine.work + work
+        self.machine.most = end + self._budget
+        with suppress(_Spent):
+            self._walks(end)
+        self.machine.most = math.inf
+
+    def _walks(self, end: float) -> None:
+        while self._open and self.machine.work < end:
             if self._records and self._chance.random() < 0.5:
                 state = self._chance.choice(self._records[-12:])
             else:
@@ -101,7 +153,7 @@ class Sample:
                     del self._open[at]
                 state = first or state
             for _ in range(LONGEST):
-                if self.work >= end or (after := self._step(state)) is None:
+                if self.machine.work >= end or (after := self._step(state)) is None:
                     break
                 state = after
 
@@ -119,17 +171,18 @@ class Sample:
                 for arguments in choices:
                     found = list(islice(self.machine.each_run(runner, state, arguments), MOST_RUNS))
                     self._chance.shuffle(found)
-                    self.work += 1 + len(found)
+                    self.machine.work += 1 + len(found)
                     self._taken[runner.name] += bool(found)
                     yield from (after for after in found if after != state)
 
     def _visit(self, state: State) -> bool:
         """Records a state, and returns whether it is new and within the constraints. Those beyond are stored too."""
         if state in self._untried:
-            self.revisits += 1
+            self._revisits += 1
             return False
         self._untried[state] = self._successors(state)
-        self.work, self.new = self.work + NEW_STATE, self.new + 1
+        self.machine.work += NEW_STATE
+        self._new += 1
         grew = self.extremes.record_state(state.values())
         with suppress(EvaluationError):
             if self.machine.within_limits(state):

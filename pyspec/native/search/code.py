@@ -55,7 +55,8 @@ def code_of(text: str, instance: Instance, draft: bool | None) -> Code:
     searches run long. Raises CannotBuild or OSError."""
     if draft is not None:
         return Code(build(text, draft))
-    if any(one.number >= MANY for one in instance.model.expects):
+    origin = instance.spec.origin
+    if any(one.number >= MANY for one in instance.model.expects) or (origin is not None and origin.optimize):
         return Code(build(text))
     optimized = known(text)
     return Code(optimized) if optimized else Code(build(text, True), text)
