@@ -70,7 +70,7 @@ class Sample:
         self._untried: dict[State, Iterator[State]] = {}
         self._open: list[State] = []  # those that may have some
         self._records: list[State] = []  # those in which a slot grew: walks from there find the extremes sooner
-        self._taken = dict.fromkeys((runner.name for runner in machine.runners), 0)
+        self._taken = dict.fromkeys((runner.name for runner in self.machine.runners), 0)
 
     @property
     def looks_large(self) -> bool:
