@@ -5,7 +5,7 @@ from the specification, so the key survives edits of those.
 
 Release 0.2.0 also hashed comments with the names of functions, actions and properties. To recognize its checkpoints,
 the generator marks the places of those comments (`Em.mark`), and a second key is computed with the names put back.
-For a search that is saved, that key comes from a second generation without the later optimizations (`Em.tuned`), which
+For a search that is saved, that key comes from a second generation without the later additions (`Em.tuned`), which
 change the text but not the successors or their encoding.
 """
 

@@ -140,7 +140,7 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
             if (one.prop.kind in core.OF_STEPS) != steps:
                 continue
             em.line("{" + em.mark(one.prop.name))
-            em.line(f"unsigned at UNUSED = {one.first};")
+            em.line(f"unsigned at = {one.first};")
             if one.problem is None:
                 _combinations(em, one.prop, 0)
             for test in one.tests:

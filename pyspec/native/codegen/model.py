@@ -141,8 +141,8 @@ class Model:
             "KEEPS_RESULTS": int(bool(self.em.calls)),
             "N_MEMOS": len(self.em.memos),
             "N_LIVE": len(self.lively),
-            "N_FORMULAS": max(sum(one.count for one in self.lively), 1),
-            "N_STEP_ATOMS": step_atoms(self.lively),
+            "N_FORMULAS": max(sum(one.count for one in self.lively), int(self.em.tuned)),
+            **({"N_STEP_ATOMS": step_atoms(self.lively)} if self.em.tuned else {}),
             "LIVE_STEPS": int(any(one.prop.kind in core.OF_STEPS for one in self.lively)),
             "CHECK_DEADLOCK": int(bool(kinds["deadlock_free"])),
             **({"N_CLASSES": len(self.classes)} if self.classes else {}),
@@ -307,15 +307,19 @@ class Model:
         )
         self.function(head, self.em.kept(formulas(self.em, self.lively, steps=True)))
         head = "static void model_live_atoms(Cx *cx UNUSED, const S *s UNUSED, const S *n UNUSED, uint8_t *bits UNUSED)"
-        self.function(head, self.em.kept(step_bits(self.em, self.lively)))
+        if self.em.tuned:
+            self.function(head, self.em.kept(step_bits(self.em, self.lively)))
 
     def _starts(self, numbered: list[tuple[int, core.Expr]]) -> None:
         """Emits model_start, which checks `initially` and refinements in the initial states."""
         em = self.em
         with em.body("s") as lines:
             for number, claim in numbered:
-                em.line(f"if (wanted(cx, {number})) {{")
-                em.line(f"if (!({truth(em, claim)})) found_here(cx, {number}, s); }}")
+                if em.tuned:
+                    em.line(f"if (wanted(cx, {number})) {{")
+                    em.line(f"if (!({truth(em, claim)})) found_here(cx, {number}, s); }}")
+                else:
+                    em.line(f"if (wanted(cx, {number}) && !({truth(em, claim)})) found_here(cx, {number}, s);")
         self.function("static void model_start(Cx *cx UNUSED, const S *s UNUSED)", em.kept(lines))
 
     def _predicate(self, head: str, bodies: list[core.Expr], decides: str, otherwise: str) -> None:
