@@ -6,6 +6,7 @@ from functools import cached_property
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import INT
 from pyspec.lang.desugar.fairness import Fairness, Member, fairness_of
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances import evaluate
@@ -50,6 +51,7 @@ class Conditions:
     def __init__(self, module: Module) -> None:
         self.module = module
         self.invariants: list[str] = []
+        self.strong = 0  # the number of strong conditions, with quantifiers expanded
 
     def formula(self) -> Doc:
         """The conjunction of all conditions."""
@@ -61,11 +63,13 @@ class Conditions:
         return tla.junction(tla.AND, found, tall=True)
 
     def _condition(self, one: Fairness, members: list[tuple[Member, core.Action]]) -> Doc:
-        scope, bindings = self.module.scope(), list[Binding]()
+        scope, bindings, count = self.module.scope(), list[Binding](), 1
         for at, value in enumerate(members[0][0].values):
-            domains = list(dict.fromkeys(self._values(member.values[at], action, scope) for member, action in members))
+            domains = dict(self._values(member.values[at], action, scope) for member, action in members)
             name = scope.fresh(getattr(value, "name", "value"), statement=True)
-            bindings.append((name, domains[0] if len(domains) == 1 else infix("\\cup", *domains)))
+            bindings.append((name, infix("\\cup", *domains) if len(domains) > 1 else next(iter(domains))))
+            count *= sum(domains.values())
+        self.strong += count if one.strong else 0
         step = tla.either(*(_step(member, action, bindings, scope) for member, action in members))
         enabled = None
         if one.condition is not None:
@@ -73,35 +77,38 @@ class Conditions:
             enabled = tla.both(unaided, tla.prefix("ENABLED ", changing(step)))
         return tla.quantified("\\A", bindings, fair(step, one.strong, enabled))
 
-    def _values(self, value: core.Expr, action: core.Action, scope: Scope) -> Doc:
-        """A constant set with every value that an expression over the parameters of an action can have."""
-        analysis, ranges = self.module.analysis, dict[str, ty.Type]()
+    def _values(self, value: core.Expr, action: core.Action, scope: Scope) -> tuple[Doc, int]:
+        """A constant set with every value that an expression over the parameters of an action can have, and its size."""
+        module, ranges = self.module, dict[str, ty.Type]()
         for one in action.params:
-            if value == core.Local(one.type, one.name) and not analysis.reads(one.domain) and not locals_in(one.domain):
-                return scope(one.domain)
-            ranges[one.name] = analysis.item_range(one.domain, ranges)
-        within = analysis.value_range(value, ranges)
-        if cardinality(within) > FEW and self.module.is_off(action):
-            return doc("{}")
+            constant = not module.analysis.reads(one.domain) and not locals_in(one.domain)
+            if constant and value == core.Local(one.type, one.name):
+                size = core.Op(INT, "set.size", (one.domain,))
+                return scope(one.domain), 0 if module.is_off(action) else module.concrete.bound(size)
+            ranges[one.name] = module.analysis.item_range(one.domain, ranges)
+        within = module.analysis.value_range(value, ranges)
+        if cardinality(within) > FEW and module.is_off(action):
+            return doc("{}"), 0
         if cardinality(within) > FEW and self._occurring is not None:
             return self._listed(value, action, self._occurring[action.name])
         if cardinality(within) > MANY:
             reason = f"a parameter of the fair action {action.name} has over {MANY:,} values, and those that occur "
             raise Unsupported(f"{reason}are not known: the model has over {MOST_STATES:,} states", action.span)
-        return type_set(value.type if isinstance(within, ty.Record | ty.Union) else within, scope, True)
+        declared = value.type if isinstance(within, ty.Record | ty.Union) else within
+        return type_set(declared, scope, True), int(cardinality(within))
 
     @cached_property
     def _occurring(self) -> dict[str, set[Args]] | None:
         return occurring_arguments(self.module.instance)
 
-    def _listed(self, value: core.Expr, action: core.Action, arguments: set[Args]) -> Doc:
+    def _listed(self, value: core.Expr, action: core.Action, arguments: set[Args]) -> tuple[Doc, int]:
         """Defines the set of the values that occur, and an invariant by which TLC checks that none is missing."""
         module, names = self.module, [one.name for one in action.params]
+        made = module.concrete.expr(value)
+        scopes = (evaluate.Scope(locals=dict(zip(names, row, strict=True))) for row in arguments)
+        values = frozenset(evaluate.evaluate(made, one) for one in scopes)
 
         def define(name: str) -> None:
-            made = module.concrete.expr(value)
-            scopes = (evaluate.Scope(locals=dict(zip(names, row, strict=True))) for row in arguments)
-            values = frozenset(evaluate.evaluate(made, one) for one in scopes)
             about = f"For the fairness of {action.name}: the values that occur, as the next invariant checks."
             module.add(name, literal(values, ty.Set(value.type), module), about)
             scope, bindings = module.scope(), []
@@ -112,7 +119,8 @@ class Conditions:
             complete = tla.nested("\\A", bindings, infix("\\in", scope(value), doc(name)))
             self.invariants.append(module.add(module.name("complete", f"{name}_complete"), complete))
 
-        return doc(module.once("occurring", f"{action.name}_{getattr(value, 'name', 'argument')}_values", define))
+        name = module.once("occurring", f"{action.name}_{getattr(value, 'name', 'argument')}_values", define)
+        return doc(name), len(values)
 
 
 def _step(member: Member, action: core.Action, bindings: list[Binding], scope: Scope) -> Doc:

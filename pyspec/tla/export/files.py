@@ -20,6 +20,7 @@ from pyspec.tla.export.names import module_name
 from pyspec.tla.export.properties import Checks, Properties
 from pyspec.tla.export.values import belongs, has_bag, type_set
 
+MOST_STRONG = 14  # with more strong fairness conditions, TLC might not get as far as checking safety
 RULE = 78  # the length of the lines that begin and end a module
 
 
@@ -55,13 +56,14 @@ class Writer:
         self.omitted: list[Omission] = []
         self.notes: list[str] = []
         self.constants = declare(module)
-        self._complete: list[str] = []
+        self._conditions = Conditions(module)
         self._definitions()
         self._behaviour()
         without_fairness = module.attempt(self._fairness)
         if without_fairness is not None:
             self.omitted.append(Omission("the fairness conditions", without_fairness.reason, without_fairness.span))
             module.add("Spec", _SAFETY)
+            self._conditions = Conditions(module)
         self.limit = self._setting("Limit", [one.value for one in settings if one.kind == "limit" and one.value])
         self.view = self._setting("View", [one.value for one in settings if one.kind == "view" and one.value][:1])
         self._type_invariant()
@@ -69,7 +71,9 @@ class Writer:
         for prop in self.spec.properties:
             if not self._optional(f"property {prop.name}", partial(properties.add, prop)) and prop.kind == "law":
                 module.attempt(partial(properties.state, prop))
-        self.checks = replace(properties.checks, invariants=["TypeOK", *self._complete, *properties.checks.invariants])
+        self.checks = replace(
+            properties.checks, invariants=["TypeOK", *self._conditions.invariants, *properties.checks.invariants]
+        )
         self.symmetry = self._symmetry() if symmetry else None
 
     def _optional(self, what: str, work: Callable[[], object]) -> bool:
@@ -106,9 +110,7 @@ class Writer:
         module.add("Next", next_state(module))
 
     def _fairness(self) -> None:
-        module, fairness = self.module, Conditions(self.module)
-        conditions = fairness.formula()
-        self._complete = fairness.invariants
+        module, conditions = self.module, self._conditions.formula()
         if conditions != tla.TRUE:
             conditions = doc(module.add(module.name("model", "Fairness"), conditions))
         module.add("Spec", tla.both(_SAFETY, conditions))
@@ -206,7 +208,8 @@ class Writer:
         checks, notes = self.checks, list(self.notes)
         if recursive(self.spec.functions):
             notes.append("TLC does not apply `capacity recursion`: only its stack limits the depth of recursion.")
-        apart = bool(self.view and checks.liveness)
+        strong = self._conditions.strong
+        apart = bool(checks.liveness) and (self.view is not None or strong > MOST_STRONG)
         first = replace(checks, liveness=[]) if apart else checks
         files = {main: self._module_text(), config: self._config(first, self.view)}
         if checks.goals:
@@ -215,8 +218,12 @@ class Writer:
             files[goals_config] = self._config(replace(first, invariants=[*first.invariants, note]), self.view, reached)
             notes.append(f"{goals} checks the same as {main}, and also that the goals are reachable.")
         if apart:
-            files[liveness_config] = self._config(Checks(["TypeOK", *self._complete], liveness=checks.liveness), None)
-            notes.append(f"{liveness_config} checks liveness, which must be done without the view.")
+            files[liveness_config] = self._config(
+                Checks(["TypeOK", *self._conditions.invariants], liveness=checks.liveness), None
+            )
+            costly = f"TLC may run out of memory: each of the {strong} strong fairness conditions doubles its work"
+            why = costly if strong > MOST_STRONG else "That must be done without the view"
+            notes.append(f"Only {liveness_config} checks liveness. {why}.")
         return Export(self.name, files, tuple(self.omitted), tuple(notes))
 
 

@@ -144,6 +144,13 @@ def test_liveness_is_checked_without_the_view(tmp_path: Path) -> None:
     assert "VIEW" not in files["example_liveness.cfg"] and "top" in files["example_liveness.cfg"].split()
 
 
+def test_much_strong_fairness_does_not_hold_up_safety(tmp_path: Path) -> None:
+    text = "var x: 0..19 = 0\nstrongly fair action a(n: 0..19): x = n\nliveness top: eventually x == 19"
+    export = to_tla(loaded(text, tmp_path))
+    assert "top" not in export.files["example.cfg"].split() and "top" in export.files["example_liveness.cfg"].split()
+    assert "each of the 20 strong fairness conditions" in export.notes[0]
+
+
 def test_values_that_a_configuration_cannot_hold_are_definitions(tmp_path: Path) -> None:
     files = exported("arithmetic", tmp_path).files
     assert "LOW <- LOW_value" in files["example.cfg"]

@@ -49,6 +49,7 @@ SMALLER = {
     "raft_sessions": "LENGTH=3",
     "raft_snapshots": "LENGTH=1",
     "redlock": "END=2",
+    "replica_set": "Node=2",  # with 3, TLC runs out of memory on the strong fairness conditions
     "xdcr": "MAX=1",
     "zab": "EPOCHS=1",
     "zookeeper_sessions": "CHANGES=1",
