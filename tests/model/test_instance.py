@@ -191,3 +191,9 @@ def test_an_action_that_a_constant_switches_off_is_left_out() -> None:
     off, on = instantiate(load_text(text)), instantiate(load_text(text), overrides={"BEATS": "true"})
     assert [action.name for action in off.spec.actions] == ["up"]
     assert [action.name for action in on.spec.actions] == ["up", "beat"]
+
+
+def test_another_name_for_a_sort_is_not_symmetric_on_its_own() -> None:
+    text = "protocol p\nsort Node\ntype Other = Node\nvar n: Node in Node\nmodel ci: Node = 3\n"
+    assert instantiate(load_text(text)).symmetric == ("Node",)
+    assert instantiate(load_text(text + "invariant first: n == (choose m in Node)\n")).symmetric == ()

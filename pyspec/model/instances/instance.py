@@ -235,7 +235,7 @@ def _symmetry(
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     if any(setting.kind == "symmetry" and not setting.on for setting in block.settings):
         return (), ()
-    sorts = {name: kind for name, kind in spec.types.items() if isinstance(kind, ty.Sort)}
+    sorts = {kind.name: kind for kind in spec.types.values() if isinstance(kind, ty.Sort)}  # an alias is no new sort
     good, notes = symmetric_sorts(spec, sorts, extra)
     return good, tuple(notes)
 
