@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
@@ -170,10 +171,26 @@ class Walk:
 
     def _fair(self, value: s.Name, here: Scope, x: s.Node) -> None:
         """An action in `fair enter(p), leave(p)`."""
-        name = short(value.name)
+        self._action(self.word(short(value.name), x.span), short(value.name))
+
+    def _fair_line(self, d: s.FairDecl, here: Scope) -> None:
+        """An argument of `fair` is declared where it first occurs."""
+        first: Scope = {}
+        for step in d.steps:
+            self.parts(step, here)
+            for one in (one for one in step.args if one.name != "_"):
+                self._note(one.span, one.name, "parameter", first.setdefault(one.name, one.span))
+
+    def _action(self, span: Span | None, name: str) -> None:
+        """The name of an action. In that of a handler, `on_Vote` or `on_Vote_2`, the message is what is named."""
         if name in self.tables.get("actions", {}):
             home, kind = self.tables["actions"][name]
-            self._note(self.word(name, x.span), name, kind, home)
+            self._note(span, name, kind, home)
+        elif span is not None and name.startswith("on_"):
+            rest = name.removeprefix("on_")
+            message = rest if rest in self.top else re.sub(r"_\d+$", "", rest)
+            start = span.column + len("on_")
+            self._top(dataclasses.replace(span, column=start, end_column=start + len(message)), message)
 
     def _others(self, value: Any, here: Scope, x: s.Node) -> None:
         """`violates PROPERTY`, `in MODEL`, `from MODEL`."""
@@ -290,12 +307,10 @@ class Walk:
             self._visit((e.args, e.named), here)
             e = e.func
         if isinstance(e, s.Name):
-            self._apart("actions")(e, here, e)
+            self._action(e.span, e.name)
         elif isinstance(e, s.Attr):
             self._visit(e.item, here)
-            if e.name in self.tables.get("actions", {}):
-                home, kind = self.tables["actions"][e.name]
-                self._note(self.words(self.file).last(e.name, e.span), e.name, kind, home)
+            self._action(self.words(self.file).last(e.name, e.span), e.name)
 
     def _argument(self, e: s.CallExpr, arg: s.NamedArg) -> None:
         """`term` in `Entry(term = 1)`, `entry.with(term = 1)`, `f(term = 1)`."""
@@ -335,6 +350,20 @@ class Walk:
         inside[d.self_name] = written or NOWHERE
         for item in d.items:
             self._visit(item, inside)
+
+    def _model(self, d: s.ModelDecl, here: Scope) -> None:
+        """The elements that `Sort = {a, b}` names are known in the model, and in those derived from it."""
+        models = {one.name: one for one in self.decls if isinstance(one, s.ModelDecl)}
+        inside: Scope = {}
+        model: s.ModelDecl | None = d
+        while model is not None:
+            for setting in model.settings:
+                if self.top.get(setting.name, (None, ""))[1] in ("sort", "role"):
+                    items = setting.value.items if isinstance(setting.value, s.SetDisplay) else ()
+                    for one in (one for one in items if isinstance(one, s.Name)):
+                        self._note(one.span, one.name, "member", inside.setdefault(one.name, one.span))
+            model = models.pop(model.base.name, None) if model.base is not None else None
+        self.parts(d, here | inside)
 
     def _field(self, d: s.FieldDecl, here: Scope) -> None:
         place = self.word(d.name, d.span)
@@ -468,6 +497,8 @@ _PARTS: Final[Mapping[str, Callable[[Walk, Any, Scope, s.Node], None]]] = {
     scopes.WORD: lambda walk, value, here, x: None,
 }
 _SPECIAL: Final[Mapping[type, Callable[[Walk, Any, Scope], None]]] = {
+    s.FairDecl: Walk._fair_line,
+    s.ModelDecl: Walk._model,
     s.Name: Walk._name,
     s.Attr: Walk._attr,
     s.CallExpr: Walk._call,

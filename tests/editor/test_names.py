@@ -19,7 +19,7 @@ LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 OTHERS = {
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
-    "disconnects", "assuming", "_",
+    "disconnects", "assuming", "until", "_",
 }  # fmt: skip
 
 
@@ -29,10 +29,9 @@ def test_every_name_of_the_library_is_known(path: Path) -> None:
     answers = Answers(Session([path.parent]))
     uses = answers.known(path).uses
     words = answers.session.words(str(path))
-    places = {use.span for use in uses}
+    places = {words.at(use.span.line, use.span.column) for use in uses}  # `on_Vote` has a use of `Vote` in it
     missed = {word for i, word in enumerate(words.texts) if words.span(i) not in places} - OTHERS
-    generated = ("refines_", "on_")  # names that no declaration spells out
-    assert {word for word in missed if not word.startswith(generated)} == set()
+    assert {word for word in missed if not word.startswith("refines_")} == set()  # no declaration spells those out
     assert [use for use in uses if use.home is None and use.kind != "builtin"] == []
 
 

@@ -10,7 +10,7 @@ from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.editor.complete import complete
-from pyspec.editor.rename import rename
+from pyspec.editor.rename import changed, rename
 from pyspec.lang import load_spec, load_text
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.lang.text.format import format_text
@@ -143,6 +143,14 @@ def test_a_proof_covers_initially_and_names_the_formulas_that_it_leaves_out(
 def test_renaming_follows_assumptions_and_taken(tmp_path: Path, around: str, count: int) -> None:
     answers, paths = opened(tmp_path, p=HEAD + CLAIMS)
     assert len(rename(answers, *at(answers, paths["p"], around), "other")[paths["p"]]) == count
+
+
+def test_renaming_a_message_follows_the_name_of_its_handler(tmp_path: Path) -> None:
+    text = HEAD + "message Ping\nnetwork set\naction ask: send Ping\non Ping: q = true\nfair go(m), go(m)\n"
+    answers, paths = opened(tmp_path, p=text + "liveness l: eventually taken(on_Ping)\n")
+    spans = rename(answers, *at(answers, paths["p"], "message Pi¦ng"), "Pong")[paths["p"]]
+    assert "taken(on_Pong)" in changed(answers.session.version(paths["p"]).text, spans, "Pong")
+    assert len(rename(answers, *at(answers, paths["p"], "go(¦m),"), "k")[paths["p"]]) == 2
 
 
 @pytest.mark.parametrize(
