@@ -8,6 +8,7 @@ request that has no response in the component are cut, and what remains is searc
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import cache
 
 from pyspec.check.liveness import Graph, Lasso, components, cycle_through, fair_parts
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge, truth
@@ -34,6 +35,7 @@ class Product:
         self.plain = [values(f) for f in self.tableau.plain]
         self.pairs = [(values(request), values(response)) for request, response in case.pairs]
         self.may_stop = values(case.may_stop())
+        self._transitions = cache(self.tableau.step)
         self.graph = Graph(weak=graph.weak, strong=graph.strong)
         self.nodes: list[tuple[int, int]] = []  # a state of the graph, and one of the automaton
         self.parents: list[int | None] = []
@@ -63,7 +65,7 @@ class Product:
         return number
 
     def _step(self, owed: int, position: int) -> tuple[list[int], bool]:
-        return self.tableau.step(owed, sum(row[position] << bit for bit, row in enumerate(self.plain)))
+        return self._transitions(owed, sum(row[position] << bit for bit, row in enumerate(self.plain)))
 
     def _expand(self, node: int, state: int, owed: int) -> None:
         edges = [

@@ -8,6 +8,9 @@ states: without a next-time operator, an `until` is in a successor only because 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass, field
+from functools import reduce
+from operator import or_
 
 from pyspec.check.ltl_formulas import FALSE, TRUE, Formula, TooLarge, is_plain, joined
 
@@ -15,44 +18,71 @@ MOST_SUCCESSORS = 1024  # of one state on one letter: runtime/common/product.c
 START = 1  # the state that holds only the whole formula
 
 
+@dataclass(eq=False)
+class _Node:
+    """A subformula. `reads` has the bits of the letter that it depends on, and `bit` is its own in a state."""
+
+    op: str
+    parts: tuple[_Node, ...] = ()
+    reads: int = 0
+    bit: int = 0
+    known: dict[int, tuple[list[int], bool]] = field(default_factory=dict)
+
+    def step(self, letter: int) -> tuple[list[int], bool]:
+        """The sets of subformulas of which one must hold after a letter for this formula to hold before it, and whether
+        it holds if the letter repeats forever."""
+        letter &= self.reads
+        if letter not in self.known:
+            self.known[letter] = self._step(letter)
+        return self.known[letter]
+
+    def _step(self, letter: int) -> tuple[list[int], bool]:
+        if self.op == "plain":
+            return ([0], True) if letter else ([], False)
+        steps = [part.step(letter) for part in self.parts]
+        choices, forever = [choice for choice, _ in steps], [holds for _, holds in steps]
+        if self.op == "and":
+            return _both(choices), all(forever)
+        if self.op == "or":
+            return _minimal(one for choice in choices for one in choice), any(forever)
+        left, right = choices
+        if self.op == "until":
+            return _minimal([*right, *(one | self.bit for one in left)]), forever[1]
+        return _both((right, [*left, self.bit])), forever[1]
+
+
 class Tableau:
-    """`plain` lists the formulas that a letter has bits for, and `untils` has the bits of the `until` subformulas."""
+    """`plain` lists the formulas that a letter has bits for, and `owed` the subformulas that a state has bits for.
+
+    `untils` has the bits of the `until` subformulas.
+    """
 
     def __init__(self, formula: Formula) -> None:
         self.plain: list[Formula] = []
-        self.owed: list[Formula] = [formula]
-        self._compile(formula)
-        self.untils = sum(1 << bit for bit, f in enumerate(self.owed) if f.op == "until")
-        self._known: dict[tuple[int, int], tuple[list[int], bool]] = {}
+        self.owed = [_Node("and")]  # the first is the whole formula, which is compiled last
+        self._nodes = {TRUE: _Node("and"), FALSE: _Node("or")}
+        self.owed[0] = self._compile(formula)
+        self.untils = sum({node.bit for node in self.owed if node.op == "until"})
 
-    def _compile(self, f: Formula) -> None:
+    def _compile(self, f: Formula) -> _Node:
+        if f in self._nodes:
+            return self._nodes[f]
         if is_plain(f):
-            self.plain += [f] * (f not in (TRUE, FALSE, *self.plain))
-            return
-        self.owed += [f] * (f.op in ("until", "release") and f not in self.owed)
-        for part in _parts(f):
-            self._compile(part)
+            node = _Node("plain", reads=1 << len(self.plain))
+            self.plain.append(f)
+        else:
+            parts = tuple(map(self._compile, _parts(f)))
+            node = _Node(f.op, parts, reduce(or_, (part.reads for part in parts)))
+        if node.op in ("until", "release"):
+            node.bit = 1 << len(self.owed)
+            self.owed.append(node)
+        self._nodes[f] = node
+        return node
 
     def step(self, state: int, letter: int) -> tuple[list[int], bool]:
         """The successors of a state, and whether it accepts this letter repeated forever. Raises TooLarge."""
-        if (state, letter) not in self._known:
-            values = {TRUE: True, FALSE: False} | {f: bool(letter >> bit & 1) for bit, f in enumerate(self.plain)}
-            owed = [f for bit, f in enumerate(self.owed) if state >> bit & 1]
-            following = _both(self._expand(f, values) for f in owed)
-            self._known[state, letter] = following, all(_forever(f, values) for f in owed)
-        return self._known[state, letter]
-
-    def _expand(self, f: Formula, values: dict[Formula, bool]) -> list[int]:
-        """The sets of subformulas of which one must hold after this step for the formula to hold before it."""
-        if f in values:
-            return [0] * values[f]
-        parts = [self._expand(part, values) for part in _parts(f)]
-        if f.op in ("and", "or"):
-            return _both(parts) if f.op == "and" else _minimal(one for part in parts for one in part)
-        left, right, later = *parts, [1 << self.owed.index(f)]
-        if f.op == "until":
-            return _minimal([*right, *_both((left, later))])
-        return _both((right, [*left, *later]))
+        steps = [node.step(letter) for bit, node in enumerate(self.owed) if state >> bit & 1]
+        return _both(choice for choice, _ in steps), all(holds for _, holds in steps)
 
 
 def _parts(f: Formula) -> tuple[Formula, ...]:
@@ -62,20 +92,12 @@ def _parts(f: Formula) -> tuple[Formula, ...]:
     return joined(f.op, filter(is_plain, f.args)), *(part for part in f.args if not is_plain(part))
 
 
-def _forever(f: Formula, values: dict[Formula, bool]) -> bool:
-    """A formula on a word that repeats one letter."""
-    if f in values:
-        return values[f]
-    if f.op in ("and", "or"):
-        return (all if f.op == "and" else any)(_forever(part, values) for part in _parts(f))
-    return _forever(f.args[1], values)
-
-
 def _both(choices: Iterable[list[int]]) -> list[int]:
     """The unions of one set from each choice."""
     found = [0]
     for choice in choices:
-        found = _minimal(a | b for a in found for b in choice)
+        found = [a | b for a in found for b in choice]
+        found = _minimal(found) if len(found) > 1 else found
     return found
 
 
