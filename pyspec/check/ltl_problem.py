@@ -74,11 +74,12 @@ class Problem:
                 if (found := run(ltl.negation(claim.formula))) is not None:
                     trace = confirmed(machine, prop, claim.values, *found)
                     return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
-            if self.assumed != ltl.TRUE and run() is None:
+            premise = ltl.joined("or", (claim.premise for claim in self.claims)) if self.claims else ltl.TRUE
+            vacuous = premise != ltl.TRUE and run(premise) is None
+            if self.assumed != ltl.TRUE and (vacuous or premise == ltl.TRUE) and run() is None:
                 within = " within the limit" if "limit" in evidence else ""
                 return unknown(prop, f"no fair behaviour{within} satisfies the assumptions: {', '.join(prop.premises)}")
-            premise = ltl.joined("or", (claim.premise for claim in self.claims))
-            if self.claims and premise != ltl.TRUE and run(premise) is None:
+            if vacuous:
                 evidence += ", but vacuously: no fair behaviour satisfies the left side of `implies`"
         except TooLarge as problem:
             return unknown(prop, f"liveness: {problem}")

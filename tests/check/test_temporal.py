@@ -262,6 +262,14 @@ def test_a_formula_with_too_many_instances_is_unknown(check: Check, monkeypatch:
     assert result.verdict == "unknown"
 
 
+def test_a_product_that_does_not_fit_is_unknown_and_keeps_other_verdicts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(liveness, "LARGEST", 0)
+    monkeypatch.setattr("pyspec.native.search.product.NODE_BYTES", 1 << 50)
+    result = engine.check(instantiate(load_text(SYNCHRONY)), only=("with_it", "without"))
+    assert verdicts(result) == {"with_it": "unknown", "without": "violated"}
+    assert "not enough memory" in named(result, "with_it").evidence
+
+
 def test_initially_is_about_initial_states_only(check: Check) -> None:
     text = """protocol start
 var x: 0..3 in {0, 1}
