@@ -111,10 +111,13 @@ class Extremes:
             grew |= self.record(item, inner)
         return grew
 
-    def bounds(self) -> f.Bounds:
-        """The bounds that were seen, with room to spare: another compilation costs more than a few bits."""
+    def bounds(self, *, complete: bool) -> f.Bounds:
+        """The bounds that were seen, with room to spare unless all states were: a bit costs less than a compilation."""
         every = slots(self.variables.values())
-        ranges = {slot: self._range(slot) for slot in self.ranges}
+        # One more bit in its elements would double a set that is a bit mask.
+        sets = [one for one in every if isinstance(one, f.SetForm | f.PairsForm)]
+        exact = {one.slot for one in (every if complete else slots(sets))}
+        ranges = {slot: self._range(slot, exact=slot in exact) for slot in self.ranges}
         small = [one for one in ranges.values() if one[1] - one[0] < 64] or [(0, 3)]
         usual = (min(low for low, _ in small), max(high for _, high in small))
         ranges = {one.slot: ranges.get(one.slot, usual) for one in every if isinstance(one, f.IntForm)}
@@ -122,10 +125,10 @@ class Extremes:
         capacities = {one.slot: self._capacity(one) for one in sized}
         return f.Bounds(ranges, capacities, max([8, *capacities.values()]))
 
-    def _range(self, slot: str) -> tuple[int, int]:
+    def _range(self, slot: str, *, exact: bool) -> tuple[int, int]:
         low, high = self.ranges[slot]
         low = 0 if 0 < low <= max(2, high - low) else low
-        spare = (high - low) // 2 + 1 if slot in self.growing or high - low > 8 else 0
+        spare = (high - low) // 2 + 1 if slot in self.growing or high - low > 8 else int(not exact)
         low -= spare if low < -2 else 0
         bits = max(high + spare - low, 1).bit_length()  # the values up to the next power of two take no more bits
         return max(low, -MOST_INT - 1), min(low + 2**bits - 1, MOST_INT)
@@ -161,8 +164,8 @@ def _items(value: Any, form: f.Form) -> Iterator[tuple[Any, f.Form]]:
 def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bounds | None:
     """Bounds with room for what overflowed, and for what a sample from there on has seen. None at the limits.
 
-    The sample shows which slot overflowed. It does not see a value that is built and never stored, so then every slot
-    with the bound that the error names is widened.
+    Every slot with the range that the error names is widened, since such slots often hold the same kind of value.
+    A capacity costs more, so those are all widened only if the sample does not show which one overflowed.
     """
     if problem.code == "E0612":
         return replace(old, depth=old.depth * 4) if old.depth < MOST_DEPTH else None
@@ -177,9 +180,7 @@ def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bo
             capacities[one.slot] = known if size <= known else _larger(size)
     if found := _OUTSIDE.search(problem.message):
         value, low, high = map(int, found.groups())
-        suspects = [slot for slot, one in old.ranges.items() if one == (low, high)]
-        if not any(ranges[slot][0] <= value <= ranges[slot][1] for slot in suspects):
-            ranges |= {slot: _including(ranges[slot], value) for slot in suspects}
+        ranges |= {slot: _including(ranges[slot], value) for slot, one in old.ranges.items() if one == (low, high)}
     elif found := _FULL.search(problem.message):
         size, capacity = map(int, found.groups())
         suspects = [slot for slot, one in old.capacities.items() if capacity in (one, _roomy(one))]

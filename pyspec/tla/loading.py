@@ -123,7 +123,7 @@ class Imported:
         sample = self._sample({})
         sample.from_start()
         self.looks_large = sample.looks_large
-        return sample.extremes.bounds()
+        return sample.bounds()
 
     def _sample(self, sorts: Mapping[str, object]) -> Sample:
         spec = self.spec("open")

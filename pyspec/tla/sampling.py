@@ -24,7 +24,7 @@ from pyspec.model.instances.walk import bodies, nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.tla.bounds import Extremes, parts, slots
 from pyspec.tla.forms import FormsByType
-from pyspec.tla.translate.result import IntForm, Translation, UnionForm
+from pyspec.tla.translate.result import Bounds, IntForm, Translation, UnionForm
 
 #: The work of one sample. A try of an action and a successor count 1; so do ITEMS rounds of a loop in an expression.
 WORK, NEW_STATE, ITEMS = 12_000, 4, 12
@@ -71,6 +71,10 @@ class Sample:
         self._open: list[State] = []  # those that may have some
         self._records: list[State] = []  # those in which a slot grew: walks from there find the extremes sooner
         self._taken = dict.fromkeys((runner.name for runner in self.machine.runners), 0)
+
+    def bounds(self) -> Bounds:
+        """The guess."""
+        return self.extremes.bounds(complete=bool(self._untried) and not self._open)
 
     @property
     def looks_large(self) -> bool:
