@@ -84,8 +84,10 @@ def actors(action: core.Action) -> tuple[core.Param, ...]:
     return me + tuple(param for param in action.params if param.name != "self" and param.name != "sender")
 
 
-def action_text(action: core.Action) -> str:
-    """The display name of an action: `on Vote` instead of `on_Vote`."""
+def action_text(action: core.Action, spec: core.Spec | None = None) -> str:
+    """The display name of an action: `on Vote` instead of `on_Vote`, or its original name if `spec` is translated."""
+    if spec is not None and spec.origin is not None:
+        return spec.origin.name(action.name)
     name = action.name.rpartition(".")[2]
     if action.kind == "handler" and action.message is not None and name.startswith("on_"):
         return f"on {name.removeprefix('on_')}"

@@ -43,14 +43,19 @@ class Move:
 
 
 def mode_vars(spec: core.Spec) -> tuple[core.Var, ...]:
-    """The variables with a state machine: an enum, or an enum for each node, that some action assigns."""
+    """The variables with a state machine: an enum, or an enum for each node, that some action assigns.
+
+    Nodes are the elements of a sort. In a translation, and where that leaves no machine, any keys of a map count.
+    """
     assigned = {node.var for action in spec.actions for node in nodes(action) if isinstance(node, core.Assign)}
-    return tuple(var for var in spec.vars if not var.ghost and var.name in assigned and _enum(var) is not None)
+    found = tuple(var for var in spec.vars if not var.ghost and var.name in assigned and _enum(var) is not None)
+    usual = tuple(var for var in found if not isinstance(var.type, ty.Map) or isinstance(var.type.key, ty.Sort))
+    return usual if usual and spec.origin is None else found
 
 
 def _enum(var: core.Var) -> ty.Enum | None:
     kind = var.type
-    if isinstance(kind, ty.Map) and isinstance(kind.key, ty.Sort):
+    if isinstance(kind, ty.Map):
         kind = kind.value
     return kind if isinstance(kind, ty.Enum) else None
 
@@ -138,6 +143,9 @@ def machine(
     start = initial_members(var, instance)
     lost = _unreachable(enum.members, start, kept)
     kept = [m for m in kept if m.before not in lost]
+    members = enum.members
+    if spec.origin is not None:  # its enums are inferred, and also have the values of other variables
+        members, lost = tuple(m for m in members if m not in lost), set()
     doubtful = [m for m in kept if m.seen not in met and (observed is not None or not m.sure)]
     title = var.name if who == GLOBAL or var.name.startswith(f"{who}.") else f"{var.name} of each {who}"
     return Graph(
@@ -148,7 +156,7 @@ def machine(
             Node(m, (m,), hue=GREY, brief=("never reached",))
             if m in lost
             else Node(m, (m,), hue=hue, initial=m in start)
-            for m in enum.members
+            for m in members
         ),
         edges=tuple(_edges(spec, kept, set(doubtful))),
         kind="machine",
@@ -182,7 +190,7 @@ def _edges(spec: core.Spec, kept: list[Move], doubtful: set[Move]) -> Iterator[E
         for move in kept:
             kind = "dashed" if move in doubtful else "fault" if move.action in faults else "solid"
             if kind == style and not (kind == "fault" and move.before == move.after):
-                grouped.setdefault((move.before, move.after), []).append(action_text(actions[move.action]))
+                grouped.setdefault((move.before, move.after), []).append(action_text(actions[move.action], spec))
         for (before, after), labels in grouped.items():
             text = tuple(wrap_names(dict.fromkeys(labels), LABEL, LABEL_WIDTH))
             ink = "bad" if style == "fault" else "line"

@@ -190,7 +190,9 @@ def _hue(pairs: list[tuple[Column, Value]], spec: core.Spec) -> str:
 def _edge(explored: Explored, found: Quotient, pair: Pair, link: str) -> Edge:
     runners = explored.machine.runners
     actions = found.edges[pair]
-    names = dict.fromkeys(action_text(runners[number].action) for number in sorted(actions))
+    names = dict.fromkeys(
+        action_text(runners[number].action, explored.machine.instance.spec) for number in sorted(actions)
+    )
     faults = all(runners[number].action.kind == "fault" for number in actions)
     text = tuple(wrap_names(names, LABEL, LABEL_WIDTH))
     trace = witness(explored, found, pair)

@@ -43,6 +43,17 @@ def test_a_state_graph_has_tla_values(command: Command) -> None:
     assert found.code == 0 and "Decide" in found.out and "#34;committed#34;" in found.out
 
 
+def test_processes_that_are_integers_have_a_state_machine(command: Command) -> None:
+    body = """EXTENDS Naturals
+VARIABLE pc
+Init == pc = [p \\in 1..2 |-> "start"]
+Go(p, from, to) == pc[p] = from /\\ pc' = [pc EXCEPT ![p] = to]
+Next == \\E p \\in 1..2 : Go(p, "start", "work") \\/ Go(p, "work", "Done")"""
+    write("Steps", body)
+    found = command("diagram Steps.tla --machine -f mermaid -o -")
+    assert found.code == 0 and "work" in found.out and found.out.count("Go") == 2 and "Go_" not in found.out
+
+
 def test_a_counterexample_is_drawn(command: Command) -> None:
     found = command("diagram Commit.tla --config Hasty.cfg --property Agreement -f mermaid -o -")
     assert found.code == 0 and "Prepare" in found.out
