@@ -149,7 +149,7 @@ class FairGraph(Paths):
         """The pairs of a watched action and any action that make the same step somewhere. Needs a step atom."""
         found = c.create_string_buffer(len(actions) ** 2)
         self.lib.liveness_alike(self.handle, bytes(name in watched for name in actions), U64(len(actions)), found)
-        return set(itertools.compress(itertools.product(actions, repeat=2), found.raw))
+        return set(itertools.compress(itertools.product(actions, actions), found.raw))
 
     def at(self, state: int) -> int:
         """The log position of a state."""
