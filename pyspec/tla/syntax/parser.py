@@ -75,17 +75,17 @@ def _syntax_error(wrong: Raw, builder: Builder) -> Exception:
     return error("E0025", f"syntax error at or after `{found[:40]}`", place)
 
 
-def _modules(raw: Raw, builder: Builder) -> list[Module]:
+def _modules(raw: Raw, builder: Builder, inside: str = "") -> list[Module]:
+    name = next(text_of(part) for part in raw.children if part.type == "identifier")
     units: list[Unit] = []
     nested: list[Module] = []
     for part in children(raw):
         if part.type == "module":
-            nested += _modules(part, builder)
+            nested += _modules(part, builder, name)
         elif part.type not in ("identifier", "header_line"):
             units += builder.units(part)
     words = dict.fromkeys(found[1] or found[2] or "" for found in _WORD.finditer(text_of(raw)))
-    name = next(text_of(part) for part in raw.children if part.type == "identifier")
-    module = Module(tuple(units), tuple(words), name=name, span=builder.span(raw))
+    module = Module(tuple(units), tuple(words), inside, name=name, span=builder.span(raw))
     builder.anchors[raw.start_byte] = module.comment
     return [module, *nested]
 

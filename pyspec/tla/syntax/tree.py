@@ -88,7 +88,8 @@ class Assumption(Unit):
 
 @dataclass(eq=False, slots=True)
 class Module(Unit):
-    """A module. `words` are its identifiers and strings, in order of first occurrence."""
+    """A module, perhaps `inside` another. `words` are its identifiers and strings, in order of first occurrence."""
 
     units: tuple[Unit, ...]
     words: tuple[str, ...] = ()
+    inside: str = ""

@@ -100,6 +100,8 @@ def indexed(operand: Code, key: Code, rep: Rep) -> Code:
 def infix(left: Code, symbol: str, right: Code, level: Level, rep: Rep) -> Code:
     """An operator that groups to the left."""
     first = left.at(level + (level in (Level.COMPARE, Level.RANGE)))
+    if symbol == "-" and left.text.endswith("!"):
+        first = left.at(Level.ATOM + 1)  # the formatter would take the minus for a sign
     if level == Level.RANGE:
         return Code(group(first, symbol, right.at(level + 1)), rep, level)
     if len(left.text) < 40:

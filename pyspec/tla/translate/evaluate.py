@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 import operator
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 
 from pyspec.tla.translate.membership import simplify
@@ -13,6 +13,7 @@ from pyspec.tla.translate.terms import Symbol, Term
 from pyspec.tla.translate.values import Order, Table, Value, is_atom, sequence, shown
 
 MOST_STEPS = 400_000
+FEW_STEPS = 2_000  # for a value that only makes the code simpler
 MOST_ELEMENTS = 50_000
 
 Known = dict[Symbol, Callable[[], Value]]
@@ -116,11 +117,11 @@ class Evaluator:
         self.remembered: dict[object, Value | None] = {}
         self.steps = 0
 
-    def value(self, term: Term) -> Value | None:
-        """The value of a term; None if it is not constant, is undefined, or is too large."""
+    def value(self, term: Term, steps: int = MOST_STEPS) -> Value | None:
+        """The value of a term; None if it is not constant, is undefined, or takes more steps."""
         if not term.is_constant():
             return None
-        self.steps = MOST_STEPS
+        self.steps = steps
         try:
             return self.evaluate(term, {})
         except (_Unknown, LookupError, TypeError, ValueError, AttributeError, ZeroDivisionError, RecursionError):
@@ -156,7 +157,9 @@ class Evaluator:
     def _once(self, key: object, term: Term) -> Value:
         if key not in self.remembered:
             self.remembered[key] = None
+            left, self.steps = self.steps, MOST_STEPS
             self.remembered[key] = self.evaluate(term, {})
+            self.steps = left
         if self.remembered[key] is None:
             raise _Unknown
         return self.remembered[key]
@@ -183,8 +186,15 @@ class Evaluator:
 
     def _rows(self, term: Term, known: Known) -> Iterator[tuple[Value, Value]]:
         """Each element of the set that a term ranges over, with the value of its body."""
-        for item in self.order.sorted(frozenset.copy(self.evaluate(term.args[0], known))):
+        for item in self._elements(term.args[0], known):
             yield item, self._with(term, known, item)
+
+    def _elements(self, of: Term, known: Known) -> Iterable[Value]:
+        """The elements of a set in TLC's order. A set of functions is not built, since CHOOSE may stop early."""
+        if of.kind != "functions":
+            return self.order.sorted(frozenset.copy(self.evaluate(of, known)))
+        keys, values = (list(self._elements(arg, known)) for arg in of.args)
+        return (Table(zip(keys, row)) for row in itertools.product(values, repeat=len(keys)))
 
     def _image(self, term: Term, known: Known) -> Value:
         sets = [self.evaluate(arg, known) for arg in term.args[:-1]]

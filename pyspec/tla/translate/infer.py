@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from pyspec.tla.translate.evaluate import Evaluator
+from pyspec.tla.translate.evaluate import FEW_STEPS, Evaluator
 from pyspec.tla.translate.membership import simplify
 from pyspec.tla.translate.shapes import Domain, Part, Solver, Type, shape_of
 from pyspec.tla.translate.steps import Statement
@@ -135,7 +135,7 @@ class Inference(Solver):
 
     def _arithmetic(self, term: Term) -> Type:
         made, types = self.new(), [self.term(arg) for arg in term.args]
-        value = self.evaluator.value(term)
+        value = self.evaluator.value(term, FEW_STEPS)
         if term.kind in ("max", "min"):
             self.flow(self.part(types[0], "element"), made, ["int"])
             made.kinds.add("int")

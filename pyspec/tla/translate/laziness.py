@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from pyspec.tla.translate.evaluate import FEW_STEPS
 from pyspec.tla.translate.infer import selector
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.steps import Statement
@@ -57,7 +58,7 @@ class Laziness:
             args = args[:1]
         elif term.symbols and term.kind != "except":
             sets = args[1:2] if term.kind == "fold" else args[:-1]
-            args = args if all(map(self.reps.types.evaluator.value, sets)) else args[:-1]
+            args = args if all(self.reps.types.evaluator.value(one, FEW_STEPS) for one in sets) else args[:-1]
         return _NONE.union(*map(self.evaluates, args))
 
     def runs(self, block: Sequence[Statement]) -> frozenset[Symbol]:

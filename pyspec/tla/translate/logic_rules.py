@@ -104,6 +104,13 @@ def _arithmetic(w: Writer, term: Term, want: Rep) -> Code:
     )
 
 
+def _negative(w: Writer, term: Term, want: Rep) -> Code:
+    operand = w.emit(term.args[0], INT)
+    if operand.level < Level.ATOM or operand.text.startswith("("):
+        return c.infix(c.number(0), "-", operand, Level.SUM, INT)
+    return Code(group("-", operand.doc), INT, Level.MINUS)
+
+
 def _power(w: Writer, term: Term, want: Rep) -> Code:
     def power(base: Code, exponent: Code) -> Code:
         result = w.each("result", INT)
@@ -209,7 +216,7 @@ RULES: dict[str, Rule] = {
     "let": Writer.let,
     "call": Writer.call,
     "not": lambda w, term, want: c.negated(w.condition(term.args[0])),
-    "neg": lambda w, term, want: Code(group("-", w.emit(term.args[0], INT).at(Level.ATOM)), INT, Level.MINUS),
+    "neg": _negative,
     "implies": _implies,
     "if": _if,
     "choose": _choose,

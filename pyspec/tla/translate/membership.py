@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from pyspec.tla.translate.terms import (
     Function,
@@ -15,9 +15,11 @@ from pyspec.tla.translate.terms import (
     literal,
     name_of,
     operation,
+    unfolded,
 )
 
 _LARGE = frozenset({"infinite", "sequences", "functions", "records", "powerset", "product"})
+_PARTS = frozenset({"filter", "difference", "powerset"})
 
 
 def is_large(term: Term) -> bool:
@@ -26,6 +28,8 @@ def is_large(term: Term) -> bool:
         return not term.value.recursive and is_large(term.value.body)
     if term.kind in ("union", "intersection", "difference", "if"):
         return any(map(is_large, term.args))
+    if term.kind == "domain":
+        return is_endless(term.args[0])
     if term.kind == "flatten":
         inner = term.args[0]
         return inner.kind in ("image", "set") and any(map(is_large, inner.args[-1:] if inner.symbols else inner.args))
@@ -34,8 +38,40 @@ def is_large(term: Term) -> bool:
     return term.kind in _LARGE
 
 
+def is_endless(term: Term) -> bool:
+    """Whether a term is a function on an infinite set."""
+    if term.kind in ("call", "let"):
+        return not (term.kind == "call" and term.value.recursive) and is_endless(term.parts()[-1])
+    return term.kind == "function" and any(one.kind in ("infinite", "sequences") for one in _outside(term.args[0]))
+
+
+def _outside(of: Term) -> Iterator[Term]:
+    """A set, and the sets that it is a product or a part of."""
+    yield of
+    if of.kind in ("call", "let") and not (of.kind == "call" and of.value.recursive):
+        yield from _outside(of.parts()[-1])
+    for part in of.args if of.kind in ("product", "union") else of.args[:1] if of.kind in _PARTS else ():
+        yield from _outside(part)
+
+
+def _used(use: Term, function: Term) -> Term:
+    """The application or the domain of a function, without building the function."""
+    if function.kind == "call":
+        return _used(use, unfolded(function))
+    if function.kind == "let":
+        return let(function.symbols[0], function.args[0], _used(use, function.args[1]))
+    if use.kind == "domain":
+        return function.args[0]
+    (key,), outside = function.symbols, Term("undefined", use.span, value="a function is applied outside its domain")
+    return let(
+        key, use.args[1], operation("if", _member(name_of(key, use.span), function.args[0]), function.args[1], outside)
+    )
+
+
 def simplify(term: Term) -> None:
-    """Rewrites a term in place if it tests membership in a large set."""
+    """Rewrites a term in place if it tests membership in a large set, or uses a function on one."""
+    if term.kind in ("apply", "domain") and is_endless(term.args[0]):
+        term.become(_used(term, term.args[0]))
     if term.kind not in ("in", "subset", "intersection", "difference"):
         return
     left, right = term.args
@@ -113,6 +149,7 @@ def _filter(item: Term, of: Term) -> Term:
 
 _RULES: dict[str, Callable[[Term, Term], Term]] = {
     "call": _call,
+    "domain": lambda x, of: _member(x, _used(of, of.args[0])),
     "infinite": _infinite,
     "functions": _functions,
     "flatten": _flatten,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import FALSE, TRUE, Code, Level
 from pyspec.tla.translate.functions import Functions, length
-from pyspec.tla.translate.reps import INT, NOTHING, Rep, seq_of, set_of
+from pyspec.tla.translate.reps import BOOL, INT, NOTHING, Rep, seq_of, set_of
 from pyspec.tla.translate.values import Order
 
 
@@ -17,6 +17,7 @@ class Ordering(Functions):
     def __init__(self, order: Order) -> None:
         super().__init__()
         self.order = order
+        self.comparisons: dict[Rep, str] = {}
 
     def is_canonical(self, rep: Rep) -> bool:
         """Whether our canonical order of these values is TLC's."""
@@ -59,7 +60,10 @@ class Ordering(Functions):
             return FALSE
         if one.rep == INT or (one.rep.kind == "names" and not self.is_sort(one.rep)):
             return c.compared(one, "<", other)
-        return self.helper("precedes", {"left": one, "right": other}, self._precedes)
+        if one.rep not in self.comparisons:
+            found = self.helper("precedes", {"left": one, "right": other}, self._precedes)
+            self.comparisons[one.rep] = found.text.partition("(")[0]
+        return c.applied(self.comparisons[one.rep], [one, other], BOOL)
 
     def _precedes(self, one: Code, other: Code) -> Code:
         rep = one.rep

@@ -14,7 +14,7 @@ from pyspec.tla.syntax.modules import BUILT_IN_FILE
 from pyspec.tla.syntax.tree import Bound, Definition, Node, Parameter, Unit
 from pyspec.tla.translate import terms as t
 from pyspec.tla.translate.evaluate import Evaluator
-from pyspec.tla.translate.membership import is_large
+from pyspec.tla.translate.membership import is_endless, is_large
 from pyspec.tla.translate.primitives import primitive
 from pyspec.tla.translate.scopes import (
     Argument,
@@ -208,7 +208,7 @@ class Resolver:
         return t.name_of(operator.lets[operator], span)
 
     def _goes_by_name(self, term: Term) -> bool:
-        return term.temporal or is_large(term) or (term.is_action() and not self.mode.primed)
+        return term.temporal or is_large(term) or is_endless(term) or (term.is_action() and not self.mode.primed)
 
     def _global(self, operator: Operator, span: Span) -> Term:
         """A definition of a module without parameters."""

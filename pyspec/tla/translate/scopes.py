@@ -98,7 +98,7 @@ class _Context:
     """One instantiation of a module and of those that it extends."""
 
     parameter: Callable[[Declaration], Meaning]
-    exported: dict[str, dict[str, Meaning]] = field(default_factory=dict)
+    exported: dict[Module, dict[str, Meaning]] = field(default_factory=dict)
     replaced: list[Argument] = field(default_factory=list)
 
 
@@ -126,7 +126,8 @@ class Scopes:
         self.variables: list[Variable] = []
         self.constants: list[Setting] = []
         self.assumptions: list[tuple[Assumption, Scope]] = []
-        self.loading: list[str] = []
+        self.loading: list[Module] = []
+        self.latest: dict[str, Scope] = {}  # of each module, for the modules nested in it
         self.settings: dict[tuple[str, str], Assignment | Override] = {}
         self.by_name: dict[str, Assignment | Override] = {}
         configured: list[Assignment | Override] = [*config.assignments, *config.overrides]
@@ -165,17 +166,17 @@ class Scopes:
 
     def _exports(self, name: str, span: Span, context: _Context) -> dict[str, Meaning]:
         module = self.modules.find(name, span)
-        if (name in self.loading and span.file == module.span.file) or self.loading.count(name) > 1:
+        if module in self.loading:
             raise error("E0026", f"the module `{name}` depends on itself", span)
-        if module.span.file + name not in context.exported:
+        if module not in context.exported:
             self._load(module, context)
-        return context.exported[module.span.file + name]
+        return context.exported[module]
 
     def _load(self, module: Module, context: _Context) -> Scope:
-        scope = Scope()
+        scope = self.latest[module.name] = Scope(self.latest.get(module.inside))
         exported: dict[str, Meaning] = {}
         scope.replaced = context.replaced
-        self.loading.append(module.name)
+        self.loading.append(module)
         for unit in module.units:
             names = self._module_unit(unit, module, scope, context)
             for name, meaning in names.items():
@@ -187,7 +188,7 @@ class Scopes:
             scope.names |= names
             exported |= {} if unit.local else names
         self.loading.pop()
-        context.exported[module.span.file + module.name] = exported
+        context.exported[module] = exported
         return scope
 
     def _module_unit(self, unit: Unit, module: Module, scope: Scope, context: _Context) -> dict[str, Meaning]:

@@ -1,0 +1,42 @@
+"""Writes small TLA+ models to files and translates them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pyspec
+from pyspec.model.traces.result import CheckResult
+from pyspec.tla.config import parse_config
+from pyspec.tla.translate.result import Bounds, Translation
+from pyspec.tla.translate.translator import Translator
+
+STANDARD = "EXTENDS Integers, Sequences, FiniteSets, TLC"
+
+
+def write(folder: Path, body: str, config: str, extends: str = STANDARD, **others: str) -> Path:
+    """Writes the module `M`, its configuration and other modules. Returns the path of `M`."""
+    for name, text in {"M": f"{extends}\n{body}", **others}.items():
+        (folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{text}\n====\n", encoding="utf-8")
+    (folder / "M.cfg").write_text(config, encoding="utf-8")
+    return folder / "M.tla"
+
+
+def translator(path: Path) -> Translator:
+    """The translator of a module with the configuration beside it."""
+    config = path.with_suffix(".cfg")
+    return Translator(path, parse_config(config.read_text(encoding="utf-8"), str(config)))
+
+
+def translate(path: Path) -> Translation:
+    """The translation with room for every small model."""
+    return translator(path).write(Bounds(capacity=512))
+
+
+def check(translation: Translation) -> CheckResult:
+    """Searches all states of a translation with the interpreter."""
+    return pyspec.load(text=translation.text).check(engine="python", keep_going=True)
+
+
+def violated(result: CheckResult) -> list[str]:
+    """The properties that do not hold."""
+    return [one.name for one in result.properties if one.verdict != "holds"]

@@ -1,0 +1,141 @@
+"""Reading TLA+ files, the text that is generated, and what is refused."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import pyspec
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.tla.translate.result import Bounds, IntForm, MapForm, NameForm, OptionForm, SetForm, UnionForm
+from tests.tla.translate.helpers import check, translate, translator, write
+
+PLAIN = "INIT Init NEXT Next CHECK_DEADLOCK FALSE "
+COUNTER = "VARIABLE x\nInit == x = 0\nNext == x < 2 /\\ x' = x + 1\n"
+LOCK = r"""CONSTANTS Client, Nobody
+VARIABLES owner, \* who has the lock
+          asked, net
+Init == owner = Nobody /\ asked = [c \in Client |-> 0] /\ net = {}
+Send(m) == net' = net \cup {m}
+(*****************************)
+(* A client asks for a turn. *)
+(*****************************)
+Ask(c) == /\ asked[c] < 2 \* not too often
+          /\ asked' = [asked EXCEPT ![c] = @ + 1]
+          /\ Send([type |-> "request", client |-> c, turn |-> asked[c]])
+          /\ UNCHANGED owner
+Grant == \E m \in net : /\ m.type = "request"
+                        /\ owner' = m.client
+                        /\ Send([type |-> "grant", client |-> m.client])
+                        /\ UNCHANGED asked
+Next == Grant \/ \E c \in Client : Ask(c)
+Spec == Init /\ [][Next]_<<owner, asked, net>> /\ WF_<<owner, asked, net>>(Grant)
+Served == \A c \in Client : asked[c] > 0 ~> owner # Nobody
+"""
+LOCK_CONFIG = "SPECIFICATION Spec CONSTANTS Client = {c1, c2} Nobody = Nobody PROPERTY Served"
+
+
+def refusal(path: Path) -> Diagnostic:
+    with pytest.raises(SpecError) as caught:
+        translate(path)
+    return caught.value.diagnostics[0]
+
+
+def test_the_text_keeps_names_and_comments(tmp_path: Path) -> None:
+    text = translate(write(tmp_path, LOCK, LOCK_CONFIG)).text
+    for part in (
+        "sort Client\n",
+        "Request(client: Client, turn: int)",
+        "# who has the lock\nvar owner: Client? = none\n",
+        "procedure Send(m: Net):\n    net += {m}\n",
+        "# A client asks for a turn.\naction Ask(c: Client):\n    # not too often\n    when asked[c] < 2\n",
+        "    Send(Request(client = c, turn = asked[c]))\n    asked[c] += 1\n",
+        "action Grant(m in net):\n    when m is Request\n",
+        "fair Grant(_)\n",
+        "    Client = {c1, c2}\n",
+    ):
+        assert part in text
+
+
+def test_the_way_back_to_tla(tmp_path: Path) -> None:
+    translation = translate(write(tmp_path, LOCK, LOCK_CONFIG))
+    clients = NameForm({"c1": "c1", "c2": "c2"})
+    assert translation.variables["owner"] == OptionForm(clients, "Nobody")
+    assert translation.variables["asked"] == MapForm(clients, IntForm("asked[]"), partial=False)
+    net = translation.variables["net"]
+    assert isinstance(net, SetForm) and isinstance(net.item, UnionForm)
+    assert net.item.cases["Request"].tags == {"type": '"request"'}
+    assert (translation.names["Ask"].span.line, translation.names["Ask"].parameters) == (11, (("c", clients),))
+    assert translation.lines[translation.text.splitlines().index("    asked[c] += 1") + 1].line == 12
+
+
+def test_bounds_go_into_the_types_and_overflow_is_an_error(tmp_path: Path) -> None:
+    bounds = Bounds({"asked[]": (0, 1), "Net.turn": (0, 5)}, {"net": 6})
+    text = translator(write(tmp_path, LOCK, LOCK_CONFIG)).write(bounds).text
+    assert "map[Client, 0..1]" in text and "turn: 0..5" in text and "set[Net, 6]" in text
+    error = pyspec.load(text=text).check(engine="python").error
+    assert error is not None and error.code == "E0601"
+
+
+def test_long_formulas_are_broken_into_lines(tmp_path: Path) -> None:
+    wide = " \\/ ".join(f"(\\E number \\in 0..{n} : x + number = {n} * (number + 1) /\\ x # number)" for n in range(12))
+    translation = translate(
+        write(tmp_path, f"{COUNTER}Inv == IF {wide} THEN x < 5 ELSE x < 6", PLAIN + "INVARIANT Inv")
+    )
+    assert max(map(len, translation.text.splitlines())) <= 120
+    assert check(translation).ok
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_files_as_editors_save_them(tmp_path: Path, encoding: str) -> None:
+    text = (
+        'Notes (* before "the module\n---- MODULE M ----\nEXTENDS Steps\nInit ≜ x ∈ {0} \\* ≜ (*\n'
+        '(* --algorithm is (* not *) read; *)\nNext ≜\t∧ ∃ n ∈ 1‥2 : Add(n)\n\t∧ "(*" ≠ "===="\n====\n'
+        "---- MODULE Steps ----\nEXTENDS Naturals\nVARIABLE x\nAdd(n) == x + n < 5 /\\ x' = x + n\n====\nafter (*"
+    )
+    path = write(tmp_path, "", PLAIN)
+    path.write_bytes(text.replace("\n", "\r\n").encode(encoding))
+    assert check(translate(path)).distinct == 5
+
+
+def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
+    inner = "EXTENDS Naturals\nLOCAL Step == 2\nAfter(n) == n + Step"
+    body = "VARIABLE x\nStep == 1\nInit == x = 0\nNext == x < 4 /\\ x' = After(x) + Step"
+    assert check(translate(write(tmp_path, body, PLAIN, "EXTENDS Inner", Inner=inner))).distinct == 3
+
+
+@pytest.mark.parametrize(
+    ("body", "config", "code", "line"),
+    [
+        (COUNTER + "Inv == x + * 2\n", PLAIN, "E0025", 6),
+        (COUNTER + "(* open\n", PLAIN, "E0025", 6),
+        (COUNTER + "INSTANCE Missing\n", PLAIN, "E0026", 6),
+        (COUNTER + "INSTANCE M\n", PLAIN, "E0026", 6),
+        (COUNTER + "ASSUME 1 > 2\n", PLAIN, "E0027", 6),
+        (COUNTER + "CONSTANT N\nInv == x < N\n", PLAIN + "INVARIANT Inv", "E0027", 6),
+        (COUNTER, PLAIN + "INVARIANT Missing", "E0027", 1),
+        (COUNTER + "Any == x' \\in Nat\n", "INIT Init NEXT Any", "E0028", 6),
+        (COUNTER + "Any == x' = RandomElement({1, 2})\n", "INIT Init NEXT Any", "E0028", 6),
+        (COUNTER + 'Low == TLCGet("level") < 3\n', PLAIN + "CONSTRAINT Low", "E0028", 6),
+        (COUNTER + "Again == Again\n", "INIT Init NEXT Again", "E0028", 6),
+    ],
+)
+def test_refusals_name_the_line(tmp_path: Path, body: str, config: str, code: str, line: int) -> None:
+    found = refusal(write(tmp_path, body, config))
+    assert (found.code, found.span.line) == (code, line)
+
+
+def test_a_property_that_is_left_out_is_named(tmp_path: Path) -> None:
+    body = COUNTER + "Real == x < 2.5\nSmall == x < 3\n"
+    translation = translate(write(tmp_path, body, PLAIN + "INVARIANTS Real Small"))
+    assert [(one.name, one.span.line) for one in translation.omissions] == [("Real", 6)]
+    assert "# NOT TRANSLATED: Real (M.tla, line 6)" in translation.text
+    assert [one.name for one in check(translation).properties] == ["Small"]
+
+
+def test_liveness_is_left_out_with_its_fairness(tmp_path: Path) -> None:
+    body = COUNTER + "Spec == Init /\\ [][Next]_x /\\ WF_x(x' \\in Nat /\\ x' > x)\nDone == <>(x = 2)\n"
+    translation = translate(write(tmp_path, body, "SPECIFICATION Spec PROPERTY Done"))
+    assert [one.name for one in translation.omissions] == ["Done"]
+    assert "liveness" not in translation.text
