@@ -46,7 +46,8 @@ BagToSet(B) == DOMAIN B
 SetToBag(S) == [x \in S |-> 1]
 BagIn(x, B) == x \in DOMAIN B /\ B[x] > 0
 CopiesIn(x, B) == IF x \in DOMAIN B THEN B[x] ELSE 0
-A (+) B == [x \in (DOMAIN A) \cup (DOMAIN B) |-> CopiesIn(x, A) + CopiesIn(x, B)]
+LOCAL WithCopies(B, x, n) == IF x \in DOMAIN B THEN [B EXCEPT ![x] = @ + n] ELSE (x :> n) @@ B
+A (+) B == FoldAny_(LAMBDA x, total : WithCopies(total, x, B[x]), A, DOMAIN B)
 A (-) B == [x \in {y \in DOMAIN A : A[y] > CopiesIn(y, B)} |-> A[x] - CopiesIn(x, B)]
 A \sqsubseteq B == \A x \in DOMAIN A : A[x] <= CopiesIn(x, B)
 BagUnion(S) == FoldAny_(LAMBDA B, total : total (+) B, EmptyBag, S)
@@ -115,7 +116,7 @@ ChooseUnique(S, Test(_)) ==
 ====
 
 ---- MODULE SequencesExt ----
-EXTENDS FiniteSetsExt, Bags
+EXTENDS Sequences, FiniteSetsExt, Bags
 ToSet(s) == Values_(s)
 ToBag(s) == FoldSeq_(LAMBDA x, total : total (+) (x :> 1), EmptyBag, s)
 SetToSeq(S) == FoldSet_(LAMBDA x, items : Append(items, x), <<>>, S)
@@ -206,6 +207,23 @@ IsDag(G) == IsDirectedGraph(G) /\ ~HasCycle(G)
 IsTreeWithRoot(G, root) ==
     /\ IsDirectedGraph(G) /\ root \in G.node
     /\ \A a \in G.node : Cardinality(Successors(G, a)) = (IF a = root THEN 0 ELSE 1) /\ AreConnectedIn(a, root, G)
+====
+
+---- MODULE FunctionTheorems ----
+EXTENDS Functions
+====
+
+---- MODULE FiniteSetTheorems ----
+EXTENDS Functions
+====
+
+---- MODULE SequenceTheorems ----
+EXTENDS Sequences, Functions
+====
+
+---- MODULE Combinatorics ----
+factorial[n \in Nat] == FoldAny_(LAMBDA i, total : total * i, 1, 1..n)
+choose(n, k) == factorial[n] \div (factorial[k] * factorial[n - k])
 ====
 
 ---- MODULE Bitwise ----

@@ -92,6 +92,16 @@ def closed(bindings: Sequence[Binding], term: Term) -> Term:
     return term
 
 
+def _tuple_parts(term: Term) -> Iterator[Term]:
+    inner = term
+    while inner.kind == "call" and not inner.args and not inner.value.recursive:
+        inner = inner.value.body
+    if inner.kind != "tuple":
+        yield inner if inner.kind == "name" else term
+    for part in inner.args if inner.kind == "tuple" else ():
+        yield from _tuple_parts(part)
+
+
 def _is_step(term: Term) -> bool:
     return term.kind == "call" and term.is_action() and not term.value.recursive
 
@@ -158,7 +168,7 @@ class Behaviour:
             self._fairness(fairness)
         self.limits = [self._required(name) for name in config.constraints]
         self.step_limits = [self._required(name) for name in config.action_constraints]
-        self.view = self._required(config.view) if config.view else None
+        self.view = self._view(config.view) if config.view else None
         self.symmetric = self._symmetric(config.symmetry) if config.symmetry else []
         self.check_deadlock = config.check_deadlock
         for name in (*config.postconditions, *config.possible, *filter(None, [config.periodic])):
@@ -168,6 +178,14 @@ class Behaviour:
         term = self.resolver.named(name)
         term.require_supported()
         return term
+
+    def _view(self, name: Name) -> Term | None:
+        """The view as one flat tuple; None if it has every variable, and so hides nothing."""
+        whole = self._required(name)
+        parts = list(_tuple_parts(whole))
+        if {variable.now for variable in self.variables} <= {part.value for part in parts if part.kind == "name"}:
+            return None
+        return Term("tuple", whole.span, tuple(parts)) if len(parts) != 1 else parts[0]
 
     def _check_assumptions(self) -> None:
         for assumption, scope in self.resolver.scopes.assumptions:

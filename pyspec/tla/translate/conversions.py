@@ -32,7 +32,11 @@ class Conversions(Types):
     def definition(self, name: str, parameters: Sequence[Code], body: Code) -> Doc:
         """The text of a function."""
         types = [f"{one.text}: {self.type(one.rep, one.text)}" for one in parameters]
-        head = group(bracketed(f"def {SELF}(", types, ")"), f" -> {self.type(body.rep, name)}")
+        result = self.type(body.rep, name)
+        if len(result) > 70:
+            alias = bracketed("(", map(self.type, body.rep.parts), ")") if body.rep.kind == "tuple" else result
+            result = self.declare(Declaration("types", f"{name}Type", group(f"type {SELF} = ", alias)))
+        head = group(bracketed(f"def {SELF}(", types, ")"), f" -> {result}")
         line = group(head, ": ", body.doc)
         return block(head, body.as_body()) if is_long(group(name, "_99", line)) or body.comment else line
 

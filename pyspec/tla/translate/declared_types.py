@@ -130,7 +130,8 @@ class Types(Output):
         named = Named(self._type_name(original, hint, "Record"))
         for name, part in zip(rep.fields, rep.parts):
             named.fields[name] = numbered(field_name(name), lambda one: one in named.fields.values())
-            self.type(part, name if len(name) > 6 and self._is_free(capitalized(name)) else f"{named.name}_{name}")
+            if name != rep.tag:
+                self.type(part, name if len(name) > 6 and self._is_free(capitalized(name)) else f"{named.name}_{name}")
         for case in rep.cases:
             wish = self._case_name(rep, case, named.name)
             named.cases[case] = named.name if len(rep.cases) == 1 else self._new_case(wish, named.name)
@@ -205,7 +206,11 @@ class Types(Output):
         if rep.kind == "mixed":
             slots = {part: f"{named.name}.{named.fields[part]}" for part in rep.parts}
             return result.MixedForm({named.cases[p]: (named.fields[p], self.form(p, slots[p])) for p in slots}, atoms)
-        forms = {name: self.form(part, f"{named.name}.{name}") for name, part in zip(rep.fields, rep.parts)}
+        forms = {
+            name: self.form(part, f"{named.name}.{name}")
+            for name, part in zip(rep.fields, rep.parts)
+            if name != rep.tag
+        }
         cases = {
             named.cases[case]: result.RecordForm(
                 {named.fields[name]: (name, forms[name]) for name in case.fields if name != rep.tag},

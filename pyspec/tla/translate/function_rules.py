@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from pyspec.tla.translate import code as c
-from pyspec.tla.translate.code import FALSE, Code, Dead, Level
+from pyspec.tla.translate.code import FALSE, TRUE, Code, Dead, Level
 from pyspec.tla.translate.conversions import covers
 from pyspec.tla.translate.functions import length
 from pyspec.tla.translate.logic_rules import written_atom
-from pyspec.tla.translate.reps import BOOL, INT, NOTHING, Rep
+from pyspec.tla.translate.reps import BOOL, INT, NOTHING, Rep, tuple_of
 from pyspec.tla.translate.terms import Term, atom_of
 from pyspec.tla.translate.writer import Rule, Writer
 
@@ -61,8 +62,25 @@ def make_record(w: Writer, rep: Rep, values: Mapping[str, Piece]) -> Code:
     return c.chain([(w.is_atom(chosen, case.tag or ""), w.case(record, case, fields)) for case in cases])
 
 
+def _from_pairs(w: Writer, term: Term, rep: Rep, domain: Term) -> Code:
+    """A function on the domain of a set of pairs, or on a part of it, in one pass over the pairs."""
+    over, body = term.args
+    binders = w.binders(term.symbols, [domain], patterns=True) or []
+    key, kept = w.read(term.symbols[0]), TRUE
+    if over.kind == "filter":
+        w.frame.names[over.symbols[0]] = key
+        kept = w.condition(over.args[1])
+    elif over.kind == "difference":
+        kept = c.negated(w.member(key, w.operand(over.args[1], "set")))
+    pair = c.display([w.convert(key, rep.key), w.emit(body, rep.item)], tuple_of(*rep.parts))
+    return replace(c.image(pair, binders, kept), rep=rep)
+
+
 def _function(w: Writer, term: Term, want: Rep) -> Code:
-    rep = _function_rep(w.rep(term))
+    rep, over = _function_rep(w.rep(term)), term.args[0]
+    whole = over.args[0] if over.kind in ("filter", "difference") else over
+    if rep.kind == "pairs" and w.is_keys_of_pairs(whole):
+        return _from_pairs(w, term, rep, whole)
 
     def entry(key: Code) -> Code:
         w.frame.names[term.symbols[0]] = key

@@ -53,10 +53,18 @@ class Functions(Conversions):
         if rep.item == NOTHING:
             raise Dead
         index = self.index(function, key)
+        if (function.text, index.text) in self.frame.entries:
+            return self.frame.entries[function.text, index.text]
         if rep.kind == "pairs":
             return self.helper("value_at", {"pairs": function, "key": index}, self._search)
         found = c.indexed(function, index, rep.item)
         return c.postfix(found, "!", rep.item) if rep.partial else found
+
+    def entry(self, function: Code, key: str) -> str:
+        """The pattern that binds a key of a set of pairs. Lookups at that key then use the value beside it."""
+        value = self.each(f"{key}_value", function.rep.item)
+        self.frame.entries = {**self.frame.entries, (function.text, key): value}
+        return f"({key}, {value.text})"
 
     def _search(self, function: Code, key: Code) -> Code:
         pair = self.each("pair", _as_set(function).rep.item)

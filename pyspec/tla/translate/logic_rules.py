@@ -68,7 +68,7 @@ def _quantifier(w: Writer, term: Term, want: Rep) -> Code:
         nested.append(inner)
     if term.temporal and any(one.args[0].reads_state() for one in nested):
         raise Unsupported("a temporal formula is quantified over a set that changes", term.span)
-    binders = w.binders([one.symbols[0] for one in nested], [one.args[0] for one in nested])
+    binders = w.binders([one.symbols[0] for one in nested], [one.args[0] for one in nested], patterns=True)
     if binders is None:
         return c.truth(term.kind == "forall")
     return c.quantified("all" if term.kind == "forall" else "exists", binders, w.condition(inner))

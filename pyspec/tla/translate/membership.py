@@ -10,9 +10,11 @@ from pyspec.tla.translate.terms import (
     Term,
     binder,
     call,
+    defined,
     junction,
     let,
     literal,
+    meaning,
     name_of,
     operation,
     unfolded,
@@ -68,8 +70,22 @@ def _used(use: Term, function: Term) -> Term:
     )
 
 
+def _merged(first: Term, second: Term) -> Term:
+    """`first @@ second` for records whose fields are known, so that the result is a record too."""
+    symbols = defined("left", first), defined("right", second)
+    fields: dict[str, Term] = {}
+    for symbol, record in zip(symbols, (first, second)):
+        for index, name in enumerate(meaning(record).value):
+            read = operation("apply", name_of(symbol, record.span), literal(name, record.span))
+            fields.setdefault(name, record.args[index] if record.kind == "record" else read)
+    whole = operation("record", *fields.values(), value=tuple(fields))
+    return let(symbols[0], first, let(symbols[1], second, whole))
+
+
 def simplify(term: Term) -> None:
-    """Rewrites a term in place if it tests membership in a large set, or uses a function on one."""
+    """Rewrites a term in place if it tests membership in a large set, uses a function on one, or merges records."""
+    if term.kind == "merge" and all(meaning(arg).kind == "record" for arg in term.args):
+        term.become(_merged(*term.args))
     if term.kind in ("apply", "domain") and is_endless(term.args[0]):
         term.become(_used(term, term.args[0]))
     if term.kind not in ("in", "subset", "intersection", "difference"):

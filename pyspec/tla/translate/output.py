@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
@@ -84,6 +84,7 @@ class Frame:
     ever: set[str] = field(default_factory=set)  # also the names that are out of scope again
     assigned: set[Symbol] = field(default_factory=set)  # variables that may have their new value
     saved: dict[Symbol, str] = field(default_factory=dict)  # the names of their old values
+    entries: Mapping[tuple[str, str], Code] = field(default_factory=dict)  # (function, key) -> its known value
     tags: Tags = field(default_factory=dict)
     elements: list[str] | None = None  # in a constant: the elements of sorts that it names
 
@@ -169,11 +170,11 @@ class Output:
     def scope(self) -> Iterator[None]:
         """Names that are bound inside are forgotten afterwards."""
         frame = self.frame
-        before = dict(frame.names), dict(frame.pending), set(frame.used), frame.tags
+        before = dict(frame.names), dict(frame.pending), set(frame.used), frame.tags, frame.entries
         try:
             yield
         finally:
-            frame.names, frame.pending, frame.used, frame.tags = before
+            frame.names, frame.pending, frame.used, frame.tags, frame.entries = before
             frame.used.update(frame.saved.values())
 
     @contextmanager

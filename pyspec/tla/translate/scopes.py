@@ -10,7 +10,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.tla.config import Assignment, Config, ModelValue, Override, SetValue
 from pyspec.tla.config import Value as Configured
-from pyspec.tla.syntax.modules import Modules
+from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.syntax.tree import Assumption, Declaration, Definition, Instance, Module, Node, Unit
 from pyspec.tla.translate.terms import Symbol
 from pyspec.tla.translate.values import Value
@@ -118,6 +118,10 @@ def configured_words(config: Config) -> Iterator[str]:
             yield given if isinstance(given, str) else given.name
 
 
+def _is_own(meaning: Meaning) -> bool:
+    return not isinstance(meaning, Operator) or meaning.definition.span.file != BUILT_IN_FILE
+
+
 class Scopes:
     """The scope of the root module, with its variables and assumptions."""
 
@@ -185,6 +189,9 @@ class Scopes:
                 names[name] = Setting(unit, given, meaning) if given and defined_here else meaning
             if isinstance(unit, Instance) and not unit.name:
                 names = {name: meaning for name, meaning in names.items() if name not in exported}
+            # Older versions of the community modules have fewer definitions, so the user's own may have these names.
+            if not isinstance(unit, Definition):
+                names = {name: one for name, one in names.items() if name not in exported or _is_own(one)}
             scope.names |= names
             exported |= {} if unit.local else names
         self.loading.pop()

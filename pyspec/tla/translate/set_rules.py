@@ -90,12 +90,16 @@ def _narrowed(w: Writer, term: Term, want: Rep) -> Code:
 
 
 def _filter(w: Writer, term: Term, want: Rep) -> Code:
-    binders = w.binders(term.symbols, term.args)
-    return c.display([], w.rep(term)) if binders is None else c.filtered(*binders[0], w.condition(term.args[1]))
+    binders = w.binders(term.symbols, term.args, patterns=True)
+    if binders is None:
+        return c.display([], w.rep(term))
+    if w.is_keys_of_pairs(term.args[0]):
+        return c.image(w.read(term.symbols[0]), binders, w.condition(term.args[1]))
+    return c.filtered(*binders[0], w.condition(term.args[1]))
 
 
 def _image(w: Writer, term: Term, want: Rep) -> Code:
-    rep, binders = _wanted(w, term, want), w.binders(term.symbols, term.args)
+    rep, binders = _wanted(w, term, want), w.binders(term.symbols, term.args, patterns=True)
     return c.display([], rep) if binders is None else c.image(w.emit(term.args[-1], rep.item), binders)
 
 
@@ -161,6 +165,9 @@ def _commutes(term: Term) -> bool:
 def _fold(w: Writer, term: Term, want: Rep) -> Code:
     item, result = term.symbols
     start = w.exact(w.emit(term.args[0], w.rep(result)))
+    if term.value == "any order" and w.is_keys_of_pairs(term.args[1]):
+        ((pattern, over),) = w.binders([item], term.args[1:2], patterns=True) or ()
+        return c.folded(w.bind(result, start.rep), start, pattern, over, w.emit(term.args[2], start.rep))
     if term.value == "sequence":
         over = w.as_sequence(w.emit(term.args[1]))
     else:

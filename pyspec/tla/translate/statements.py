@@ -229,6 +229,8 @@ def _is_compound(w: Writer, place: Code, value: Term) -> bool:
 def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]:
     """One `![key] = new` of an EXCEPT, which does nothing outside the domain."""
     _, key, new = change.args
+    if new.kind == "except" and variable in w.laziness.through(key.free, w.frame.pending, certain=False):
+        w.frame.assigned.add(variable)  # the place is used again after a part of it has changed
     inside = has_key(w, place, key)
     if inside.text == "false":
         return []

@@ -6,6 +6,7 @@ The steps: resolve names into terms; read the behaviour off them; infer types; c
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -113,6 +114,8 @@ def _writer(behaviour: Behaviour, types: Inference) -> Writer:
     terms = [term for term in types.known if isinstance(term, Term)]
     constants = {term.value.name: term for term in terms if term.kind == "call" and term.value.origin}
     declared = [one.unit.name for one in behaviour.resolver.scopes.constants if one.unit.name in constants]
+    uses = Counter(term.value.name for term in terms if term.kind == "call")
+    declared.sort(key=lambda name: -uses[name])  # of two equal sets, the more used one names the type
     sets: dict[str, Value] = {}
     for name in dict.fromkeys((*declared, *constants)):
         value = evaluator.value(constants[name]) if types.element(constants[name]).atoms else None

@@ -255,10 +255,24 @@ class Writer(Ordering):
         declaration.setting = group(f"{SELF} = ", body.hanging()) if frame.elements else None
         return Code(self.declare(declaration), rep)
 
-    def binders(self, symbols: Sequence[Symbol], sets: Sequence[Term]) -> list[tuple[str, Code]] | None:
-        """Brings symbols into scope that range over sets. None if a set is always empty."""
+    def is_keys_of_pairs(self, over: Term) -> bool:
+        """Whether a term is the domain of a function that is a set of pairs."""
+        rep = self.rep(over.args[0]) if over.kind == "domain" else NOTHING
+        return rep.kind == "pairs" and NOTHING not in rep.parts
+
+    def binders(
+        self, symbols: Sequence[Symbol], sets: Sequence[Term], patterns: bool = False
+    ) -> list[tuple[str, Code]] | None:
+        """Brings symbols into scope that range over sets. None if a set is always empty.
+
+        With `patterns`, a symbol over the domain of a set of pairs ranges over the pairs.
+        """
         found = []
         for symbol, over in zip(symbols, sets):
+            if patterns and self.is_keys_of_pairs(over):
+                function = self.operand(over.args[0], "function")
+                found.append((self.entry(function, self.bind(symbol, function.rep.key)), function))
+                continue
             elements = self.operand(over, "set")
             if elements.rep == set_of(NOTHING):
                 return None

@@ -54,6 +54,23 @@ MODELS = {
         PLAIN + "INVARIANT Inv",
         2,
     ),
+    "the key of an EXCEPT reads the old value": Model(
+        r"""VARIABLE f
+        Init == f = <<[to |-> 1, n |-> 0], [to |-> 1, n |-> 0]>> \o <<>>
+        Next == f' = [f EXCEPT ![f[1].to] = [@ EXCEPT !.to = 2, !.n = 1]]
+        Inv == f[2].n <= f[1].n""",
+        PLAIN + "INVARIANT Inv",
+        3,
+    ),
+    "an argument keeps its value while an action assigns": Model(
+        r"""VARIABLES a, b
+        Init == a = 0 /\ b = 0
+        Move(old) == a' = (old + 1) % 3 /\ b' \in {old}
+        Next == Move(a)
+        Step == [][b' = a]_a""",
+        PLAIN + "PROPERTY Step",
+        4,
+    ),
     "branches assign different variables": Model(
         r"""VARIABLES a, b
         Init == a = 0 /\ b = 0
@@ -200,7 +217,8 @@ MODELS = {
         VARIABLES pc, acks
         Init == pc = [p \in Clients \cup Servers \cup {"env"} |-> 0] /\ acks = [s \in Servers |-> FALSE]
         Next == \/ \E s \in Servers : acks' = [acks EXCEPT ![s] = TRUE] /\ pc' = [pc EXCEPT ![s] = 1]
-                \/ \E c \in Clients, Q \in Quorums : (\A s \in Q : acks[s]) /\ pc' = [pc EXCEPT ![c] = 1] /\ acks' = acks
+                \/ \E c \in Clients, Q \in Quorums : /\ (\A s \in Q : acks[s]) /\ pc' = [pc EXCEPT ![c] = 1]
+                                                     /\ acks' = acks
         Inv == DOMAIN acks = Servers /\ pc["env"] = 0""",
         PLAIN + "CONSTANTS Clients = {c} Servers = {s, t} Quorums = {{s}} INVARIANT Inv",
         6,

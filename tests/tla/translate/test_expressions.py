@@ -64,6 +64,8 @@ HOLDS = {
         [i \in {one, two} |-> i] = <<1, 2>> /\ Len([i \in {one, two} |-> i]) = 2
         [k \in {"a", "b"} |-> one] = [a |-> 1, b |-> 1] /\ DOMAIN [a |-> one, b |-> 2] = {"a", "b"}
         [a |-> one, b |-> two][Either("b", "a")] = 2 /\ ([a |-> one] @@ [a |-> 5, b |-> 6]) = [a |-> 1, b |-> 6]
+        LET m == [a |-> one, b |-> {two}] IN ([a |-> "x"] @@ m) = [a |-> "x", b |-> {2}]
+        LET f == {one} :> 5 @@ {two} :> 6 IN [s \in DOMAIN f \ {{1}} |-> f[s] + f[{1}]] = ({2} :> 11)
         "a" \in DOMAIN Either([a |-> 1], [b |-> 1]) /\ "b" \notin DOMAIN Either([a |-> 1], [b |-> 1])
         [[x |-> <<one, [y |-> two]>>] EXCEPT !.x[2].y = @ + 1, !.x[1] = 7] = [x |-> <<7, [y |-> 3]>>]
         ([s \in SUBSET {one} |-> Cardinality(s)] @@ {5} :> 9)[{5}] = 9
@@ -115,7 +117,8 @@ COMMUNITY = r"""
     IsPrefix(<<one>>, <<1, 2>>) /\ IsSuffix(<<two>>, <<1, 2>>) /\ ~IsStrictPrefix(<<one>>, <<1>>)
     LongestCommonPrefix({<<one, two, 3>>, <<1, 2, 4>>}) = <<1, 2>> /\ FlattenSeq(<<<<one>>, <<two>>>>) = <<1, 2>>
     SelectInSeq(<<5, two, 2>>, LAMBDA n : n = 2) = 2 /\ SelectLastInSubSeq(<<2, two, 2, 2>>, 2, 3, LAMBDA n : n = 2) = 3
-    Cardinality(SetToSeqs(one..3)) = 6 /\ Cardinality(BoundedSeq({one, two}, 2)) = 7 /\ Zip(<<one>>, <<2, 3>>) = <<<<1, 2>>>>
+    Cardinality(SetToSeqs(one..3)) = 6 /\ Cardinality(BoundedSeq({one, two}, 2)) = 7
+    Zip(<<one>>, <<2, 3>>) = <<<<1, 2>>>>
     BagCardinality(SetToBag({one, two}) (+) SetToBag({one})) = 3 /\ CopiesIn(1, SetToBag({one}) (-) SetToBag({1})) = 0
     BagRemove(BagAdd(EmptyBag, one), 1) = EmptyBag /\ FoldBag(+, 0, BagAdd(SetToBag({two}), 2)) = 4
     Cardinality(SubBag(BagAdd(SetToBag({one, two}), 1))) = 6 /\ BagOfAll(LAMBDA n : 0, SetToBag({one, two})) = (0 :> 2)
@@ -126,7 +129,7 @@ ERRORS = [
     "<<one, two>>[one - 1] = 2",
     "Append(<<one>>, 2)[0] = 2",
     r"[n \in {1, 3} |-> 0][two] = 0",
-    r"[n \in Node |-> 0][Either(Nil, first)] = 0",
+    r"[n \in Node |-> n][Either(Nil, first)] = first",
     "({one} :> 1)[{two}] = 1",
     "Tail(Tail(<<one>>)) = <<>>",
     "SubSeq(<<one>>, 1, two) = <<1>>",

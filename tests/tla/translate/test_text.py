@@ -99,6 +99,12 @@ def test_files_as_editors_save_them(tmp_path: Path, encoding: str) -> None:
     assert check(translate(path)).distinct == 5
 
 
+def test_a_built_in_definition_does_not_hide_one_of_the_user(tmp_path: Path) -> None:
+    body = "VARIABLE x\nInit == x = Max(1, 2)\nNext == x' = x"
+    path = write(tmp_path, body, PLAIN, "EXTENDS Own, SequencesExt", Own="Max(a, b) == b")
+    assert check(translate(path)).distinct == 1
+
+
 def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
     inner = "EXTENDS Naturals\nLOCAL Step == 2\nAfter(n) == n + Step"
     body = "VARIABLE x\nStep == 1\nInit == x = 0\nNext == x < 4 /\\ x' = After(x) + Step"
