@@ -68,7 +68,7 @@ def _quantifier(w: Writer, term: Term, want: Rep) -> Code:
         nested.append(inner)
     if term.temporal and any(one.args[0].reads_state() for one in nested):
         raise Unsupported("a temporal formula is quantified over a set that changes", term.span)
-    binders = w.binders([one.symbols[0] for one in nested], [one.args[0] for one in nested])
+    binders = w.binders([one.symbols[0] for one in nested], [one.args[0] for one in nested], patterns=True)
     if binders is None:
         return c.truth(term.kind == "forall")
     return c.quantified("all" if term.kind == "forall" else "exists", binders, w.condition(inner))
@@ -102,6 +102,13 @@ def _arithmetic(w: Writer, term: Term, want: Rep) -> Code:
     return c.infix(
         left, _ARITHMETIC[term.kind], right, Level.SUM if term.kind in ("add", "sub") else Level.PRODUCT, INT
     )
+
+
+def _negative(w: Writer, term: Term, want: Rep) -> Code:
+    operand = w.emit(term.args[0], INT)
+    if operand.level < Level.ATOM or operand.text.startswith("("):
+        return c.infix(c.number(0), "-", operand, Level.SUM, INT)
+    return Code(group("-", operand.doc), INT, Level.MINUS)
 
 
 def _power(w: Writer, term: Term, want: Rep) -> Code:
@@ -209,7 +216,7 @@ RULES: dict[str, Rule] = {
     "let": Writer.let,
     "call": Writer.call,
     "not": lambda w, term, want: c.negated(w.condition(term.args[0])),
-    "neg": lambda w, term, want: Code(group("-", w.emit(term.args[0], INT).at(Level.ATOM)), INT, Level.MINUS),
+    "neg": _negative,
     "implies": _implies,
     "if": _if,
     "choose": _choose,
