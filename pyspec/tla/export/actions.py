@@ -14,7 +14,7 @@ from pyspec.tla.export import layout as tla
 from pyspec.tla.export.analysis import records_in
 from pyspec.tla.export.expressions import guard
 from pyspec.tla.export.layout import Doc, apply, doc, infix
-from pyspec.tla.export.module import Module
+from pyspec.tla.export.module import Module, Scope
 from pyspec.tla.export.statements import Execution, Later, as_formula
 
 FEW = 4  # so many simple statements after a choice are repeated in each of its branches

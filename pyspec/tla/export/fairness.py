@@ -78,7 +78,7 @@ class Conditions:
         return tla.quantified("\\A", bindings, fair(step, one.strong, enabled))
 
     def _values(self, value: core.Expr, action: core.Action, scope: Scope) -> tuple[Doc, int]:
-        """A constant set with every value that an expression over the parameters of an action can have, and its size."""
+        """A constant set with every value of an expression over the parameters of an action, and its size."""
         module, ranges = self.module, dict[str, ty.Type]()
         for one in action.params:
             constant = not module.analysis.reads(one.domain) and not locals_in(one.domain)

@@ -21,7 +21,7 @@ from pyspec.model.instances import evaluate, runs
 from pyspec.tla.export import Export, expressions, occurring, operators, statements, to_tla
 from pyspec.tla.export.names import identifier, model_value, module_name
 from tests.native import random_specs
-from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, UP, loaded
+from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, NOT_FOR_TLC, UP, loaded
 
 with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # the grammar's binding is an old one
     PARSER = tree_sitter.Parser(tree_sitter.Language(tree_sitter_tlaplus.language()))
@@ -63,7 +63,8 @@ def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.Monke
     spec = load_spec(path)
     export = to_tla(spec)
     assert_valid(export)
-    assert {one.what for one in export.omitted} <= {f"property {p.name}" for p in spec.properties if p.kind == "law"}
+    laws = {f"property {one.name}" for one in spec.properties if one.kind == "law"}
+    assert {one.what for one in export.omitted} - laws == NOT_FOR_TLC.get(path.stem, set())
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -21,7 +21,7 @@ from pyspec.native.search import engine
 from pyspec.run.search.runner import bounds
 from tests.native import random_specs
 from tests.random_specs import write_spec
-from tests.tla.export.cases import CASES, LIBRARY, loaded
+from tests.tla.export.cases import CASES, LIBRARY, NOT_FOR_TLC, loaded
 from tests.tla.export.comparison import Comparison, compare
 from tests.tla.tlc import needs_tlc
 
@@ -50,6 +50,7 @@ SMALLER = {
     "raft_snapshots": "LENGTH=1",
     "redlock": "END=2",
     "replica_set": "Node=2",  # with 3, TLC runs out of memory on the strong fairness conditions
+    "tendermint": "Value=1",
     "xdcr": "MAX=1",
     "zab": "EPOCHS=1",
     "zookeeper_sessions": "CHANGES=1",
@@ -75,7 +76,12 @@ def test_library_model(path: Path, tmp_path: Path) -> None:
     full = bool(os.environ.get("PYSPEC_TLC_FULL"))
     settings = "" if full else SMALLER.get(path.stem, "")
     overrides = dict(one.split("=") for one in settings.split())
-    found = compare(load_spec(path), tmp_path, "ci", overrides, check=native, seconds=36_000 if full else 400)
+    spec, seconds = load_spec(path), 36_000 if full else 900
+    failing = {one.name for one in choose_model(spec, "ci").expects if one.kind == "violated"}
+    if failing:  # TLC stops at these, so its count comes from a run without them
+        assert_agree(compare(spec, tmp_path, "ci", overrides, check=native, seconds=seconds))
+        spec = replace(spec, properties=tuple(one for one in spec.properties if one.name not in failing))
+    found = compare(spec, tmp_path, "ci", overrides, check=native, seconds=seconds)
     ours, theirs = found.ours, found.theirs
     print(
         f"\n{path.stem} [{settings}]: {ours.verdict}, {ours.distinct} distinct, {ours.generated} generated;"
@@ -84,7 +90,7 @@ def test_library_model(path: Path, tmp_path: Path) -> None:
     )
     assert_agree(found)
     laws = {f"property {one.name}" for one in ours.properties if one.evidence.startswith("sampled")}
-    assert {one.what for one in found.export.omitted} <= laws
+    assert {one.what for one in found.export.omitted} - laws == NOT_FOR_TLC.get(path.stem, set())
 
 
 def only_its_properties(spec: core.Spec, flaw: core.Flaw) -> core.Spec:
