@@ -116,7 +116,13 @@ def key_for(w: Writer, function: Rep, key: Term) -> Code:
 
 def _apply(w: Writer, term: Term, want: Rep) -> Code:
     function, key = term.args
-    if name := field_of(w.rep(function), key):
+    name = field_of(w.rep(function), key)
+    if name and function.kind == "choose" and w.is_symmetric(w.rep(function)):
+        with w.scope():
+            ((bound, over),) = w.binders(function.symbols, function.args) or ()
+            candidates = c.filtered(bound, over, w.condition(function.args[1]))
+        return w.choose_symmetric(candidates, lambda item: w.field(w.only(item, "record"), name))
+    if name:
         return w.field(w.operand(function, "record"), name)
     found = w.operand(function, "function")
     return w.lookup(found, key_for(w, found.rep, key))

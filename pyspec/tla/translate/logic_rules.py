@@ -92,6 +92,8 @@ def _choose(w: Writer, term: Term, want: Rep) -> Code:
     ((name, over),) = binders
     if over.rep.item == INT and (extreme := _extreme(term)):
         return c.applied(extreme, [over], INT)
+    if w.is_symmetric(over.rep):
+        return w.choose_symmetric(c.filtered(name, over, w.condition(term.args[1])), lambda item: item)
     return w.choose(name, over, w.condition(term.args[1]))
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import FALSE, TRUE, Code, Level
 from pyspec.tla.translate.functions import Functions, length
+from pyspec.tla.translate.output import Declaration, Frame
 from pyspec.tla.translate.reps import BOOL, INT, NOTHING, Rep, seq_of, set_of
 from pyspec.tla.translate.values import Order
 
@@ -17,6 +18,7 @@ class Ordering(Functions):
     def __init__(self, order: Order) -> None:
         super().__init__()
         self.order = order
+        self.symmetry = False  # whether the sorts are those of a SYMMETRY
         self.comparisons: dict[Rep, str] = {}
 
     def is_canonical(self, rep: Rep) -> bool:
@@ -28,6 +30,21 @@ class Ordering(Functions):
         if rep.kind == "option" and self.order.sorted(rep.all_atoms())[0] != rep.atoms[0]:
             return False
         return all(map(self.is_canonical, rep.parts))
+
+    def is_symmetric(self, rep: Rep) -> bool:
+        """Whether the values have elements of a sort that the SYMMETRY permutes."""
+        return self.symmetry and (self.is_sort(rep) or any(map(self.is_symmetric, rep.parts)))
+
+    def choose_symmetric(self, candidates: Code, part: Callable[[Code], Code]) -> Code:
+        """A part of the first candidate. With `unique_choices`, all candidates must agree on it instead."""
+        with self.inside(Frame()):
+            given, item = self.each("candidates", candidates.rep), self.each("x", candidates.rep.item)
+            agreed = part(item)
+            unique = Code(f"choose any {item.text} in {given.text}: {agreed.text}", agreed.rep, Level.BINDER)
+            first = part(self.choose(item.text, given, TRUE))
+            docs = [self.definition("chosen", [given], body) for body in (first, unique)]
+        name = self.declare(Declaration("helpers", "chosen", lambda bounds: docs[bounds.unique_choices]))
+        return c.applied(name, [candidates], agreed.rep)
 
     def choose(self, name: str, over: Code, condition: Code) -> Code:
         """The first element in TLC's order that satisfies a condition."""

@@ -19,6 +19,8 @@ class Bounds:
     capacities: Mapping[str, int] = field(default_factory=dict)
     capacity: int = 32
     depth: int = 64  # of recursion
+    #: Assume that no CHOOSE depends on the order, which keeps a SYMMETRY. A CHOOSE that does is then E0613.
+    unique_choices: bool = False
 
 
 @dataclass(frozen=True)

@@ -127,6 +127,7 @@ def _writer(behaviour: Behaviour, types: Inference) -> Writer:
         writer.set_names.setdefault(atoms, name)
     candidates = behaviour.symmetric or [one for one in families if all(isinstance(x, ModelValue) for x in one)]
     writer.sorts = {one for one in candidates if one and writer.reps.family.get(next(iter(one))) == one}
+    writer.symmetry = bool(behaviour.symmetric)
     _name_records(writer, terms)
     performed = [one.term for action in behaviour.actions for top in action.body for one in top.within()]
     calls = [term for term in (*terms, *performed) if term.kind == "call"]

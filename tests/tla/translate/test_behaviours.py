@@ -9,8 +9,9 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
+from pyspec.tla.translate.result import Bounds
 from tests.tla.tlc import needs_tlc, run_tlc
-from tests.tla.translate.helpers import check, translate, violated, write
+from tests.tla.translate.helpers import check, translate, translator, violated, write
 
 PLAIN = "INIT Init NEXT Next CHECK_DEADLOCK FALSE "
 TEMPORAL = "SPECIFICATION Spec CHECK_DEADLOCK FALSE "
@@ -269,3 +270,17 @@ def test_composed_actions(tmp_path: Path) -> None:
 def test_a_step_that_leaves_a_variable_open_is_an_error(tmp_path: Path, step: str) -> None:
     result = check(translate(write(tmp_path, f"{COUNTER}Open == {step}", "INIT Init NEXT Open")))
     assert result.error is not None and result.error.code == "E0611"
+
+
+@pytest.mark.parametrize(("field", "states", "error"), [("size", 2, None), ("node", None, "E0613")])
+def test_a_choice_keeps_symmetry_if_it_is_unique(tmp_path: Path, field: str, states: int, error: str | None) -> None:
+    body = rf"""CONSTANT Node
+VARIABLES owner, seen
+Init == owner \in Node /\ seen = {{}}
+Next == seen' = {{(CHOOSE m \in [node : Node, size : {{1}}] : TRUE).{field}}} /\ UNCHANGED owner
+Perms == Permutations(Node)"""
+    path = write(tmp_path, body, PLAIN + "CONSTANT Node = {a, b} SYMMETRY Perms")
+    assert check(translate(path)).distinct == 4
+    result = check(translator(path).write(Bounds(unique_choices=True)))
+    assert (result.error and result.error.code) == error
+    assert states in (None, result.distinct)
