@@ -18,6 +18,8 @@ from pyspec.conform.rules.typed import TypedMapping
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.model.data.domains import values_of
+from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import expressions, nodes
 
@@ -163,6 +165,7 @@ class _Sizer:
         block = choose_model(self.spec, model or self.base)
         kept = tuple(one for one in block.settings if one.kind in ("size", "const"))
         self._names()
+        self._original_names()
         for sort in self.spec.sorts:
             self._sort(sort)
         self._constants({one.name for one in kept})
@@ -199,6 +202,14 @@ class _Sizer:
                     if value not in (*kind.members, NONE):
                         hint = f"members: {', '.join(kind.members)}"
                         raise error("E0823", f"{name} has no member {value}", self.text.place(word, value), hint)
+
+    def _original_names(self) -> None:
+        """In a translation, the log may have the original string for a member of an enum."""
+        origin = self.spec.origin
+        for name, kind in self.spec.types.items():
+            if origin is not None and isinstance(kind, ty.Enum):
+                words = {origin.show(one, kind, self.spec).strip('"'): show(one) for one in values_of(kind)}
+                self.renames[name] = words | self.renames.get(name, {})
 
     def _sort(self, sort: str) -> None:
         listed = list(dict.fromkeys(name for name in self.renames.get(sort, {}).values() if name != NONE))

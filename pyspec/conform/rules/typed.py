@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -136,7 +136,8 @@ class _Typer:
         self.made = TypedMapping(text, known)
 
     def run(self) -> TypedMapping:
-        self.made.silent = tuple(a for name in self.text.silent if (a := self.action(name, "actions")) is not None)
+        silent = self.generated(self.text.silent)
+        self.made.silent = tuple(a for name in silent if (a := self.action(name, "actions")) is not None)
         rules = []
         for rule in self.text.rules:
             try:
@@ -148,6 +149,14 @@ class _Typer:
             raise SpecError(list(dict.fromkeys(self.found)))
         self.made.rules = tuple(rules)
         return self.made
+
+    def generated(self, names: Iterable[str]) -> Iterator[str]:
+        """In a translation, replaces the name of each action by those that stand for it. Keeps `?`, `*` and `+`."""
+        origin = self.known.spec.origin
+        for name in names:
+            bare = name.rstrip("?*+")
+            parts = origin.generated([bare], list(self.actions)) if origin else (bare,)
+            yield from (part + name[len(bare) :] for part in parts)
 
     def action(self, name: str, *near: str) -> core.Action | None:
         """Returns an action by name. For an unknown name, records an error and returns None."""
@@ -254,7 +263,7 @@ class _RuleTyper:
         """Expands the alternatives into all sequences of actions."""
         sequences: list[tuple[tuple[core.Action, int, int], ...]] = [()]
         for alternatives in self.rule.steps:
-            choices = [choice for name in alternatives for choice in [self._step(name)]]
+            choices = [self._step(name) for name in self.typer.generated(alternatives)]
             sequences = [(*before, *choice) for before in sequences for choice in choices]
         return sequences
 

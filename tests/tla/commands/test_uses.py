@@ -67,6 +67,18 @@ def test_a_log_is_validated(command: Command, prepared: list[str], code: int) ->
     assert command("trace validate Commit.tla log.jsonl --map map.toml -c Node=3").code == code
 
 
+@pytest.mark.parametrize(("second", "code"), [("phase 2", 0), ("1a", 1)])
+def test_a_log_has_the_names_and_strings_of_the_module(command: Command, second: str, code: int) -> None:
+    body = """VARIABLE phase
+Init == phase = "none"
+Go(from, to) == phase = from /\\ phase' = to
+Next == Go("none", "1a") \\/ Go("1a", "phase 2")"""
+    write("Phases", body)
+    Path("log.jsonl").write_text("".join(json.dumps({"event": "go", "now": now}) + "\n" for now in ("1a", second)))
+    Path("map.toml").write_text('[[event]]\nname = "go"\naction = "Go"\nafter = { phase = "now" }\n')
+    assert command("trace validate Phases.tla log.jsonl --map map.toml").code == code
+
+
 def test_an_inductive_invariant_is_proved_for_any_size(command: Command) -> None:
     body = """CONSTANT Node
 VARIABLE holds
