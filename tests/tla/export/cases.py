@@ -12,7 +12,7 @@ from pyspec.lang import core, load_spec
 LIBRARY = sorted((Path(__file__).parents[3] / "specs").glob("*.pspec"))
 
 #: The library's properties, other than large laws, that TLC cannot check: this one assumes `<>(P /\ [][A]_vars)`.
-NOT_FOR_TLC = {"tendermint": {"property termination"}}
+NOT_FOR_TLC = {"tendermint": {"termination"}}
 
 COUNTER = "var x: 0..3 = 0\n"
 UP = COUNTER + "action up:\n    when x < 3\n    x += 1\n"

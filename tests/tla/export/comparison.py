@@ -55,15 +55,14 @@ def compare(
     spec: core.Spec,
     into: Path,
     model: core.Model | str | None = None,
-    overrides: Mapping[str, str] | None = None,
     flaws: tuple[str, ...] = (),
     *,
     check: Callable[..., CheckResult] = search.check,
     seconds: float = 600,
 ) -> Comparison:
     """Runs both checkers, TLC on every configuration until one fails. pyspec goes on after a violation."""
-    ours = check(instantiate(spec, model, overrides, flaws), keep_going=True)
-    export = to_tla(spec, model, overrides, flaws)
+    ours = check(instantiate(spec, model, flaws=flaws), keep_going=True)
+    export = to_tla(spec, model, flaws=flaws)
     folder.write(export, into)
     name, quick = export.module, ours.generated < 20_000
     main = into / (f"{name}_goals.tla" if f"{name}_goals.tla" in export.files else f"{name}.tla")

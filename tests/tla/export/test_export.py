@@ -64,7 +64,7 @@ def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.Monke
     export = to_tla(spec)
     assert_valid(export)
     laws = {f"property {one.name}" for one in spec.properties if one.kind == "law"}
-    assert {one.what for one in export.omitted} - laws == NOT_FOR_TLC.get(path.stem, set())
+    assert {one.what for one in export.omitted} - laws == {f"property {n}" for n in NOT_FOR_TLC.get(path.stem, ())}
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -31,29 +32,29 @@ native = partial(engine.check, threads=1)
 
 #: The settings for the `ci` models that have over 25,000 states, for which TLC needs minutes each.
 SMALLER = {
-    "binlog": "MAX=1",
-    "crdt_counter": "Replica.crashes=0",
-    "crdt_list": "Replica.crashes=0 DELETES=0",
-    "crdt_set": "MAX=1",
-    "galera_membership": "MAX=1 VIEWS=2",
-    "mongodb_concerns": "Write=1 LENGTH=1",
-    "multi_paxos": "SLOTS=1",
-    "multi_paxos_reads": "LAST=1",
-    "pbft_checkpoints": "NUMBERS=1",
-    "pbft_replacement": "Value=1",
-    "raft": "TERMS=1",
-    "raft_applied_config": "LENGTH=1",
-    "raft_core": "TERMS=1",
-    "raft_membership": "LENGTH=2",
-    "raft_reads": "LENGTH=1 READS=1",
-    "raft_sessions": "LENGTH=3",
-    "raft_snapshots": "LENGTH=1",
-    "redlock": "END=2",
-    "replica_set": "Node=2",  # with 3, TLC runs out of memory on the strong fairness conditions
-    "tendermint": "Value=1",
-    "xdcr": "MAX=1",
-    "zab": "EPOCHS=1",
-    "zookeeper_sessions": "CHANGES=1",
+    "binlog": "MAX = 1",
+    "crdt_counter": "Replica.crashes <= 0",
+    "crdt_list": "Replica.crashes <= 0, DELETES = 0",
+    "crdt_set": "MAX = 1",
+    "galera_membership": "MAX = 1, VIEWS = 2",
+    "mongodb_concerns": "Write = 1, LENGTH = 1",
+    "multi_paxos": "SLOTS = 1",
+    "multi_paxos_reads": "LAST = 1",
+    "pbft_checkpoints": "NUMBERS = 1",
+    "pbft_replacement": "Value = 1",
+    "raft": "TERMS = 1",
+    "raft_applied_config": "LENGTH = 1",
+    "raft_core": "TERMS = 1",
+    "raft_membership": "LENGTH = 2",
+    "raft_reads": "LENGTH = 1, READS = 1",
+    "raft_sessions": "LENGTH = 3",
+    "raft_snapshots": "LENGTH = 1",
+    "redlock": "END = 2",
+    "replica_set": "Node = 2",  # with 3, TLC runs out of memory on the strong fairness conditions
+    "tendermint": "LAST = 0, PROPOSER = {0: a}",
+    "xdcr": "MAX = 1",
+    "zab": "EPOCHS = 1",
+    "zookeeper_sessions": "CHANGES = 1",
 }
 
 
@@ -71,17 +72,29 @@ def test_case(name: str, tmp_path: Path) -> None:
     assert_agree(found)
 
 
+def without(spec: core.Spec, names: set[str]) -> core.Spec:
+    return replace(spec, properties=tuple(one for one in spec.properties if one.name not in names))
+
+
+def with_model(path: Path, settings: str, folder: Path) -> core.Spec:
+    """A specification of the library with the model `compared`: `ci` with other settings."""
+    copy = Path(shutil.copytree(path.parent, folder / "specs")) / path.name
+    more = f"\nmodel compared from ci{': ' if settings else ''}{settings}\n"
+    copy.write_text(path.read_text(encoding="utf-8") + more, encoding="utf-8")
+    return load_spec(copy)
+
+
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_library_model(path: Path, tmp_path: Path) -> None:
     full = bool(os.environ.get("PYSPEC_TLC_FULL"))
     settings = "" if full else SMALLER.get(path.stem, "")
-    overrides = dict(one.split("=") for one in settings.split())
-    spec, seconds = load_spec(path), 36_000 if full else 900
+    spec, seconds = with_model(path, settings, tmp_path), 36_000 if full else 900
+    spec = without(spec, NOT_FOR_TLC.get(path.stem, set()))
     failing = {one.name for one in choose_model(spec, "ci").expects if one.kind == "violated"}
     if failing:  # TLC stops at these, so its count comes from a run without them
-        assert_agree(compare(spec, tmp_path, "ci", overrides, check=native, seconds=seconds))
-        spec = replace(spec, properties=tuple(one for one in spec.properties if one.name not in failing))
-    found = compare(spec, tmp_path, "ci", overrides, check=native, seconds=seconds)
+        assert_agree(compare(spec, tmp_path, "compared", check=native, seconds=seconds))
+        spec = without(spec, failing)
+    found = compare(spec, tmp_path, "compared", check=native, seconds=seconds)
     ours, theirs = found.ours, found.theirs
     print(
         f"\n{path.stem} [{settings}]: {ours.verdict}, {ours.distinct} distinct, {ours.generated} generated;"
@@ -90,7 +103,7 @@ def test_library_model(path: Path, tmp_path: Path) -> None:
     )
     assert_agree(found)
     laws = {f"property {one.name}" for one in ours.properties if one.evidence.startswith("sampled")}
-    assert {one.what for one in found.export.omitted} - laws == NOT_FOR_TLC.get(path.stem, set())
+    assert {one.what for one in found.export.omitted} <= laws
 
 
 def only_its_properties(spec: core.Spec, flaw: core.Flaw) -> core.Spec:
