@@ -63,19 +63,42 @@ class Conditions:
         return tla.junction(tla.AND, found, tall=True)
 
     def _condition(self, one: Fairness, members: list[tuple[Member, core.Action]]) -> Doc:
-        scope, bindings, count = self.module.scope(), list[Binding](), 1
-        for at, value in enumerate(members[0][0].values):
-            domains = dict(self._values(member.values[at], action, scope) for member, action in members)
-            name = scope.fresh(getattr(value, "name", "value"), statement=True)
-            bindings.append((name, infix("\\cup", *domains) if len(domains) > 1 else next(iter(domains))))
-            count *= sum(domains.values())
+        scope, (member, action) = self.module.scope(), members[0]
+        own = tuple(core.Local(p.type, p.name) for p in action.params[: leading(action, self.module)])
+        if len(members) == 1 and member.values == own:
+            bindings, count = self._parameters(action, scope)
+        else:
+            bindings, count = self._variables(members, scope)
         self.strong += count if one.strong else 0
         step = tla.either(*(_step(member, action, bindings, scope) for member, action in members))
         enabled = None
         if one.condition is not None:
             unaided = apply(function(one.condition, self.module), *(doc(name) for name, _ in bindings))
             enabled = tla.both(unaided, tla.prefix("ENABLED ", changing(step)))
-        return tla.quantified("\\A", bindings, fair(step, one.strong, enabled))
+        return tla.nested("\\A", bindings, fair(step, one.strong, enabled))
+
+    def _parameters(self, action: core.Action, scope: Scope) -> tuple[list[Binding], int]:
+        """The parameters that range over constant sets, and how many combinations of values they have."""
+        parameters, bindings = action.params[: leading(action, self.module)], []
+        for one in parameters:
+            domain = scope(one.domain)
+            name, scope = scope.each(one.name, one.domain, statement=True)
+            bindings.append((name, domain))
+        count: core.Expr = core.Lit(INT, 1)
+        for one in reversed(parameters):
+            total = core.Op(INT, "add", (core.Local(INT, f"{one.name}.."), count))
+            count = core.Fold(INT, f"{one.name}..", core.Lit(INT, 0), one.name, one.domain, total)
+        return bindings, 0 if self.module.is_off(action) else self.module.concrete.bound(count)
+
+    def _variables(self, members: list[tuple[Member, core.Action]], scope: Scope) -> tuple[list[Binding], int]:
+        """The variables of any condition, and at most how many combinations of values they have."""
+        bindings, count = [], 1
+        for at, value in enumerate(members[0][0].values):
+            domains = dict(self._values(member.values[at], action, scope) for member, action in members)
+            name = scope.fresh(getattr(value, "name", "value"), statement=True)
+            bindings.append((name, infix("\\cup", *domains) if len(domains) > 1 else next(iter(domains))))
+            count *= sum(domains.values())
+        return bindings, count
 
     def _values(self, value: core.Expr, action: core.Action, scope: Scope) -> tuple[Doc, int]:
         """A constant set with every value of an expression over the parameters of an action, and its size."""

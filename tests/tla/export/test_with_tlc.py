@@ -128,7 +128,8 @@ def test_library_flaw(path: Path, tmp_path: Path) -> None:
     print(f"\n{path.stem} --flaw {flaw.name}: TLC: {found.theirs.kind} {found.theirs.violated}")
     assert_agree(found)
     traces = [one.trace for one in ours.properties if one.verdict == "violated" and one.trace is not None]
-    if found.theirs.kind in ("invariant", "step") and (states := re.findall(r"^\d+: <", found.theirs.output, re.M)):
+    if found.theirs.kind in ("invariant", "step") and not str(found.theirs.violated).endswith("_idle"):
+        states = re.findall(r"^\d+: <|by the initial state", found.theirs.output, re.M)
         assert len(states) in [len(trace.steps) for trace in traces]
 
 
