@@ -13,7 +13,8 @@ from pyspec.model.instances.concrete import LARGE
 from pyspec.tla.translate import result as f
 
 MOST_CAPACITY, MOST_DEPTH, MOST_INT = 4096, 4096, 2**31 - 1
-OVERFLOWS = ("E0601", "E0608", "E0612")
+#: The evaluation errors of a wrong guess: a range, a capacity, the depth of recursion, and a CHOOSE that matters.
+OVERFLOWS = ("E0601", "E0608", "E0612", "E0613")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
 _FULL = re.compile(r"would hold (\d+) elements, its capacity is (\d+)")
 
@@ -167,6 +168,8 @@ def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bo
     Every slot with the range that the error names is widened, since such slots often hold the same kind of value.
     A capacity costs more, so those are all widened only if the sample does not show which one overflowed.
     """
+    if problem.code == "E0613":
+        return replace(old, unique_choices=False) if old.unique_choices else None
     if problem.code == "E0612":
         return replace(old, depth=old.depth * 4) if old.depth < MOST_DEPTH else None
     ranges, capacities, default = dict(old.ranges), dict(old.capacities), old.capacity
@@ -206,7 +209,7 @@ def _larger(size: int) -> int:
 def roomy(bounds: f.Bounds) -> f.Bounds:
     """Bounds for interactive use, where an overflow costs more than a slow search: no ranges, double capacities."""
     capacities = {slot: _roomy(size) for slot, size in bounds.capacities.items()}
-    return replace(bounds, ranges={}, capacities=capacities, capacity=_roomy(bounds.capacity))
+    return f.Bounds({}, capacities, _roomy(bounds.capacity), bounds.depth)
 
 
 def _roomy(capacity: int) -> int:

@@ -43,7 +43,7 @@ class Explanation:
         match expr:
             case core.Op(op="and"):
                 yield from self._false(next(part for part in expr.args if not evaluate(part, scope)), scope)
-            case core.Op(op="implies"):
+            case core.Op(op="implies") if isinstance(expr.args[1], core.Quant | core.Call | core.LetExpr):
                 yield from self._false(expr.args[1], scope)
             case core.IfExpr():
                 yield from self._false(expr.then if evaluate(expr.cond, scope) else expr.other, scope)

@@ -81,7 +81,7 @@ class Imported:
         if fit == "open":
             return Bounds()
         if self._bounds is None:
-            self._keep(self._guess())
+            self._keep(replace(self._guess(), unique_choices=True))
         assert self._bounds is not None
         return self._bounds if fit == "tight" else guessing.roomy(self._bounds)
 
@@ -108,7 +108,7 @@ class Imported:
         if problem.code not in guessing.OVERFLOWS or self._bounds is None:
             return False
         sample = None
-        if trace is not None and trace.instance is not None and problem.code != "E0612":
+        if trace is not None and trace.instance is not None and problem.code in ("E0601", "E0608"):
             sorts = {name: trace.instance.sort(name).elements for name in trace.instance.spec.sorts}
             sample = self._sample(sorts)
             sample.from_path(trace.states())
@@ -165,7 +165,7 @@ class _Origin(Notation):
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
                 return replace(result, error=None, error_trace=None, verdict=_without_error(result))
             result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
-        again = f"a guessed bound was too small: the search was repeated {'once' if rounds == 1 else f'{rounds} times'}"
+        again = f"a guess of the translation was wrong: the search was repeated {'once' if rounds == 1 else f'{rounds} times'}"
         return replace(result, notes=(*result.notes, again)) if rounds else result
 
 

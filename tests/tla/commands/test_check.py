@@ -61,7 +61,7 @@ def test_a_guess_that_is_too_small_is_widened(command: Command, monkeypatch: pyt
     write(f"Queue_{engine}", QUEUE)  # widened bounds are remembered for each module
     found = command(f"check Queue_{engine}.tla --engine {engine} --json")
     assert (found.code, found.json["distinct"]) == (0, 13 * 14 // 2)
-    assert any("a guessed bound was too small" in note for note in found.json["notes"])
+    assert any("the search was repeated" in note for note in found.json["notes"])
 
 
 def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Command) -> None:
@@ -69,6 +69,24 @@ def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Comman
     write("Built", body + "Far == r # [n |-> r.n + 1000]", PLAIN + "INVARIANT Far")
     found = command("check Built.tla --engine python --json")
     assert (found.code, found.json["distinct"]) == (0, 2)
+
+
+def test_deep_recursion_widens_its_bound(command: Command) -> None:
+    body = "EXTENDS Naturals\nVARIABLE x\nRECURSIVE Sum(_)\nSum(n) == IF n = 0 THEN 0 ELSE n + Sum(n - 1)\n"
+    write("Deep", body + "Init == x = 150\nNext == x' = x\nGauss == Sum(x) = 11325", PLAIN + "INVARIANT Gauss")
+    assert command("check Deep.tla --engine python").code == 0
+
+
+def test_symmetry_is_given_up_if_a_choice_matters(command: Command) -> None:
+    body = """EXTENDS TLC
+CONSTANT Node
+VARIABLE left
+Init == left = Node
+Next == left # {} /\\ \\E n \\in left : left' = left \\ {n, CHOOSE m \\in left : TRUE}
+Same == Permutations(Node)"""
+    write("Picks", body, PLAIN + "CONSTANT Node = {a, b, c} SYMMETRY Same")
+    found = command("check Picks.tla --engine python --json")
+    assert (found.code, found.json["distinct"], found.json["symmetry"]) == (0, 5, [])
 
 
 def test_growth_without_end_is_an_error_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
