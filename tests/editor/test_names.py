@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -31,6 +32,8 @@ def test_every_name_of_the_library_is_known(path: Path) -> None:
     words = answers.session.words(str(path))
     places = {words.at(use.span.line, use.span.column) for use in uses}  # `on_Vote` has a use of `Vote` in it
     missed = {word for i, word in enumerate(words.texts) if words.span(i) not in places} - OTHERS
+    if path.parent.name == "lib":  # a module has no models, so its flaws name those of the importing file
+        missed -= set(re.findall(r"^flaw .* in (\w+)", path.read_text(encoding="utf-8"), re.M))
     assert {word for word in missed if not word.startswith("refines_")} == set()  # no declaration spells those out
     assert [use for use in uses if use.home is None and use.kind != "builtin"] == []
 
