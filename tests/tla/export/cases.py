@@ -11,6 +11,9 @@ from pyspec.lang import core, load_spec
 
 LIBRARY = sorted((Path(__file__).parents[3] / "specs").glob("*.pspec"))
 
+#: The library's properties, other than large laws, that TLC cannot check: this one assumes `<>(P /\ [][A]_vars)`.
+NOT_FOR_TLC = {"tendermint": {"property termination"}}
+
 COUNTER = "var x: 0..3 = 0\n"
 UP = COUNTER + "action up:\n    when x < 3\n    x += 1\n"
 QUEUE = "var s: seq[0..1, 2] = []\nvar x: 0..3 = 0\n"
@@ -209,15 +212,38 @@ liveness stays assuming none: always (done implies always done)
 liveness never_undone assuming none: always (done implies done')
 """
 
+LARGE_TYPES = """
+type Wide = 0..2_000_000_000
+type Slot = 0..7
+type Few = set[0..19, 2]
+record Purse(coins: bag[0..9])
+const FIRST: Node
+role Node:
+    n: int in {1, 1_000_000}
+    mine: Node in {self, FIRST}
+var wide: Wide? = none
+var purse: Purse? = none
+var few: Few = {}
+var limits: map[Slot, 0..99] in {m in map[Slot, 0..99] where all k in Slot: m[k] == k}
+action fill(f: Few, b: bag[bool, 2]):
+    when few == {} and len(b) == 2 and f <= {0, 19}
+    few = f
+    wide = 1_999_999_999
+    purse = Purse(bag(count(b, true)))
+model ci: Node = {a, b}  FIRST = a
+"""
+
 CASES: dict[str, tuple[str, str]] = {
     "names": (NAMES, "holds"),
     "arithmetic": (ARITHMETIC, "holds"),
     "order": (ORDER, "holds"),
     "loops": (LOOPS, "holds"),
     "networks": (NETWORKS, "holds"),
+    "large_types": (LARGE_TYPES, "holds"),
     "recursion": (RECURSION, "holds"),
     "weak_assumption": (TEMPORAL % "weakly_fair", "enters"),
     "strong_assumption": (TEMPORAL % "strongly_fair", "holds"),
+    "always_alone": (UP + "liveness low: always x < 2", "low"),
     "initially": (UP + "initially one: x == 1", "one"),
     "formula_and_limit": (UP + "liveness low: always x < 2\nmodel ci: limit x < 2", "holds"),
     # TLC tries both sides of a disjunction in an action.
@@ -240,6 +266,7 @@ CASES: dict[str, tuple[str, str]] = {
     "weak_fairness": (FLICKER % "fair", "enters"),
     "strong_fairness": (FLICKER % "strongly fair", "holds"),
     "fairness_for_each_message": (MANY_MESSAGES, "holds"),
+    "fair_action_that_is_off": (MANY_MESSAGES + "const ON: bool = false\nfair action a(m in sent): when ON", "holds"),
     "fairness_of_a_group": (
         COUNTER + "action a: x = 1\naction b: x = 3 if x == 2 else 2\nfair a, b\nliveness one: eventually x == 1",
         "one",
