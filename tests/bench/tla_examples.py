@@ -7,13 +7,13 @@ to a file, so a run can be resumed or repeated in part.
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import math
 import os
 import re
 import resource
 import statistics
-import subprocess
 import sys
 import tempfile
 from collections import Counter
@@ -22,7 +22,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from pyspec import run
 from pyspec.check.graph import LIVENESS
+from pyspec.cli.main import guarded
 from pyspec.tla.config import parse_config
 from tests.tla.tlc import run_tlc
 
@@ -62,19 +64,37 @@ def models(checkout: Path) -> Iterator[Model]:
                     yield Model(name, checkout / module["path"], path, model["result"], *counts, runtime)
 
 
-def pyspec(arguments: Sequence[object], folder: str, seconds: int) -> tuple[Row | None, float]:
-    """The JSON of a command, or None if it ran out of time, and its CPU time with that of the compiler."""
+def pyspec(arguments: Sequence[object], folder: str, seconds: int, whole: bool = False) -> tuple[Row | None, float]:
+    """The JSON of a command, or None if it ran out of time, and its CPU time with that of the compiler.
 
-    def limit() -> None:
-        resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
+    It runs in a copy of this process, which saves a second, or with `whole` in a new one, as speed is measured.
+    """
+    words, output = [*map(str, arguments), "--json"], Path(folder, "output.json")
+    sys.stdout.flush()
+    if (child := os.fork()) == 0:
+        try:
+            resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
+            os.environ.update(PYSPEC_CACHE=folder, TMPDIR=folder)
+            os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # an installed package has its bytecode
+            tempfile.tempdir = folder
+            os.dup2(os.open(output, os.O_WRONLY | os.O_CREAT | os.O_TRUNC), sys.stdout.fileno())
+            if whole:
+                os.execv(sys.executable, [sys.executable, "-m", "pyspec", *words])
+            guarded(words)
+            sys.stdout.flush()
+        finally:
+            os._exit(0)
+    _, status, used = os.wait4(child, 0)
+    report = None if os.WIFSIGNALED(status) else json.loads(output.read_text(encoding="utf-8"))
+    return report, round(used.ru_utime + used.ru_stime, 2)
 
-    command = [sys.executable, "-m", "pyspec", *map(str, arguments), "--json"]
-    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    environment = {**os.environ, "PYSPEC_CACHE": folder, "TMPDIR": folder}
-    environment.pop("PYTHONDONTWRITEBYTECODE", None)  # an installed package has its bytecode
-    done = subprocess.run(command, capture_output=True, text=True, env=environment, preexec_fn=limit, check=False)
-    used = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
-    return json.loads(done.stdout) if done.returncode >= 0 else None, round(used, 2)
+
+def warm_up() -> None:
+    """Loads pyspec into this process, and makes the files that are made once for each installation."""
+    with tempfile.TemporaryDirectory(prefix="examples") as folder:
+        pyspec(["check", WARM_UP], folder, 60, whole=True)
+    run.import_tla(WARM_UP)
+    gc.set_threshold(50_000, 20, 20)  # as in `python -m pyspec`
 
 
 def measure(model: Model, options: argparse.Namespace) -> Row:
@@ -84,7 +104,7 @@ def measure(model: Model, options: argparse.Namespace) -> Row:
     with tempfile.TemporaryDirectory(prefix="examples") as folder:
         if small:
             check = ["check", model.module, "--config", model.config, "--threads", 1]
-            report, row["seconds"] = pyspec(check, folder, options.seconds)
+            report, row["seconds"] = pyspec(check, folder, options.seconds, (model.distinct or 0) > LARGE)
             if report is not None:
                 return row | compared(model, report)
             row["outcome"] = "out of time"
@@ -124,7 +144,7 @@ def compared(model: Model, report: Row) -> Row:
 
 def beside_tlc(model: Model, row: Row, options: argparse.Namespace) -> Row:
     """Adds TLC's CPU time to the row of a large model that agrees."""
-    wanted = os.environ.get("TLA2TOOLS") and row["outcome"] == "agrees" and row["distinct"] > LARGE
+    wanted = os.environ.get("TLA2TOOLS") and row["outcome"] == "agrees" and (model.distinct or 0) > LARGE
     if not wanted or "tlc_seconds" in row:
         return row
     result = run_tlc(model.module, model.config, seconds=options.tlc_seconds, quick=False)
@@ -175,8 +195,7 @@ def main() -> int:
         sys.exit(f"no model in {options.checkout} matches")
     lines = options.results.read_text(encoding="utf-8").splitlines() if options.results.exists() else []
     rows = {row["name"]: row for row in map(json.loads, lines)}
-    with tempfile.TemporaryDirectory(prefix="examples") as folder:  # what is compiled once for each installation
-        pyspec(["check", WARM_UP], folder, options.seconds)
+    warm_up()
     for model in chosen:
         row = known = rows.get(model.name)
         failed = row is not None and (row["outcome"] not in SETTLED or not row.get("imported"))

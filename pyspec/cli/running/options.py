@@ -82,10 +82,11 @@ def _options(*decorators: Decorate) -> Decorate:
     return apply
 
 
-def find_all(context: click.Context, parameter: click.Parameter, value: Any) -> Any:
+def find_all(context: click.Context | None, parameter: click.Parameter | None, value: Any) -> Any:
     """Resolves library names in a SPEC argument to paths (a click callback)."""
     paths = tuple(map(locate, value if isinstance(value, tuple) else (value,)))
-    config, libraries = context.meta.get("tla.config"), context.meta.get("tla.library", ())
+    given = context.meta if context else {}
+    config, libraries = given.get("tla.config"), given.get("tla.library", ())
     if (config or libraries) and not any(map(tla.is_tla, paths)):
         raise click.UsageError("--config and --library are for a TLA+ module")
     paths = tuple(tla.model(path, config, libraries) if tla.is_tla(path) else path for path in paths)
