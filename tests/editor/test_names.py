@@ -149,3 +149,15 @@ def test_rename_is_refused_in_a_file_with_an_error(tmp_path: Path) -> None:
     answers, paths = opened(tmp_path, one=one, two="protocol two\nvar z: 0..3 = \nrefines one with x = z\n")
     with pytest.raises(Refused, match=r"two\.pspec has an error"):
         rename(answers, *at(answers, paths["one"], "var ¦x"), "y")
+
+
+def test_the_key_of_max_is_renamed_with_its_field_or_function(tmp_path: Path) -> None:
+    text = """protocol keyed
+record Vote(round: 0..2)
+var votes: set[Vote] = {Vote(0)}
+def weight(v: Vote): 1
+invariant i: max(votes, key = round) == min(votes, key = (weight, round))
+"""
+    answers, paths = opened(tmp_path, keyed=text)
+    assert renamed(answers, paths["keyed"], "Vote(ro¦und", "term")["keyed"] == text.replace("round", "term")
+    assert renamed(answers, paths["keyed"], "def wei¦ght", "size")["keyed"] == text.replace("weight", "size")

@@ -9,14 +9,17 @@ from pathlib import Path
 
 import pytest
 
+import pyspec.run
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
+from pyspec.check import search
 from pyspec.lang import load_text
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.lang.text.format import format_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import explain
+from pyspec.native.search import engine
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.engine import Options, prove, prove_instance
 from tests.native.meanings import judged, violated
@@ -199,3 +202,45 @@ invariant idle: untouched
 def test_strict_slices_are_tried_first() -> None:
     strict = without_clamping(load_text(action("s = s[-x:min(x, 1)][:x]")))
     assert expr_text(strict.actions[0].body[0].value) == "s[len(s) - x:min(x, 1)][0:x]"  # type: ignore[attr-defined]
+
+
+@pytest.mark.parametrize(
+    ("kind", "key"), [("set[Node]", "{a, b}"), ("Request", "Read(a) if a == b else Write(b, true)")]
+)
+def test_sets_and_unions_as_keys(kind: str, key: str) -> None:
+    text = f"""protocol keyed
+sort Node
+union Request: Nop | Read(by: Node) | Write(by: Node, value: bool)
+var m: map[{kind}, Node?] = {{}}
+action put(a, b: Node):
+    when all k in m: m[k] == a
+    let key = {key}
+    m[key] = a
+invariant one_owner: all j, k in m: m[j] == m[k]
+invariant alike: all j, k in {kind}: m[j] == m[k]
+model ci: Node = 3
+"""
+    instance = instantiate(load_text(text))
+    assert (judged(text).distinct, violated(text)) == (1 + 3 * 7, {"alike"})
+    native = engine.check(instance, threads=1, draft=True, fallback=False, keep_going=True)
+    assert native.distinct == search.check(instance, keep_going=True).distinct == 1 + 5
+    fates = {p.name: p.fate for p in prove(load_text(text), options=QUICK).properties}
+    assert fates["alike"] == "refuted"
+
+
+def test_a_log_may_leave_out_missing_keys_and_recurse_deeply(tmp_path: Path) -> None:
+    (tmp_path / "counted.pspec").write_text("""protocol counted
+enum Color: red, green
+var m: map[Color, int?] = {}
+def depth(n: int) -> int: 0 if n == 0 else 1 + depth(n - 1)
+action put(n: 0..500): m[red] = depth(n)
+""")
+    (tmp_path / "map.toml").write_text(
+        '[[event]]\nname = "put"\naction = "put"\nwith = { n = "n" }\nafter = { m = "m" }\n'
+    )
+    for red, accepted in ((400, True), (399, False)):
+        (tmp_path / "log.jsonl").write_text(f'{{"event": "put", "n": 400, "m": {{"red": {red}}}}}\n')
+        result = pyspec.run.validate(
+            tmp_path / "counted.pspec", [tmp_path / "log.jsonl"], mapping=tmp_path / "map.toml"
+        )
+        assert result.ok == accepted

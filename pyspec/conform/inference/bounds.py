@@ -8,6 +8,7 @@ from pyspec.conform.inference.rewrite import for_inference
 from pyspec.conform.rules.sizes import CAPACITY, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import expressions, nodes, parts, type_parts
 
@@ -110,7 +111,7 @@ class Instances:
         self._flaws = flaws
         capacities = {f"capacity {kind}": CAPACITY for kind in ("seq", "set", "bag", "network")}
         given = {name: tuple(map(str, v)) if isinstance(v, list | tuple) else v for name, v in settings.items()}
-        self._settings: dict[str, object] = {**capacities, **given}
+        self._settings: dict[str, object] = {**capacities, "capacity recursion": MOST_DEPTH, **given}
         #: The specification without ghost variables and properties.
         self.actions_only = followed(for_inference(spec))
         #: The constants that only bound a model, and those of them that are lifted.

@@ -162,6 +162,8 @@ def _map(of: ty.Map, naming: Naming) -> Decode:
             given = {key(one): item(two) for one, two in pairs}
         except (TypeError, ValueError):
             raise Undecodable(value, of) from None
+        if isinstance(of.value, ty.Option):
+            given = {**dict.fromkeys(keys), **given}  # a key that is left out is missing
         if set(given) != set(keys):
             raise Undecodable(value, of, "a map needs a value for every key: compare the entries one by one")
         return Cells((one, given[one]) for one in keys)

@@ -17,7 +17,9 @@ from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import expressions, nodes
 
@@ -169,6 +171,8 @@ class _Sizer:
         self._budgets()
         for name in ("capacity seq", "capacity set", "capacity bag", "capacity network"):
             self.values.setdefault(name, CAPACITY)
+        if recursive(self.spec.functions):
+            self.values.setdefault("capacity recursion", MOST_DEPTH)
         values = {**self.values, **{name: _override(value) for name, value in self.given.items()}}
         key = repr((block.name, flaws, sorted(values.items())))
         trace_model = core.Model(block.name, kept, span=block.span)

@@ -14,6 +14,7 @@ from typing import Any, Final
 from pyspec.lang import core
 from pyspec.lang.typing.infer import FORGED
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.recursion import at_depth
 from pyspec.model.data.values import Bag, Rec, Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.walk import nodes, parts
@@ -155,10 +156,15 @@ class Witnesses:
         return self.support(expr.body, env.bind(expr.name, env.value(expr.value), self.support(expr.value, env)))
 
     def _call(self, expr: core.Call, env: Env) -> Support:
-        function, inner = self._functions[expr.name], Env(replace(env.scope, locals={}))
-        for (name, _), argument in zip(function.params, expr.args):
-            inner = inner.bind(name, env.value(argument), self.support(argument, env))
-        return self.support(function.body, inner)
+        function, values = self._functions[expr.name], [env.value(argument) for argument in expr.args]
+        inner = Env(env.scope.inside(function, values))
+        for (name, _), argument, value in zip(function.params, expr.args, values):
+            inner = inner.bind(name, value, self.support(argument, env))
+        if not function.cycle:
+            return self.support(function.body, inner)
+        return at_depth(
+            function.name, inner.scope.depth, function.max_depth, lambda: self.support(function.body, inner)
+        )
 
     def _if(self, expr: core.IfExpr, env: Env) -> Support:
         cond = self._reads(expr.cond, env)

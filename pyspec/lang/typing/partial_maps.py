@@ -18,9 +18,9 @@ def is_partial(of: t.Type | None) -> TypeGuard[t.Map]:
 
 
 def has_integers(key: t.Type) -> bool:
-    """Whether a key type has integers, so that an expression of that type may lie outside it."""
-    if isinstance(key, t.Option):
-        return has_integers(key.item)
+    """Whether a key type has integers or a capacity, so that an expression of that type may lie outside it."""
+    if isinstance(key, t.Option | t.Set):
+        return has_integers(key.item) or getattr(key, "capacity", None) is not None
     if isinstance(key, t.Tuple):
         return any(map(has_integers, key.items))
     return isinstance(key, t.Int | t.Range)  # the fields of a record are checked when it is built

@@ -93,16 +93,19 @@ def _container(e: s.Index, name: str, names: Names) -> t.Type:
 
 def check_key(key: t.Type, span: Span) -> None:
     """Raise SpecError unless the type can be the key type of a map."""
-    inner = {t.Option: lambda k: [k.item], t.Tuple: lambda k: k.items, t.Record: lambda k: [x for _, x in k.fields]}
-    if isinstance(key, (t.Bool, t.Range, t.Enum, t.Sort)):
-        return
-    if type(key) in inner:
-        for part in inner[type(key)](key):  # type: ignore[no-untyped-call]
-            check_key(part, span)
-        return
-    raise error(
-        "E0330", f"{article(key)} cannot be a key: a map has a value for every key", span, "use a range, enum or sort"
-    )
+    if isinstance(key, t.Int | t.Seq | t.Bag | t.Map):
+        why = f"{article(key)} cannot be a key: a map has room for every key"
+        raise error("E0330", why, span, "use a range, enum or sort, or a set of pairs instead of a map")
+    for part in _key_parts(key):
+        check_key(part, span)
+
+
+def _key_parts(key: t.Type) -> tuple[t.Type, ...]:
+    if isinstance(key, t.Record):
+        return tuple(kind for _, kind in key.fields)
+    if isinstance(key, t.Option | t.Set):
+        return (key.item,)
+    return key.cases if isinstance(key, t.Union) else key.items if isinstance(key, t.Tuple) else ()
 
 
 def param_types(params: tuple[s.ParamDecl, ...], names: Names) -> tuple[tuple[str, t.Type], ...]:
