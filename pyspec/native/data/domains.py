@@ -118,6 +118,14 @@ class DProd(Dom):
     type: t.Record | None
     items: tuple[Dom, ...]
 
+    def __hash__(self) -> int:
+        return self._hash
+
+    @cached_property
+    def _hash(self) -> int:
+        """Domains are keys of many tables, and hashing a nested type takes long."""
+        return hash((self.type and self.type.name, self.items))
+
     @cached_property
     def dense(self) -> bool:  # type: ignore[override]
         total = 1
@@ -156,6 +164,9 @@ class DSum(Dom):
 
     type: t.Union
     cases: tuple[DProd, ...]
+
+    def __hash__(self) -> int:
+        return hash(self.type.name)
 
     @cached_property
     def dense(self) -> bool:  # type: ignore[override]
