@@ -17,11 +17,14 @@ var m: map[bool, seq[0..2, 2]] = {false: [1], true: []}
 var shapes: set[Shape] = {Dot, Line(1), Box(0, 2)}
 var x: 0..2000 = 1500
 def items(of_seq: seq[int]): {i + 1 for i in of_seq}
+def second(both: (int, seq[int])): both[1]
+def current(): s
 """
 
 TRUE = [
     "exists i in s: i == 0 or 1 // (i - 2) > 0",  # 0 comes first in canonical order, and decides
     "all v in values(m): all i in v: i in 1..x",
+    "second((x, s)) == current() and len(second((0, m[false]))) == 1",
     "3 in items(s) and 2 not in items(s) and items(m[true]) == {}",
     "{k for k in shapes if k is Box and k.size == 1} == {}",
     "{k.size for k in shapes if k is not Dot} == {1, 2}",
@@ -53,3 +56,14 @@ def test_values() -> None:
 def test_errors(claim: str, code: str) -> None:
     error = judged(f"{HEAD}invariant claim: {claim}\n").error
     assert error is not None and error.code == code
+
+
+def test_an_inlined_function_reads_the_state_at_its_call() -> None:
+    text = f"""{HEAD}action shorten:
+    let before = current()
+    s = current()[1:]
+    assert before == [] or len(before) == len(current()) + 1
+step changes: s == [] or current()' != current()
+"""
+    result = judged(text)
+    assert (result.verdict, result.distinct) == ("holds", 4)

@@ -23,6 +23,9 @@ def call(em: Em, e: core.Call) -> V:
     args = [em.named(emit(em, a)) for a in e.args]
     if e.name in em.recursing:
         return em.recursing[e.name](e, args)
+    if em.tuned and _is_part(em.functions[e.name].body):
+        with em.parameters(em.functions[e.name], args):
+            return emit(em, em.functions[e.name].body)
     key = ("call", e.name, tuple(a.dom for a in args))
     if key not in em.made:
         em.made[key] = _function(em, em.functions[e.name], [a.dom for a in args])
@@ -30,6 +33,15 @@ def call(em: Em, e: core.Call) -> V:
     em.fallible += made.text in em.can_fail
     em.errors += made.text in em.erring
     return em.temp(made.dom, f"{made.text}({', '.join(arguments(em, args))})")
+
+
+def _is_part(body: core.Expr) -> bool:
+    """Whether a function only selects a part of an argument or variable. It is inlined, since a result is copied."""
+    return (
+        _is_part(body.item)
+        if isinstance(body, core.Proj | core.Field)
+        else isinstance(body, core.Local | core.StateVar)
+    )
 
 
 def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:

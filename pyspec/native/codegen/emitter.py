@@ -143,6 +143,16 @@ class Em:
                 self.env[name] = kept
 
     @contextmanager
+    def parameters(self, function: core.Function, args: list[V]) -> Iterator[None]:
+        """Inside the block, the names in scope are those of a function's body, for inlining it."""
+        kept = self.env
+        self.env = {**self.always, **{name: a for (name, _), a in zip(function.params, args, strict=True)}}
+        try:
+            yield
+        finally:
+            self.env = kept
+
+    @contextmanager
     def body(self, state: str, prime: str = "n") -> Iterator[list[str]]:
         """Starts a new function body with only the global names in scope."""
         kept = self.env, self.state, self.prime, self.cases

@@ -125,13 +125,9 @@ def _elements(em: Em, many: core.Expr) -> Iterator[V]:
 
 
 def _of_call(em: Em, call: core.Call, loops: ExitStack) -> V:
-    function, outer = em.functions[call.name], em.env
-    args = [em.named(emit(em, a)) for a in call.args]
-    em.env = {**em.always, **{name: a for (name, _), a in zip(function.params, args, strict=True)}}
-    try:
+    function = em.functions[call.name]
+    with em.parameters(function, [em.named(emit(em, a)) for a in call.args]):
         return loops.enter_context(_elements(em, function.body))
-    finally:
-        em.env = outer
 
 
 def _of_comprehension(em: Em, many: core.SetComp, loops: ExitStack) -> V:
