@@ -38,6 +38,7 @@ COMPATIBLE = frozenset(
     {
         "aee6afa0f50f7246c1c11e82e873d4097c8b497f405f6444c98c0656bb0919ad",  # 0.2.0 (f3dd30c), by its `program`
         "8ac59631872aaef5da013d3c4ccf57f53952386cc7895aaf7778b931463de508",
+        "3f72f9ee008fc95f1b15cf632ba5d39cef9c24a1d2348daa6ccb29bec2bd585b",
     }
 )
 
