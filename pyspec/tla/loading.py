@@ -98,10 +98,21 @@ class Imported:
         source = self.source(fit)
         if source.text not in self._specs:
             try:
-                self._specs[source.text] = load(source)
+                spec = load(source)
             except SpecError as wrong:
                 raise SpecError([_invalid(one) for one in wrong.diagnostics[:3]]) from None
+            if fit != "open" and self._widened_for_constants(spec):
+                return self.spec(fit)
+            self._specs[source.text] = spec
         return replace(self._specs[source.text], origin=source.origin)
+
+    def _widened_for_constants(self, spec: core.Spec) -> bool:
+        """Constants are computed before any search, and may overflow a guessed bound too."""
+        try:
+            instantiate(spec)
+        except SpecError as wrong:
+            return self.widen(wrong.diagnostics[0])
+        return False
 
     def widen(self, problem: Diagnostic, trace: Trace | None = None) -> bool:
         """Makes room for what an evaluation error names. Returns False if it is no overflow of a guessed bound."""

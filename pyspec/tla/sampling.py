@@ -24,14 +24,16 @@ from pyspec.model.instances.walk import bodies, nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.tla.bounds import Extremes, parts, slots
 from pyspec.tla.forms import FormsByType
-from pyspec.tla.translate.result import Bounds, IntForm, Translation, UnionForm
+from pyspec.tla.translate.result import Bounds, IntForm, SeqForm, Translation, UnionForm
 
 #: The work of one sample. A try of an action and a successor count 1; so do ITEMS rounds of a loop in an expression.
 WORK, NEW_STATE, ITEMS = 12_000, 4, 12
 #: A longer translation gets more work, up to MOST_TIMES as much, because a wrong guess costs a longer compilation.
 CHARACTERS, MOST_TIMES = 15_000, 4
 LONGEST = 150  # steps of one walk
-MOST_INITIAL = 200
+FIRST_STATE_TIMES = 8  # how many times the work of a sample the first initial state may take
+MOST_LISTED, MOST_INITIAL = 20_000, 200  # initial states that are listed, and those of them that are used
+SHORT = 16  # a constant up to this may be the length of a sequence
 MOST_RUNS = 200  # successors of an action with one choice of arguments
 
 
@@ -107,29 +109,36 @@ class Sample:
     def _initial(self) -> list[State]:
         """The initial states, or as many of them as the work allows."""
         found: list[State] = []
-        self.machine.most = self._budget / 3
+        self.machine.most = self._budget * FIRST_STATE_TIMES
         try:
             with suppress(EvaluationError):
                 for state in self.machine.each_initial():
+                    self.machine.most = self.machine.most if found else self.machine.work + self._budget / 3
                     found.append(state)
+                    if len(found) == MOST_LISTED:
+                        raise _Spent
         except _Spent:
             self._assume_constants()
         self.machine.most = math.inf
         return found
 
     def _assume_constants(self) -> None:
-        """The initial states that were not listed may hold any integer that the model has as a constant."""
+        """The initial states that were not listed may have integers and lengths up to the model's constants."""
         instance = self.machine.instance
-        chosen = [self.extremes.variables.get(var.name) for var in instance.spec.vars if var.choices is not None]
-        for form in slots(filter(None, chosen)):
-            for value in instance.constants.values():
-                if isinstance(form, IntForm) and type(value) is int:
-                    self.extremes.record(value, form)
+        numbers = [0, *(value for value in instance.constants.values() if type(value) is int)]
+        for form in slots(self.extremes.variables.values()):
+            for number in numbers:
+                if isinstance(form, IntForm):
+                    self.extremes.record(number, form)
+                elif isinstance(form, SeqForm) and number <= SHORT:
+                    self.extremes.sizes[form.slot] = max(number, self.extremes.sizes.get(form.slot, 0))
 
     def _record_literals(self) -> None:
-        """A record must fit its type even if it is never stored, so the literal fields of all records count."""
+        """A record must fit its type even if it is never stored, so constants and literal fields count."""
         spec = self.machine.instance.spec
         forms = FormsByType(self.extremes.variables, spec)
+        for const in spec.consts:
+            self.extremes.record(self.machine.instance.constants[const.name], forms.of(const.type))
         for node in (node for body in bodies(spec) for node in nodes(body)):
             if isinstance(node, core.RecordExpr | core.CaseExpr):
                 form = forms.of(node.type)

@@ -71,6 +71,17 @@ def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Comman
     assert (found.code, found.json["distinct"]) == (0, 2)
 
 
+def test_a_record_in_a_constant_widens_its_bound(command: Command) -> None:
+    body = """EXTENDS Naturals, FiniteSets
+CONSTANT N
+VARIABLE r
+Many == Cardinality({[n |-> 50 * i] : i \\in 1..N} \\cup {[n |-> 1]})
+Init == r \\in {x \\in {[n |-> 50 * i] : i \\in 0..N} : x.n = 0}
+Next == r' = [n |-> Many]"""
+    write("Constant", body, PLAIN + "CONSTANT N = 3")
+    assert command("check Constant.tla --engine python --json").json["distinct"] == 2
+
+
 def test_deep_recursion_widens_its_bound(command: Command) -> None:
     body = "EXTENDS Naturals\nVARIABLE x\nRECURSIVE Sum(_)\nSum(n) == IF n = 0 THEN 0 ELSE n + Sum(n - 1)\n"
     write("Deep", body + "Init == x = 150\nNext == x' = x\nGauss == Sum(x) = 11325", PLAIN + "INVARIANT Gauss")
