@@ -176,7 +176,8 @@ class _Origin(Notation):
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
                 return replace(result, error=None, error_trace=None, verdict=_without_error(result))
             result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
-        again = f"a guess of the translation was wrong: the search was repeated {'once' if rounds == 1 else f'{rounds} times'}"
+        times = "once" if rounds == 1 else f"{rounds} times"
+        again = f"a guess of the translation was wrong: the search was repeated {times}"
         return replace(result, notes=(*result.notes, again)) if rounds else result
 
 
