@@ -8,7 +8,6 @@ primitives of the translator (see translate/resolve.py). The primitives that end
   Max_(S), Min_(S)        of a set of integers
   Select_(Keep, s)        the items of a sequence that satisfy Keep
   IsPrefix_(s, t)         of two sequences
-  Undefined_              an evaluation error
 
 A definition that uses only primitives can replace the one in a user's copy of its module.
 
@@ -22,7 +21,6 @@ SelectSeq(s, Keep(_)) == Select_(Keep, s)
 ---- MODULE TLC ----
 Print(text, value) == value
 PrintT(text) == TRUE
-Assert(condition, text) == IF condition THEN TRUE ELSE Undefined_
 TLCEval(value) == value
 Permutations(S) == {f \in [S -> S] : Values_(f) = S}
 SortSeq(s, Before(_, _)) ==
@@ -235,8 +233,25 @@ a ^^ b == Bits(a, b, LAMBDA ones : ones = 1)
 shiftR(n, places) == n \div 2^places
 ====
 
+---- MODULE Variants ----
+UNIT == "U_OF_UNIT"
+Variant(tag, value) == tag :> value
+VariantTag(v) == CHOOSE tag \in DOMAIN v : TRUE
+VariantGetUnsafe(tag, v) == v[tag]
+VariantGetOrElse(tag, v, other) == IF tag \notin DOMAIN v THEN other ELSE v[tag]
+VariantFilter(tag, S) == {v[tag] : v \in {w \in S : tag \in DOMAIN w}}
+====
+
 ---- MODULE Apalache ----
 ApaFoldSet(Op(_, _), base, S) == FoldSet_(LAMBDA x, result : Op(result, x), base, S)
 ApaFoldSeqLeft(Op(_, _), base, s) == FoldSeq_(LAMBDA x, result : Op(result, x), base, s)
 MkSeq(n, F(_)) == [i \in 1..n |-> F(i)]
+FunAsSeq(f, length, capacity) == [i \in 1..length |-> f[i]]
+Repeat(F(_, _), times, start) == FoldSet_(LAMBDA i, result : F(result, i), start, 1..times)
+x := value == x = value
+Guess(S) == CHOOSE x \in S : TRUE
+Skolem(value) == value
+Expand(S) == S
+ConstCardinality(value) == value
+SetAsFun(S) == [k \in {pair[1] : pair \in S} |-> CHOOSE v \in {pair[2] : pair \in S} : <<k, v>> \in S]
 ====

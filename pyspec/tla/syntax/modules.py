@@ -60,6 +60,8 @@ class Modules:
             if file is None and ours is None:
                 hint = f"put {name}.tla beside the specification, or name its folder as a library"
                 raise error("E0026", f"cannot find the module `{name}`", span, hint)
+            if file and not ours and file.with_suffix(".class").is_file():
+                raise error("E0028", f"cannot translate this: TLC replaces operators by those of {name}.class", span)
             self.known[name] = _with_java_operators(self._read(file, span), ours) if file else ours or self.root
         return self.known[name]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
@@ -48,8 +49,15 @@ class Conversions(Types):
             declared = self.declare(Declaration("helpers", name, self.definition(name, parameters, found)))
         return c.applied(declared, args.values(), found.rep)
 
-    def each(self, wish: str, rep: Rep) -> Code:
-        """A new local name."""
+    def avoid(self, *inner: Code) -> None:
+        """Keeps new local names apart from those in code that is already generated and will stand in their scope."""
+        self.frame.used.update(
+            word for one in inner for word in re.findall(r"\w+", one.text) if word in self.frame.ever
+        )
+
+    def each(self, wish: str, rep: Rep, *inner: Code) -> Code:
+        """A new local name, whose scope will have the `inner` code."""
+        self.avoid(*inner)
         return Code(self.new_local(wish), rep)
 
     def exact(self, value: Code) -> Code:

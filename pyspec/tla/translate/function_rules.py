@@ -154,6 +154,7 @@ def changed(w: Writer, value: Code, term: Term) -> Code:
     index = None if name else key_for(w, whole.rep, key)
     old = w.field(whole, name or "") if index is None else w.lookup(whole, index)
     with w.scope():
+        w.avoid(old)
         w.frame.names[term.symbols[0]] = old
         entry = w.emit(new, old.rep)
     return w.with_field(whole, name or "", entry) if index is None else w.store(whole, index, entry)
@@ -166,7 +167,7 @@ def _except(w: Writer, term: Term, want: Rep) -> Code:
     lets = []
     inside = has_key(w, value, term.args[1])
     if len(value.text) > 40 and (inside.text != "true" or term.symbols[0] in term.args[2].free):
-        lets = [(w.new_local("before"), value)]
+        lets = [(w.each("before", rep, value).text, value)]
         value = Code(lets[0][0], rep)
         inside = has_key(w, value, term.args[1])
     if inside.text != "false":

@@ -80,7 +80,7 @@ class Functions(Conversions):
         key = self.convert(key, rep.key)
         if rep.kind == "pairs":
             with self.scope():
-                pair = self.each("pair", _as_set(function).rep.item)
+                pair = self.each("pair", _as_set(function).rep.item, key)
                 tests = [c.quantified("exists", [(pair.text, function)], c.compared(_component(pair, 0), "==", key))]
         elif rep.kind == "map":
             tests = [] if within else [self.member(key, self.keys_of(rep))]
@@ -111,7 +111,7 @@ class Functions(Conversions):
         if not rep.partial:
             return c.applied("set" if rep.kind == "seq" else "values", [function], set_of(rep.item))
         with self.scope():
-            key = self.each("key", rep.key)
+            key = self.each("key", rep.key, function)
             return c.image(self.lookup(function, key), [(key.text, self.domain_of(function))])
 
     def store(self, function: Code, key: Code, value: Code) -> Code:
@@ -137,7 +137,7 @@ class Functions(Conversions):
         if over.rep.item == NOTHING:
             return self.table(rep, [])
         with self.scope():
-            key = self.each(wish, over.rep.item if rep.kind == "pairs" else rep.key)
+            key = self.each(wish, over.rep.item if rep.kind == "pairs" else rep.key, over)
             value = entry(key)
             if rep.kind == "pairs":
                 pair = c.display([self.convert(key, rep.key), value], tuple_of(*rep.parts))
@@ -173,7 +173,7 @@ class Functions(Conversions):
             exact = rep.key == rep.parts[2] and all(part.exact for row in rows for part in row)
             return Code(bracketed("{", entries, "}"), rep, exact=exact)
         with self.scope():
-            key = self.each("key", rep.key)
+            key = self.each("key", rep.key, *(part for row in rows for part in row))
             arms = [
                 (c.compared(key, "==", at), self.inject(value, _stored(rep)) if rep.partial else value)
                 for at, value in rows

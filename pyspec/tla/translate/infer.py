@@ -60,7 +60,7 @@ class Inference(Solver):
             elif statement.kind == "perform":
                 for parameter, arg in zip(term.value.parameters, term.args):
                     self.bind(parameter, arg, each=False)
-            elif statement.kind in ("when", "if"):
+            elif statement.kind in ("when", "assert", "if"):
                 self.term(term)
             for inner in statement.blocks:
                 self.statements(inner)

@@ -51,7 +51,7 @@ def initial_states(predicate: Term, variables: Sequence[Symbol]) -> Initial:
         elif statement.kind == "any" and statement.symbol:
             picked.add(statement.symbol)
             exact = False
-        elif statement.kind == "when" and plain:
+        elif statement.kind in ("when", "assert") and plain:
             initial.conditions.append(term)
         elif statement.symbol and plain and not (term.reads_state() and initial.conditions):
             initial.values[statement.symbol] = (statement.kind == "choose", term)

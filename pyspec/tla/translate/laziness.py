@@ -162,4 +162,4 @@ class Laziness:
 
 def may_stop(statement: Statement) -> bool:
     """Whether a statement can abandon its step."""
-    return any(one.kind in ("when", "any", "choose", "fail") for one in statement.within())
+    return any(one.kind in ("when", "assert", "any", "choose", "fail") for one in statement.within())

@@ -73,8 +73,8 @@ class Ordering(Functions):
 
     def precedes(self, one: Code, other: Code) -> Code:
         """Whether a value comes before another."""
-        if one.rep == NOTHING:
-            return FALSE
+        if one.rep == NOTHING or (one.rep.kind in ("set", "seq", "pairs") and one.rep.item == NOTHING):
+            return FALSE  # there is at most one such value
         if one.rep == INT or (one.rep.kind == "names" and not self.is_sort(one.rep)):
             return c.compared(one, "<", other)
         if one.rep not in self.comparisons:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pyspec.base.source import Span
-from pyspec.tla.translate.terms import Term, literal, operation, walk
+from pyspec.tla.translate.terms import Term, atom_of, literal, operation, walk
 
 #: operator -> the kind of its term, and its number of arguments
 _DIRECT = {
@@ -62,6 +62,14 @@ def _merge(first: Term, second: Term) -> Term:
     return operation("merge", first, second)
 
 
+def _assertion(condition: Term, text: Term) -> Term:
+    message = atom_of(text)
+    failure = Term("undefined", condition.span, value=message if isinstance(message, str) else "an Assert fails")
+    if condition.kind == "literal" and condition.value is False:
+        return failure
+    return operation("if", condition, literal(True, condition.span), failure, value="assert")
+
+
 def _is_finite(of: Term) -> Term:
     if any(part.kind in ("infinite", "sequences") for part in walk([of])):
         return Term("unsupported", of.span, value="IsFiniteSet of a set that may be infinite")
@@ -72,6 +80,7 @@ _DERIVED: dict[tuple[str, int], Callable[..., Term]] = {
     ("\\neq", 2): lambda a, b: operation("not", operation("eq", a, b)),
     ("\\notin", 2): lambda a, b: operation("not", operation("in", a, b)),
     ("\\compose", 2): _merge,
+    ("Assert", 2): _assertion,
     ("IsFiniteSet", 1): _is_finite,
 }
 
@@ -90,8 +99,6 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return Term("set", span, (literal(False, span), literal(True, span)))
     if name in ("Nat", "Int", "STRING"):
         return Term("infinite", span, value=name)
-    if name == "Undefined_":
-        return Term("undefined", span, value="an Assert fails")
     return Term(
         "unsupported", span, value=f"the operator `{_SYMBOLS.get(name, name)}` is unknown or has no translation"
     )

@@ -63,7 +63,7 @@ def _in(w: Writer, term: Term, want: Rep) -> Code:
 def _each_in(w: Writer, left: Code, other: Term) -> tuple[str, Code]:
     """A name for the elements of a set, and the test that it is in another set."""
     right = w.operand(other, "set")
-    item = w.each("x", left.rep.item)
+    item = w.each("x", left.rep.item, right)
     return item.text, w.member(item, right)
 
 
@@ -109,7 +109,7 @@ def _combinations(w: Writer, term: Term, names: Sequence[str], make: Callable[[R
     if any(one.rep.item == NOTHING for one in sets):
         return c.display([], rep)
     with w.scope():
-        parts = [w.each(name, one.rep.item) for name, one in zip(names, sets)]
+        parts = [w.each(name, one.rep.item, *sets) for name, one in zip(names, sets)]
         item = w.convert(make(rep.item, parts), rep.item)
         return c.image(item, [(part.text, one) for part, one in zip(parts, sets)])
 

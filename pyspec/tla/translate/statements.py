@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from pyspec.tla.translate import code as c
-from pyspec.tla.translate.code import Code, Dead
+from pyspec.tla.translate.code import FALSE, Code, Dead
 from pyspec.tla.translate.conversions import covers
 from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
 from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, flat, group, indent
@@ -113,6 +113,14 @@ def _when(w: Writer, statement: Statement) -> list[Doc]:
     if condition.text in ("true", "false"):
         return [] if condition.text == "true" else ["when false"]
     return [group("when ", condition.hanging())]
+
+
+def _assertion(condition: Code, message: str) -> Doc:
+    plain = "".join(char if char.isascii() and char.isprintable() else "?" for char in message)
+    text = plain.replace("\\", "/").replace('"', "'")
+    if condition.text == "false":
+        return f'assert false, "{text}"'
+    return group("assert ", condition.hanging(), f', "{text}"')
 
 
 def _let(w: Writer, statement: Statement) -> list[Doc]:
@@ -241,6 +249,7 @@ def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]
     else:
         part = w.field(whole, name) if name else w.lookup(whole, key_for(w, whole.rep, key))
         with w.scope():
+            w.avoid(part)
             w.frame.names[change.symbols[0]] = part
             lines = _update(w, part, change.symbols[0], new, variable)
     return lines if inside.text == "true" or not lines else [block(group("if ", inside.as_head()), lines)]
@@ -255,5 +264,6 @@ _RULES: dict[str, Callable[[Writer, Statement], list[Doc]]] = {
     "if": _if,
     "perform": _perform,
     "assign": _assign,
-    "fail": lambda w, statement: [f'assert false, "{statement.term.value}"'],
+    "assert": lambda w, one: [_assertion(w.condition(one.term.args[0]), one.term.args[2].value)],
+    "fail": lambda w, one: [_assertion(FALSE, one.term.value)],
 }

@@ -13,10 +13,12 @@ from pyspec.tla.translate.terms import (
     Unsupported,
     binder,
     call,
+    close_recursion,
     junction,
     let,
     literal,
     meaning,
+    name_of,
     operation,
     unfolded,
 )
@@ -28,7 +30,8 @@ class Statement:
 
     "when": `term` holds. "assign": `symbol` becomes `term`. "choose": `symbol` becomes an element of `term`.
     "any" and "let" bind `symbol`. "either" runs one of `blocks`, and "if" the first or the second.
-    "perform" is the call `term`, whose body is the one block. "fail" is an error. "note" only carries a comment.
+    "perform" is the call `term`, whose body is the one block. "fail" is an error, and "assert" an Assert.
+    "note" only carries a comment.
     """
 
     kind: str
@@ -62,6 +65,7 @@ class Planner:
         self.targets = frozenset(targets)
         self.inline = inline
         self.budget = MOST_STATEMENTS
+        self.recursions: dict[Function, list[Symbol]] = {}  # recursive actions, with the targets that they assign
 
     def complete(self, term: Term) -> list[Statement]:
         """The statements of a formula that must give every target a value."""
@@ -108,11 +112,31 @@ class Planner:
             todo.append(term.args[1])
         elif term.kind == "implies" and is_open:
             todo.append(operation("if", *term.args, literal(True, term.span)))
+        elif term.kind == "call" and term.value.recursive and (is_open or term.value in self.recursions):
+            todo.append(self._through_results(term, assigned))
         elif term.kind == "call" and is_open and self.inline and not term.value.recursive:
             todo.append(unfolded(term))
         else:
             return False
         return True
+
+    def _through_results(self, term: Term, assigned: frozenset[Symbol]) -> Term:
+        """The call of a recursive action. Its function is changed to return the set of the values that it assigns."""
+        function, span = term.value, term.span
+        if function not in self.recursions:
+            own = self.recursions[function] = [one for one in self.order if one in term.reads() - assigned]
+            function.free -= set(own)
+            inner = Planner(own, inline=True)
+            inner.recursions = self.recursions
+            result = Term("record", span, tuple(name_of(one, span) for one in own), tuple(one.name for one in own))
+            function.body = results(inner.complete(function.body), operation("set", result))
+            close_recursion(function)
+        row = Symbol("result")
+        parts = [
+            (one, operation("apply", name_of(row, span), literal(one.name, span))) for one in self.recursions[function]
+        ]
+        values = junction("and", [operation("eq", name_of(one, span), part) for one, part in parts], span)
+        return binder("exists", row, Term("call", span, term.args, function), values)
 
     def _branches(self, term: Term, assigned: frozenset[Symbol]) -> bool:
         if term.kind == "if":
@@ -139,7 +163,9 @@ class Planner:
             return _failure(term.value, term.span)
         if not self._is_open(term, assigned):
             impossible = term.kind == "literal" and term.value is False
-            return [Statement("when", term)], set() if impossible else {assigned}
+            return [
+                Statement("assert" if term.value == "assert" and term.args else "when", term)
+            ], set() if impossible else {assigned}
         if term.kind in ("eq", "in", "subset") and not self._is_open(term.args[1], assigned):
             target, value = meaning(term.args[0]), term.args[1]
             if target.kind == "name" and target.value in self.targets:
@@ -149,14 +175,34 @@ class Planner:
         if term.value == "changes" and self.inline:
             return [], {assigned}  # a variable without a value can take a new one
         term.require_supported()
-        if term.kind in ("forall", "call"):
-            raise Unsupported("a variable gets its value under \\A or in a recursive operator", term.span)
+        if term.kind == "forall":
+            raise Unsupported("a variable gets its value under \\A", term.span)
         early = next(symbol.name for symbol in self.order if symbol in term.reads() - assigned)
         return _failure(f"{early} is read before it has a value", term.span)
 
 
 def _failure(why: str, span: Span) -> Plan:
     return [Statement("fail", Term("undefined", span, value=why))], set()
+
+
+def results(block: list[Statement], then: Term) -> Term:
+    """The union of the sets that `then` stands for after each run of the statements."""
+    for statement in reversed(block):
+        term, symbol = statement.term, statement.symbol
+        if statement.kind in ("when", "assert", "fail"):
+            then = term if statement.kind == "fail" else operation("if", term, then, Term("set", term.span))
+        elif symbol and statement.kind in ("assign", "let"):
+            then = let(symbol, term, then)
+        elif symbol:
+            then = operation("flatten", binder("image", symbol, term, then))
+        elif statement.blocks:
+            arms = [results(arm, then) for arm in statement.blocks]
+            then = (
+                operation("if", term, *arms)
+                if statement.kind == "if"
+                else operation("flatten", operation("set", *arms))
+            )
+    return then
 
 
 def enabled(action: Term, targets: Sequence[Symbol]) -> Term:
@@ -189,8 +235,8 @@ def _possible(block: list[Statement], then: Term) -> Term:
     """The condition that some run of the statements ends and satisfies `then`."""
     for statement in reversed(block):
         term, symbol = statement.term, statement.symbol
-        if statement.kind in ("when", "fail"):
-            then = _both(term, then) if statement.kind == "when" else term
+        if statement.kind in ("when", "assert", "fail"):
+            then = term if statement.kind == "fail" else _both(term, then)
         elif symbol and statement.kind in ("assign", "let"):
             then = let(symbol, term, then)
         elif symbol:

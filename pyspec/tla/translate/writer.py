@@ -14,7 +14,7 @@ from pyspec.tla.translate.output import SELF, Declaration, Frame
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import BOOL, NOTHING, Rep, set_of
 from pyspec.tla.translate.result import Bounds
-from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of, is_cheap
+from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of, is_cheap, meaning
 from pyspec.tla.translate.values import Table, Value
 
 #: Generates a term. The result may have another representation than the wanted one, and is then converted.
@@ -236,7 +236,10 @@ class Writer(Ordering):
         function, rep, atom = term.value, self.rep(term), atom_of(term)
         if atom is not None and (self.frame.elements is not None or not self.in_sort(atom)):
             return self.atom(atom, want)
-        value = self.reps.types.evaluator.value(term)
+        evaluate, written = self.reps.types.evaluator.value, meaning(term)
+        bounds = [evaluate(bound) for bound in written.args] if written.kind == "range" else [None]
+        is_range = None not in bounds and bounds == sorted(bounds, key=lambda bound: bound or 0)
+        value = True if is_range else evaluate(term)  # a range is a type, of any size
         if value is None or (isinstance(value, frozenset | Table) and len(value) > MOST_CONSTANT):
             return None
         if rep.kind == "set" and rep.item.kind == "names" and value == frozenset(rep.item.atoms):
@@ -245,11 +248,11 @@ class Writer(Ordering):
         with self.inside(Frame(elements=[])) as frame:
             body = self.emit(function.body, rep)
         declaration = Declaration("constants", function.name, "", function.name, function.span, function.comment)
-        if body.level == Level.RANGE and value:
+        if is_range and not frame.elements and (body.level == Level.RANGE or body.is_type):
             declaration.doc = group(f"type {SELF} = ", body.doc)
             return Code(self.declare(declaration), rep, is_type=True)
         capacities: dict[str, int] = {}
-        _measure([value], rep, "", capacities)
+        _measure([evaluate(term) or frozenset()] if is_range else [value], rep, "", capacities)
         head = f"const {SELF}: {self.type(rep, function.name, '', Bounds(capacities=capacities))}"
         declaration.doc = head if frame.elements else group(head, " = ", body.hanging())
         declaration.setting = group(f"{SELF} = ", body.hanging()) if frame.elements else None

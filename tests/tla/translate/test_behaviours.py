@@ -72,6 +72,16 @@ MODELS = {
         PLAIN + "PROPERTY Step",
         4,
     ),
+    "a recursive action": Model(
+        r"""VARIABLES a, b, c
+        Init == a = 0 /\ b = 0 /\ c = 0
+        RECURSIVE Spread(_, _)
+        Spread(n, sum) == IF n = 0 THEN a' = sum /\ b' = a' + a ELSE \E d \in {0, 1} : Spread(n - 1, sum + d)
+        Next == c = 0 /\ c' = 1 /\ Spread(2, 0) /\ b' # 1
+        Inv == (ENABLED Next) = (c = 0)""",
+        PLAIN + "INVARIANT Inv",
+        3,
+    ),
     "branches assign different variables": Model(
         r"""VARIABLES a, b
         Init == a = 0 /\ b = 0

@@ -105,6 +105,18 @@ def test_a_built_in_definition_does_not_hide_one_of_the_user(tmp_path: Path) -> 
     assert check(translate(path)).distinct == 1
 
 
+def test_an_assert_keeps_its_message(tmp_path: Path) -> None:
+    body = COUNTER + 'Checked == Next /\\ Assert(x < 1, "too \\"far\\" \N{SECTION SIGN}")'
+    error = check(translate(write(tmp_path, body, "INIT Init NEXT Checked"))).error
+    assert error is not None and error.code == "E0611" and "too 'far'" in error.message
+
+
+def test_a_module_that_tlc_would_run_as_java_is_refused(tmp_path: Path) -> None:
+    path = write(tmp_path, COUNTER, PLAIN, "EXTENDS Fast", Fast="EXTENDS Naturals")
+    (tmp_path / "Fast.class").touch()
+    assert "Fast.class" in refusal(path).message
+
+
 def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
     inner = "EXTENDS Naturals\nLOCAL Step == 2\nAfter(n) == n + Step"
     body = "VARIABLE x\nStep == 1\nInit == x = 0\nNext == x < 4 /\\ x' = After(x) + Step"
