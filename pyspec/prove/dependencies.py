@@ -34,6 +34,17 @@ def in_one_state(result: ObligationResult) -> bool:
     return result.action is None and bool(result.part) and result.kind in ("follows", "implied", "defined")
 
 
+def derived_from(results: Iterable[ObligationResult]) -> dict[str, frozenset[str]]:
+    """For each hypothesis, the conjuncts that these derivations obtain from it, directly or through others."""
+    found: dict[str, frozenset[str]] = {}
+    for result in results:
+        reached = found.get(result.part, frozenset()) | {result.part}
+        used = set(result.core)
+        for label in used | {label for label, derived in found.items() if derived & used}:
+            found[label] = found.get(label, frozenset()) | reached
+    return found
+
+
 def _circular(results: Iterable[ObligationResult]) -> set[str]:
     """The conjuncts whose truth or value is derived, in one state, from a cycle of such derivations."""
     left: dict[str, set[str]] = {}

@@ -16,6 +16,7 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.prove import consistency
 from pyspec.prove.conditions import store
+from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import assumed, not_covered
 from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
@@ -41,7 +42,7 @@ from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
 from pyspec.prove.counterexamples.start import failing_start
-from pyspec.prove.dependencies import in_one_state, used_properties
+from pyspec.prove.dependencies import derived_from, in_one_state, resting, used_properties
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
 from pyspec.prove.verdicts import of_proof, of_properties
 
@@ -129,7 +130,8 @@ class _Proof:
         progress: Progress | None,
     ) -> None:
         self.spec, self.flaws, self.options, self.instance, self.progress = spec, flaws, options, instance, progress
-        self.problem = Obligations(spec, finite=instance is not None, flaws=flaws)
+        self.problem = Obligations(in_canonical_order(spec), finite=instance is not None, flaws=flaws)
+        self.written = {prop.name: at for at, prop in enumerate(spec.properties)}
         self.writer = Writer(self.problem.encoder.u)
         self.items: list[_Item] = []
         self.ctis: dict[str, Cti] = {}
@@ -164,6 +166,7 @@ class _Proof:
             self._in_turns()
         if not self._enough():
             self._decide()
+            self._by_induction_after_all(tasks)
         return self._result(satisfiable, cpu_time() - started, built)
 
     def _in_turns(self) -> None:
@@ -200,9 +203,10 @@ class _Proof:
 
     def _first(self) -> Cti | None:
         """Searches for a counterexample to induction before any proof attempt, since a flaw should have one."""
-        parts = (*self.problem.parts, *(part for part in self.problem.step_parts if part.prop.kind == "step"))
+        parts = [*self.problem.parts, *(part for part in self.problem.step_parts if part.prop.kind == "step")]
+        parts.sort(key=lambda part: (part.prop.kind == "step", self.written[part.prop.name]))
         actions = [action.name for action in self.spec.actions]
-        targets = [Target(None, part.label, part.prop.name, "initial") for part in self.problem.parts]
+        targets = [Target(None, part.label, part.prop.name, "initial") for part in parts if part.prop.kind != "step"]
         targets += [Target(name, part.label, part.prop.name, "step") for part in parts for name in actions]
         until = min(cpu_time() + FLAWED * self.options.cti_seconds, self.until)
         if self.instance is None:
@@ -210,8 +214,18 @@ class _Proof:
         found = (self._found(target, until, quick=True) for target in targets if cpu_time() < until)
         return next(filter(None, found), None)
 
+    def _as_written(self) -> list[_Item]:
+        """The obligations in the order of the text: by action, then by property."""
+        actions = {action.name: at for at, action in enumerate(self.spec.actions)}
+
+        def place(item: _Item) -> tuple[int, int]:
+            first = len(actions) if _of_a_conjunct(item.obligation) else -1
+            return actions.get(Target.of(item.obligation).action or "", first), self.written.get(item.result.prop, -1)
+
+        return sorted(self.items, key=place)
+
     def _result(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
-        results = [item.result for item in self.items]
+        results = [item.result for item in self._as_written()]
         properties = of_properties(self.spec, results, self.ctis, self.problem.unsupported, self.complete)
         used = used_properties(properties)
         lemmas = [prop.name for prop in self.spec.properties if prop.kind == "lemma"]
@@ -388,15 +402,21 @@ class _Proof:
             item.result = again.result
 
     def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
-        """Finds the conjuncts of invariants that follow from the lemmas and earlier invariants. Uses a quarter of the
-        remaining time, since the others can still be proved by induction."""
+        """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses a quarter of the
+        remaining time, since they can still be proved by induction."""
         until = cpu_time() + self._left() / 4
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         needed = {label for item in self.items if _of_a_conjunct(item.obligation) for label in item.result.core}
-        wanted = (one for one in self.problem.following() if one.part and one.part.label in only)
+        known = [item.result for item in self.items if item.result.kind == "follows"]
+        wanted = (one for one in self.problem.following(derived_from(known)) if one.part and one.part.label in only)
         several = (one for one in wanted if one.part and one.part.label not in needed)
         tasks = [(one, self._task(one, attempts, until)) for one in several]
-        return [item for item in self._solved(tasks) if not item.open]
+        found = []
+        for item in self._solved(tasks):
+            if not item.open and derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
+                known.append(item.result)
+                found.append(item)
+        return found
 
     def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
         """Tries again, with other attempts, to derive from the lemmas what induction left open."""
@@ -406,19 +426,32 @@ class _Proof:
             follow = {item.result.part for item in found}
             self.items = [*found, *(item for item in self.items if not self._follows(item.obligation, follow))]
 
+    def _by_induction_after_all(self, tasks: list[tuple[Obligation, Task]]) -> None:
+        """Tries induction for the conjuncts that were derived from an invariant which turned out to be unproved."""
+        sound = resting(item.result for item in self.items)
+        weak = {part.label for part in self.problem.parts if part.prop.kind != "lemma"} - sound
+        derived = {i.result.part for i in self.items if i.result.kind == "follows" and weak & {*i.result.core}}
+        own = self._solved([(one, task) for one, task in tasks if self._follows(one, derived)])
+        if derived := derived - {item.result.part for item in own if item.result.status == "unknown"}:
+            self.items = [item for item in self.items if not self._follows(item.obligation, derived)]
+            self.items += [item for item in own if item.result.part in derived]
+            self._retry_without_errors()
+            self._refute(quick=True, only=derived)
+
     def _follows(self, one: Obligation, follow: set[str]) -> bool:
         return one.part is not None and one.kind != "defined" and one.part.label in follow
 
     # ----------------------------------------------------------------------------------------- counterexamples
 
-    def _refute(self, quick: bool = False, seconds: float = math.inf) -> None:
+    def _refute(self, quick: bool = False, seconds: float = math.inf, only: Container[str] | None = None) -> None:
         """Searches for a counterexample to induction for each property with open obligations. With `quick`, only the
-        first few instances are tried, which is quick."""
+        first few instances are tried, which is quick. `only` restricts the search to these conjuncts."""
         until = min(cpu_time() + seconds, self.until)
-        for name in dict.fromkeys(item.result.prop for item in self.items if item.open):
+        left = [item for item in self._as_written() if item.open and (only is None or item.result.part in only)]
+        for name in dict.fromkeys(item.result.prop for item in left):
             if self._enough():
                 return
-            failed = [item for item in self.items if item.open and item.result.prop == name]
+            failed = [item for item in left if item.result.prop == name]
             if name not in self.ctis and (found := self._counterexample(failed, quick, until)) is not None:
                 self.ctis[name] = found
 

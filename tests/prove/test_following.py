@@ -83,3 +83,15 @@ def _proved(body: str, finite: bool) -> tuple[PropertyProof, ...]:
     spec = _spec(body)
     result = prove_instance(instantiate(spec), QUICK) if finite else prove(spec, options=QUICK)
     return result.properties
+
+
+def test_an_invariant_follows_from_a_later_one() -> None:
+    claims = "invariant apart: all n in Node: seen[n] <= top + 1\ninvariant below: all n in Node: seen[n] <= top\n"
+    result = prove(_spec(COUNTERS + claims), options=QUICK)
+    assert result.verdict == "proved"
+    assert [one.kind for one in result.properties[0].obligations] == ["follows"]
+
+
+def test_a_false_invariant_that_implies_a_true_one_does_not_hold_it_back() -> None:
+    result = prove(_spec(COUNTERS + "invariant natural: top >= 0\ninvariant zero: top == 0\n"), options=QUICK)
+    assert [prop.fate for prop in result.properties[:2]] == ["proved", "refuted"]

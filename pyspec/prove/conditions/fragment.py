@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -114,8 +114,8 @@ class Explanation:
         return [(arc, place) for arc, place in self.arcs if (arc.source, arc.target) in steps]
 
 
-def explain(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Explanation:
-    """Analyzes the sort graphs of a specification's obligations for any size."""
+def explain(spec: core.Spec, flaws: tuple[str, ...] = (), only: Container[str] | None = None) -> Explanation:
+    """Analyzes the sort graphs of a specification's obligations for any size, or of those named in `only`."""
     problem = Obligations(without_crashes(spec), flaws=flaws)
     unsupported = problem.leave_out_unsupported()
     known: dict[tuple[int, bool], tuple[Truth, Found]] = {}  # keeps the formula, so z3 cannot reuse its id
@@ -129,7 +129,7 @@ def explain(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Explanation:
         return known[key][1]
 
     analyses, arcs = [], set()
-    for one in problem.all():
+    for one in (one for one in problem.all() if only is None or one.name in only):
         places = _places(spec, one, {name: axiom.text for name, axiom in problem.encoder.u.axioms.items()})
         graph, arithmetic = _together(one, read, places)
         arcs |= graph

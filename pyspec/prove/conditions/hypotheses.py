@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import math
 import random
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -11,18 +13,21 @@ from typing import Any
 
 import z3
 
-from pyspec.prove.conditions.smtlib import TOKEN
+from pyspec.prove.conditions.parts import STEP
+from pyspec.prove.conditions.smtlib import TOKEN, anonymous
 from pyspec.prove.encoding.symbols import name_of
 from pyspec.prove.encoding.universe import COSTLY
 
 #: The label prefix of a function's definition (see `pyspec.prove.encoding.opaque`).
 DEFINITION = "definition "
+#: What a symbol adds to the name of its variable (see `pyspec.prove.encoding.universe`).
+_PART = re.compile(r"[#@$?!^/*].*")
 
 
 @dataclass(frozen=True)
 class Hypotheses:
-    """The hypotheses of one obligation, followed by its negated goal. `near` has the labels of invariants and lemmas,
-    ordered by their distance from the goal's property in the file."""
+    """The hypotheses of one obligation, followed by its negated goal. `near` has the labels of the invariants and
+    lemmas to select from, those of the goal's property first. Without `formulas`, the text is parsed when needed."""
 
     labels: Sequence[str]
     formulas: Sequence[Any]
@@ -37,14 +42,71 @@ class Hypotheses:
         return [frozenset(name_of(name).rstrip("'") for name in declared & {*TOKEN.findall(one)}) for one in asserts]
 
     @cached_property
+    def parsed(self) -> Sequence[Any]:
+        """The formulas as z3 terms."""
+        return self.formulas or list(z3.parse_smt2_string(self.text, ctx=z3.Context()))
+
+    @cached_property
     def goal(self) -> frozenset[str]:
         """The symbols in the goal and in the definitions of the functions that it calls."""
-        meanings: Mapping[str, frozenset[str]] = {
-            label.removeprefix(DEFINITION).rstrip("'"): names
-            for label, names in zip(self.labels, self.named, strict=True)
-            if label.startswith(DEFINITION)
+        return self._unfolded(self.named[-1])
+
+    @cached_property
+    def _meanings(self) -> Mapping[str, frozenset[str]]:
+        pairs = zip(self.labels, self.named, strict=True)
+        return {
+            label.removeprefix(DEFINITION).rstrip("'"): names for label, names in pairs if label.startswith(DEFINITION)
         }
-        return self.named[-1].union(*(meanings.get(name, frozenset()) for name in self.named[-1]))
+
+    def _unfolded(self, names: frozenset[str]) -> frozenset[str]:
+        return names.union(*(self._meanings.get(name, frozenset()) for name in names))
+
+    @cached_property
+    def ranked(self) -> list[str]:
+        """`near`, ordered by the symbols that each shares with the goal and the step. Rare symbols count more."""
+        named, counts = (
+            dict(zip(self.labels, self.named, strict=True)),
+            Counter(x for names in self.named for x in names),
+        )
+        touched = self.goal | named.get(STEP, frozenset())
+
+        def share(part: frozenset[str], whole: frozenset[str]) -> float:
+            weights = (math.fsum(math.log(1 + len(named) / counts[x]) for x in names) for names in (part, whole))
+            return next(weights) / (next(weights) or 1)
+
+        def distance(label: str) -> tuple[bool, float]:
+            names = self._unfolded(named.get(label, frozenset()))
+            similar = share(names & touched, names) + share(names & self.goal, names | self.goal)
+            return property_of(label) != property_of(self.near[0]), -similar
+
+        return sorted(self.near, key=distance)
+
+    @cached_property
+    def vocabularies(self) -> list[set[str]]:
+        """Growing sets of `near`. The first has those that mention only variables of the goal, the step and the axioms.
+        Each next one allows the further variables that admit the most, and the best ranked."""
+        pairs = zip(self.labels, self.named, strict=True)
+        named = {label: frozenset(_PART.sub("", x) for x in self._unfolded(names)) for label, names in pairs}
+        always = (names for label, names in named.items() if label == STEP or label.startswith(("axiom ", "assume ")))
+        allowed = named[self.labels[-1]].union(*always)
+        weights = {label: 1 / (rank + 3) for rank, label in enumerate(self.ranked) if label in named}
+        found = []
+        while True:
+            missing = {label: named[label] - allowed for label in weights if named[label] - allowed}
+            found.append(weights.keys() - missing.keys())
+            if not missing:
+                return found
+            gains = {
+                more: math.fsum(weights[label] for label in missing if missing[label] <= more) / len(more)
+                for more in missing.values()
+            }
+            allowed |= max(gains, key=gains.__getitem__)
+
+    def anonymous(self, numbers: Sequence[int]) -> tuple[str, list[str]]:
+        """The declarations and these formulas as a solver gets them, without the user's names."""
+        head, *asserts = self.text.split("(assert ")
+        declarations = [f"(declare-{one}" for one in head.split("(declare-")[1:]]
+        return anonymous(declarations, [asserts[number].rstrip()[:-1] for number in numbers])
 
 
 @dataclass(frozen=True)
@@ -53,12 +115,13 @@ class Selection:
 
     closeness: float = 0.0  # the minimum fraction of a hypothesis's symbols that also occur in the goal
     meanings: str = "all"  # which definitions to include: "all", those used in the "goal", or "none"
-    neighbours: int = 0  # how many invariants and lemmas, nearest in the file first; 0 for all
+    neighbours: int = 0  # how many invariants and lemmas, the most similar to the goal first; 0 for all
     share: float = 1.0  # the fraction of those to keep, chosen at random by `seed`
     seed: int = 0
     promises: bool = True  # include hypotheses with existential quantifiers
     costly: bool = True  # include the axioms marked as costly
     flat: bool = False  # merge nested universal quantifiers
+    vocabulary: int | None = None  # only those in this one of `Hypotheses.vocabularies`
 
     @property
     def everything(self) -> bool:
@@ -70,8 +133,10 @@ class Selection:
         if self.everything:
             return list(range(len(given.labels)))
         toss = random.Random(str(self.seed))
-        first = list(dict.fromkeys(map(property_of, given.near)))[: self.neighbours or None]
+        first = list(dict.fromkeys(map(property_of, given.ranked)))[: self.neighbours or None]
         near = {label for label in given.near if property_of(label) in first}
+        if self.vocabulary is not None:
+            near &= given.vocabularies[: self.vocabulary + 1][-1]
         return [
             at
             for at, label in enumerate(given.labels)
@@ -82,7 +147,7 @@ class Selection:
         lucky = toss.random() < self.share
         names = given.named[at]
         close = not self.closeness or len(names & given.goal) >= self.closeness * len(names)
-        return lucky and close and (self.promises or not promises(given.formulas[at], True))
+        return lucky and close and (self.promises or not promises(given.parsed[at], True))
 
     def _means(self, given: Hypotheses, label: str) -> bool:
         if is_costly(label):

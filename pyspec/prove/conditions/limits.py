@@ -7,6 +7,8 @@ import math
 import os
 import threading
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 #: About one second of work, in z3's resource units (`rlimit`).
@@ -28,14 +30,23 @@ def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: floa
     solver.set("rlimit", max(1, int(min(WORK * seconds, _MOST_WORK))))
     done = threading.Event()
     watchdog = threading.Thread(target=_watch, args=(solver, min(until, cpu_time() + SLACK * seconds), done))
+    with without_collection():  # a collection in the watchdog would free terms while z3 works on their context
+        watchdog.start()
+        try:
+            return solver.check(*assumptions)
+        finally:
+            done.set()
+            watchdog.join()
+
+
+@contextmanager
+def without_collection() -> Iterator[None]:
+    """Suspends Python's collection of reference cycles."""
     collecting = gc.isenabled()
-    gc.disable()  # a collection in the watchdog would free terms while z3 works on their context
-    watchdog.start()
+    gc.disable()
     try:
-        return solver.check(*assumptions)
+        yield
     finally:
-        done.set()
-        watchdog.join()
         if collecting:
             gc.enable()
 

@@ -74,21 +74,14 @@ class Obligations:
         return is_congruence(body, self.functions) and is_total(self.encoder, body)
 
     def near(self, obligation: Obligation) -> tuple[str, ...]:
-        """The labels of all conjuncts, ordered by distance from the obligation's property; earlier properties count as
-        nearer. If the property names premises, only its own conjuncts and theirs."""
-        parts = sorted((*self.parts, *self.step_parts), key=lambda part: self._places[part.prop.name])
-        if obligation.part is None:
-            return tuple(part.label for part in parts)
-        prop = obligation.part.prop
-        here = self._places[prop.name]
-        if prop.premises:
-            parts = [part for part in parts if part.prop.name in (prop.name, *prop.premises)]
-
-        def distance(part: Part) -> tuple[int, int]:
-            place = self._places[part.prop.name]
-            return abs(place - here) * (1 if place <= here else 2), place
-
-        return tuple(part.label for part in sorted(parts, key=distance))
+        """The labels of all conjuncts, those of the obligation's property first. If the property names premises, only
+        its own conjuncts and theirs."""
+        parts = [*self.parts, *self.step_parts]
+        if obligation.part is not None:
+            prop = obligation.part.prop
+            parts = [part for part in parts if not prop.premises or part.prop.name in (prop.name, *prop.premises)]
+            parts.sort(key=lambda part: part.prop.name != prop.name)
+        return tuple(part.label for part in parts)
 
     def leave_out_unsupported(self) -> dict[str, Diagnostic]:
         """Removes the properties that have no encoding, and returns the reason for each."""
@@ -193,18 +186,16 @@ class Obligations:
 
     # -------------------------------------------------------------------------------------------- obligations
 
-    def following(self) -> Iterator[Obligation]:
-        """The obligations that each invariant follows from the lemmas and earlier invariants, so needs no induction."""
-        e, env = self.encoder, Env(self.before)
-        known = [part for part in self.parts if part.prop.kind == "lemma"]
+    def following(self, without: Mapping[str, frozenset[str]] | None = None) -> Iterator[Obligation]:
+        """The obligations that each invariant follows from the other conjuncts, so needs no induction. The caller must
+        reject circular derivations. `without` has, by label, the conjuncts not to derive it from."""
+        env = Env(self.before)
         for part in self.parts:
-            if part.prop.kind == "lemma":
-                continue
-            if known:
-                given = [self._hypothesis(one.label, partial(e.truth, one.body, env)) for one in known]
-                given = [*self.assumptions(), *self.types(), *given]
+            if part.prop.kind != "lemma" and (
+                others := self.induction((without or {}).get(part.label, frozenset()) | {part.label})
+            ):
+                given = [*self.assumptions(), *self.types(), *others]
                 yield from self._goal("follows", None, part, given, partial(self._claim, part, env))
-            known.append(part)
 
     @property
     def about_states(self) -> bool:

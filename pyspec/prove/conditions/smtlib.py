@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.prove.conditions.obligations import Obligation
 from pyspec.prove.encoding.logic import Truth, neg
+from pyspec.prove.encoding.symbols import numbered_symbol
 from pyspec.prove.encoding.universe import Universe
 
 #: The label of the negated goal.
 GOAL = "the goal is false"
 TOKEN = re.compile(r"\|[^|]*\||[^\s()]+")
+_SYMBOL = re.compile(r"\|[smf]_[^|]*\||(?<![^\s(])[smf]_[^\s()]+")
 
 
 @dataclass
@@ -98,6 +100,31 @@ def _assertions(obligation: Obligation) -> Iterator[tuple[str, Truth]]:
     """The labelled assertions: the hypotheses, then the negated goal."""
     yield from obligation.hypotheses
     yield GOAL, neg(obligation.goal)
+
+
+def anonymous(declarations: Sequence[str], assertions: Sequence[str]) -> tuple[str, list[str]]:
+    """Numbers the symbols in the order of their first use, and drops unused declarations and all layout. Solvers order
+    and hash terms by their names, so a name could otherwise decide whether a proof is found."""
+    numbers: dict[str, str] = {}
+
+    def numbered(found: re.Match[str]) -> str:
+        if found[0] not in numbers:
+            numbers[found[0]] = f"|{numbered_symbol(found[0], len(numbers))}|"
+        return numbers[found[0]]
+
+    def renamed(text: str) -> str:
+        return " ".join(_SYMBOL.sub(numbered, text).split())
+
+    bodies = [renamed(one) for one in assertions]
+    declares = {
+        name: one for one in declarations if one.startswith("(declare-fun") for name in _SYMBOL.findall(one)[:1]
+    }
+    functions = [renamed(declares[name]) for name in list(numbers) if name in declares]
+    declares = {
+        name: one for one in declarations if not one.startswith("(declare-fun") for name in _SYMBOL.findall(one)
+    }
+    sorts = dict.fromkeys(declares[name] for name in numbers if name in declares)
+    return "\n".join([*map(renamed, sorts), *functions]), bodies
 
 
 def _comment(text: str) -> str:

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import closing
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Any
 
 import z3
 
 from pyspec.base.processes import worker_pool
 from pyspec.prove.conditions import cvc5_solver, limits
-from pyspec.prove.conditions.hypotheses import Hypotheses, Selection, flattened
+from pyspec.prove.conditions.hypotheses import DEFINITION, Hypotheses, Selection, flattened
 from pyspec.prove.conditions.limits import SLACK as SLACK
 from pyspec.prove.conditions.limits import WORK as WORK
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.encoding.ground import grounded
 from pyspec.prove.encoding.symbols import tracker
+from pyspec.prove.encoding.triggers import clausal
 
 #: All hypotheses.
 EVERYTHING = Selection()
@@ -36,16 +38,23 @@ class Attempt:
     second: bool = False
     ground: bool = False  # instantiate quantifiers first (`pyspec.prove.encoding.ground`)
     members: bool = False  # ... including those over members of sets
+    clauses: bool = False  # split into clauses first (`pyspec.prove.encoding.triggers`)
+    triggers: bool = False  # ... and choose their triggers
+    skolems: bool = False  # let z3 choose triggers with Skolem functions
 
 
 #: The first attempts. The first one decides nine obligations in ten. Solving times of the rest are heavy-tailed, so
 #: several short attempts work better than a long one.
 QUICK = (
     Attempt("all at once", 0.002),
-    Attempt("neighbours at once", 0.002, Selection(0.0, "goal", 8)),
+    Attempt("skolems at once", 0.003, skolems=True),
+    Attempt("neighbours at once", 0.002, Selection(0.0, "goal", 12)),
     Attempt("near at once", 0.002, Selection(0.5, "goal")),
+    Attempt("triggers", 0.005, clauses=True, triggers=True),
+    Attempt("clauses", 0.005, clauses=True, skolems=True),
+    Attempt("without mbqi", 0.01, params=(("smt.mbqi", False),)),
     Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
-    Attempt("flat", 0.015, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
+    Attempt("flat", 0.005, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
 )
 #: Tried first if the specification takes majorities of configurations. Few obligations need the costly majority axioms,
 #: and those often need nothing else.
@@ -80,15 +89,22 @@ WRITTEN_OUT_LONG = (Attempt("all", 0.4),)
 #: briefly.
 LIKELY = (
     Attempt("instances at once", 0.006, ground=True),
+    *(Attempt(f"vocabulary {size}", 0.015, Selection(vocabulary=size)) for size in (0, 2, 1)),
     Attempt("closest at once", 0.006, Selection(1.0, "goal")),
-    Attempt("few at once", 0.006, Selection(1.0, "goal", share=0.4, seed=3)),
-    Attempt("all for a moment", 0.006),
+    Attempt("vocabulary 3", 0.015, Selection(vocabulary=3)),
+    Attempt("skolems", 0.025, skolems=True),
+    Attempt("triggers, longer", 0.025, clauses=True, triggers=True),
     Attempt("instances", 0.03, ground=True),
     Attempt("near", 0.03, Selection(0.5, "goal")),
     Attempt("all", 0.04),
     Attempt("by models", 0.02, params=(("smt.ematching", False),)),
 )
 SELECTIVE = (
+    *(
+        Attempt(f"clauses, vocabulary {size}", 0.02, Selection(vocabulary=size), clauses=True, skolems=True)
+        for size in (1, 3)
+    ),
+    Attempt("many neighbours", 0.02, Selection(0.0, "goal", 16), skolems=True),
     Attempt("closest", 0.02, Selection(1.0, "goal")),
     Attempt("neighbours", 0.02, Selection(0.0, "goal", 4)),
     Attempt("neighbours, folded", 0.02, Selection(0.0, "none", 4)),
@@ -106,6 +122,7 @@ SELECTIVE = (
 #: installed, and with other seeds.
 PATIENT = (
     Attempt("all without mbqi", 0.1, params=(("smt.mbqi", False),)),
+    *(Attempt(f"vocabulary {size}, longer", 0.05, Selection(vocabulary=size), skolems=True) for size in (1, 2, 4)),
     *(Attempt(way, 0.15, second=True) for way in cvc5_solver.WAYS),
     Attempt("all, seed 7", 0.25, params=(("smt.random_seed", 7),)),
     Attempt("all, relevancy 0", 0.25, params=(("smt.relevancy", 0), ("smt.random_seed", 11))),
@@ -154,39 +171,68 @@ def solve(task: Task) -> Outcome:
     started = cpu_time()
     if started > task.until:
         return Outcome("unknown", 0.0)
-    context = z3.Context()
-    given = Hypotheses(task.labels, list(z3.parse_smt2_string(task.text, ctx=context)), task.near, task.text)
+    given = Hypotheses(task.labels, (), task.near, task.text)
     for attempt in task.attempts:
         if cpu_time() > task.until:
             break
-        status, used = _ask_second(given, attempt, task) if attempt.second else _try(given, attempt, task, context)
+        # z3 orders terms by id and reuses the ids of freed ones, so a collection would change its search.
+        with limits.without_collection():
+            status, used = (_ask_second if attempt.second else _try)(given, attempt, task)
         if status != "unknown":
             return Outcome(status, cpu_time() - started, attempt.name, used)
     return Outcome("unknown", cpu_time() - started)
 
 
-def _try(given: Hypotheses, attempt: Attempt, task: Task, context: z3.Context) -> tuple[str, tuple[str, ...]]:
-    solver = z3.SimpleSolver(ctx=context)
-    for name, value in attempt.params:
-        solver.set(name, value)
-    numbers = attempt.uses.choose(given)
-    formulas = [flattened(one) if attempt.uses.flat else one for one in map(given.formulas.__getitem__, numbers)]
-    for number, formula in zip(
-        numbers, grounded(formulas, context, attempt.members) if attempt.ground else formulas, strict=True
-    ):
-        solver.assert_and_track(formula, tracker(number))
-    found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
+def _try(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+    """One attempt of z3, in a context of its own, so that earlier attempts do not affect it."""
+    numbers, context = attempt.uses.choose(given), z3.Context()
+    with _skolems_in_triggers(attempt.skolems):
+        solver = z3.SimpleSolver(ctx=context)
+        for name, value in attempt.params:
+            solver.set(name, value)
+        for number, formula in zip(numbers, _formulas(given, numbers, attempt, context), strict=True):
+            solver.assert_and_track(formula, tracker(number))
+        found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
     if found == z3.unsat:
         return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
-    whole = attempt.uses.everything and not attempt.ground
+    whole = attempt.uses.everything and not attempt.ground and not attempt.clauses
     return ("refuted" if found == z3.sat and whole else "unknown"), ()
 
 
+def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: z3.Context) -> list[Any]:
+    """The selected formulas, in the form that the attempt asks for."""
+    head, texts = given.anonymous(numbers)
+    formulas = list(z3.parse_smt2_string(head + "".join(f"(assert {text})" for text in texts), ctx=context))
+    for at, (number, text) in enumerate(zip(numbers, texts, strict=True)):
+        quantified = "(forall" in text or "(exists" in text
+        if attempt.clauses and quantified and not given.labels[number].startswith(DEFINITION):
+            formulas[at] = clausal(formulas[at], attempt.triggers)
+        elif attempt.uses.flat:
+            formulas[at] = flattened(formulas[at])
+    return grounded(formulas, context, attempt.members) if attempt.ground else formulas
+
+
+@contextmanager
+def _skolems_in_triggers(allowed: bool) -> Iterator[None]:
+    """Sets a parameter that z3 has only globally, and older versions not at all."""
+    try:
+        before = z3.get_param("pi.avoid_skolems") if allowed else None
+    except z3.Z3Exception:
+        before = None
+    if before is not None:
+        z3.set_param("pi.avoid_skolems", False)
+    try:
+        yield
+    finally:
+        if before is not None:
+            z3.set_param("pi.avoid_skolems", before)
+
+
 def _ask_second(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
-    head = task.text[: task.text.index("(assert ")]
-    asserts = [(tracker(number), given.formulas[number].sexpr()) for number in attempt.uses.choose(given)]
+    numbers = attempt.uses.choose(given)
+    head, texts = given.anonymous(numbers)
     seconds = min(attempt.share * task.seconds, (task.until - cpu_time()) / limits.SLACK)
-    found, names = cvc5_solver.solve(head, asserts, attempt.name, seconds)
+    found, names = cvc5_solver.solve(head, list(zip(map(tracker, numbers), texts)), attempt.name, seconds)
     if found == "unsat":
         return "proved", _labels(given, set(names))
     return ("refuted" if found == "sat" and attempt.uses.everything else "unknown"), ()
@@ -202,7 +248,7 @@ def solve_all(
     told: Callable[[Task, Outcome], None] | None = None,
     solver: Solver | None = None,
 ) -> list[Outcome]:
-    """Solves the tasks and returns their outcomes in order. `told` is called after each. `solver` replaces `solve`."""
+    """Returns the outcomes of the tasks in order. `told` is called after each. `solver` replaces `solve`."""
     outcomes = []
     for task, outcome in zip(tasks, _outcomes(tasks, threads, solver or solve), strict=True):
         if told is not None:

@@ -26,18 +26,41 @@ Clause = tuple[list[Any], Any]
 def grounded(formulas: Sequence[Any], context: z3.Context, members: bool = False) -> list[Any]:
     """Replaces each formula by the conjunction of its instances. With `members`, variables over set members are also
     instantiated, with constants, where a function maps them to a set or member (a node to its configuration)."""
-    normal = [_skolemized(formula, context) for formula in formulas]
+    normal = [skolemized(formula, context) for formula in formulas]
     nodes = list(_nodes(normal))
     instances = _Instances(list(filter(_is_named, nodes)), _sets_and_members(nodes), members)
     nothing = z3.BoolVal(True, ctx=context)  # for a formula over a sort without ground terms
     return [conj([nothing, *instances.of(formula)]) for formula in normal]
 
 
-def _skolemized(formula: Any, context: z3.Context) -> Any:
+def skolemized(formula: Any, context: z3.Context) -> Any:
     """The Skolemized negation normal form, which preserves satisfiability."""
     goal = z3.Goal(ctx=context)
     goal.add(formula)
     return z3.Tactic("snf", ctx=context)(goal).as_expr()
+
+
+def _several(formula: Any, numbers: Iterator[int]) -> list[Clause]:
+    """The first MOST_INSTANCES + 1 clauses of a formula."""
+    return list(itertools.islice(clauses(formula, numbers), MOST_INSTANCES + 1))
+
+
+def clauses(formula: Any, numbers: Iterator[int]) -> Iterator[Clause]:
+    """Yields the clauses of a Skolemized formula, each as its universal variables and its body. `numbers` name the
+    variables."""
+    if z3.is_quantifier(formula) and formula.is_forall():
+        kinds = map(formula.var_sort, range(formula.num_vars()))
+        bound = [z3.Const(f"instance {next(numbers)}", kind) for kind in kinds]
+        for more, body in clauses(z3.substitute_vars(formula.body(), *reversed(bound)), numbers):
+            yield [*bound, *more], body
+    elif z3.is_and(formula):
+        for part in formula.children():
+            yield from clauses(part, numbers)
+    elif z3.is_or(formula) and "(forall" in formula.sexpr():
+        for parts in itertools.product(*(_several(part, numbers) for part in formula.children())):
+            yield [one for variables, _ in parts for one in variables], disj([body for _, body in parts])
+    else:
+        yield [], formula
 
 
 def _nodes(formulas: Sequence[Any]) -> Iterator[Any]:
@@ -80,12 +103,12 @@ class _Instances:
 
     def of(self, formula: Any) -> list[Any]:
         """The instances of a formula, or the formula itself if there are too many."""
-        clauses = self._several(formula)
-        choices = [self._choices(variables, body) for variables, body in clauses]
-        if max(len(clauses), sum(math.prod(map(len, one)) for one in choices)) > MOST_INSTANCES:
+        several = _several(formula, self.numbers)
+        choices = [self._choices(variables, body) for variables, body in several]
+        if max(len(several), sum(math.prod(map(len, one)) for one in choices)) > MOST_INSTANCES:
             return [formula]
         made = []
-        for (variables, body), values in zip(clauses, choices):
+        for (variables, body), values in zip(several, choices):
             left = [one for one, own in zip(variables, values) if own and own[0] is one]
             closed, ctx = z3.ForAll(left, body) if left else body, body.ctx
             for row in map(list, itertools.product(*values)):
@@ -93,26 +116,6 @@ class _Instances:
                     z3.BoolRef(z3.Z3_substitute(ctx.ctx, closed.ast, len(row), array(variables), array(row)), ctx)
                 )
         return made
-
-    def _several(self, formula: Any) -> list[Clause]:
-        """The first MOST_INSTANCES + 1 clauses of a formula."""
-        return list(itertools.islice(self._clauses(formula), MOST_INSTANCES + 1))
-
-    def _clauses(self, formula: Any) -> Iterator[Clause]:
-        """Yields the clauses of a formula, each as its universal variables and its body."""
-        if z3.is_quantifier(formula) and formula.is_forall():
-            kinds = map(formula.var_sort, range(formula.num_vars()))
-            bound = [z3.Const(f"instance {next(self.numbers)}", kind) for kind in kinds]
-            for more, body in self._clauses(z3.substitute_vars(formula.body(), *reversed(bound))):
-                yield [*bound, *more], body
-        elif z3.is_and(formula):
-            for part in formula.children():
-                yield from self._clauses(part)
-        elif z3.is_or(formula) and "(forall " in formula.sexpr():
-            for parts in itertools.product(*map(self._several, formula.children())):
-                yield [one for variables, _ in parts for one in variables], disj([body for _, body in parts])
-        else:
-            yield [], formula
 
     def _choices(self, variables: list[Any], body: Any) -> list[list[Any]]:
         """For each variable the terms to substitute, or the variable itself if it stays quantified."""
@@ -135,4 +138,4 @@ class _Instances:
         return sort.kind() not in _INSTANTIATED or sort.name() in self.kept
 
 
-__all__ = ["grounded"]
+__all__ = ["clauses", "grounded", "skolemized"]

@@ -28,6 +28,14 @@ def name_of(symbol: str) -> str:
     return unquote(re.sub("^[smf]_", "", symbol.strip("|")))
 
 
+def numbered_symbol(symbol: str, number: int) -> str:
+    """A symbol without the user's names. It keeps the marks of membership and of collections, which
+    `pyspec.prove.encoding.ground` reads."""
+    kind, name = symbol.strip("|")[0], name_of(symbol)
+    mark = "in:" if name.startswith("in:") else "[]" if kind == "s" and "[" in name else ""
+    return f"{kind}_{mark}{number}"
+
+
 def tracker(number: int) -> str:
     """The name of the literal that tracks an assertion in an unsatisfiable core."""
     return f"t_{number}"

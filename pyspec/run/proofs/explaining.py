@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from typing import TYPE_CHECKING
 
 from pyspec.run.reports import exits
@@ -21,6 +21,7 @@ WITNESS = (
     "record the witness of `exists` in a ghost variable (a set of pairs) and state the lemma over that; or find a "
     "strong enough lemma that uses only `all`"
 )
+PREMISES = "name the few lemmas that the proof needs (`lemma c from a, b: ...`), so that the others are left out"
 ORDER = (
     "where only the order matters, compare elements of an `ordered sort` (without `next`, `prev`, `index`); sums and "
     "counts are outside the fragment"
@@ -29,12 +30,15 @@ ORDER = (
 
 def explain_file(path: str, flaws: tuple[str, ...]) -> Report:
     """Returns the report for one file."""
+    return {"file": path, **explained(load(path), flaws)}
+
+
+def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | None = None) -> Report:
+    """Analyzes all obligations, or those named in `only`."""
     from pyspec.prove.conditions.fragment import explain
 
-    spec = load(path)
-    found = explain(spec, flaws)
+    found = explain(spec, flaws, only)
     report = {
-        "file": path,
         "protocol": spec.name,
         "setting": "any size",
         "flaws": list(flaws),
@@ -112,6 +116,22 @@ def write(out: Printer, report: Report) -> None:
     for name in report["unsupported"]:
         say(out, f"  left out, since it has no encoding: {name}")
     _write_arcs(out, report["arcs"])
+    _write_causes(out, report)
+    say(out, _conclusion(report), "green" if report["fragment"] == "EPR" else "bold yellow")
+
+
+def write_open(out: Printer, report: Report) -> None:
+    """Writes why the solver may not have decided the open obligations, and what to try."""
+    outside = sum(one["fragment"] != "EPR" for one in report["obligations"])
+    if not outside:
+        say(out, "the open obligations are in the decidable fragment: raise --seconds and --max-seconds")
+        return
+    say(out, f"outside the decidable fragment: {outside} of {plural(len(report['obligations']), 'open obligation')}")
+    _write_causes(out, report)
+    say(out, f"hint: {PREMISES}")
+
+
+def _write_causes(out: Printer, report: Report) -> None:
     for cycle in report["cycles"][:MOST_LISTED]:
         way = " -> ".join((*cycle["sorts"], cycle["sorts"][0]))
         say(out, f"cycle {way}: in {plural(cycle['obligations'], 'obligation')}", "yellow")
@@ -126,7 +146,6 @@ def write(out: Printer, report: Report) -> None:
             say(out, f"  {what}, in {_listed(places)}")
     for hint in report["hints"]:
         say(out, f"hint: {hint}")
-    say(out, _conclusion(report), "green" if report["fragment"] == "EPR" else "bold yellow")
 
 
 def say(out: Printer, text: str, style: str = "") -> None:

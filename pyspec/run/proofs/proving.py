@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.proofs import exporting, needed
+from pyspec.run.proofs import explaining, exporting, needed
 from pyspec.run.proofs.falsifying import break_line, mark_false, search_model, violated
 from pyspec.run.proofs.request import Asked as Asked
 from pyspec.run.proofs.searching import search_for
@@ -85,6 +85,15 @@ def _prove(
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
         needed.add(report, spec, partial(_proof, asked), small, _limits(asked), progress)
     results = [one for prop in result.properties for one in prop.obligations]
+    unknown = {
+        one.name
+        for prop in result.properties
+        if prop.fate == "undecided"
+        for one in prop.obligations
+        if one.status == "unknown"
+    }
+    if unknown and result.setting == "any size" and result.build_seconds < asked.max_seconds / 4:
+        report["why_open"] = explaining.explained(spec, asked.flaws, unknown)  # builds the obligations again
     if asked.recheck:
         exporting.add_recheck(report, results, recheck(results, options, progress))
     report["exit_code"] = exit_code(report)
@@ -346,6 +355,8 @@ REACHED = {
 
 
 def _write_rest(out: Printer, report: Report) -> None:
+    if report.get("why_open"):
+        explaining.write_open(out, report["why_open"])
     needed.write(out, report)
     for axiom in report["axioms"]:
         out.print(Line(f"  assumed: {plain(axiom)}"))

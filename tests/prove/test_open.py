@@ -1,0 +1,88 @@
+"""Attempts beyond z3's defaults, and what the report says when every attempt fails."""
+
+import pytest
+
+from pyspec import run
+from pyspec.lang import load_text
+from pyspec.prove.conditions import solve
+from pyspec.prove.conditions.hypotheses import Hypotheses
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.conditions.smtlib import Writer
+from pyspec.prove.conditions.solve import Attempt, Outcome, Task
+
+ELECTION = """protocol election
+sort Node
+quorum Quorum of Node
+var vote: set[(Node, Node)] = {}
+var leader: set[Node] = {}
+var told: set[Node] = {}
+action grant(n, c: Node):
+    when all d in Node: (n, d) not in vote
+    vote += {(n, c)}
+action lead(c: Node, q in Quorum):
+    when all n in q: (n, c) in vote
+    leader += {c}
+action tell(c: Node):
+    when c in leader
+    told += {c}
+lemma one_leader: all c, d in leader: c == d
+lemma one_vote: all n, c, d in Node: (n, c) in vote and (n, d) in vote implies c == d
+lemma elected: all c in leader: exists q in Quorum: all n in q: (n, c) in vote
+lemma told_true: all c in told: c in leader
+"""
+RING = """protocol ring
+sort Node
+var after: map[Node, Node] = {n: n for n in Node}
+var known: set[Node] = {}
+action hand_on(n: Node): known += {after[n]}
+lemma alone: all n in known: after[n] == n
+"""
+
+
+def task(text, *attempts):
+    problem = Obligations(load_text(text))
+    one = next(one for one in problem.all() if one.name == "one_leader after lead")
+    return Task(one.name, *Writer(problem.encoder.u).text(one), 20.0, attempts, problem.near(one))
+
+
+def test_the_premises_of_a_clause_trigger_it():
+    matching = Attempt("triggers", 0.01, params=(("smt.mbqi", False),), clauses=True, triggers=True)
+    outcome = solve.solve(task(ELECTION, matching))
+    assert outcome.status == "proved" and {"one_vote", "elected"} <= set(outcome.core)
+
+
+@pytest.mark.parametrize("triggers", [False, True])
+@pytest.mark.parametrize("lemma", ["one_vote", "elected"])
+def test_clauses_prove_nothing_without_a_needed_lemma(lemma, triggers):
+    attempt = Attempt("clauses", 0.01, clauses=True, triggers=triggers, skolems=True)
+    assert solve.solve(task(ELECTION.replace(f"lemma {lemma}", "# "), attempt)).status == "unknown"
+
+
+def test_vocabularies_grow_from_the_goal_and_the_step():
+    one = task(ELECTION)
+    first, second = Hypotheses(one.labels, (), one.near, one.text).vocabularies
+    assert (first, second - first) == ({"one_leader", "one_vote", "elected"}, {"told_true"})
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (RING, ["Node -> Node  after (line 3), in", "hint: replace `after` with a relation", "hint: name the few"]),
+        (
+            ELECTION.partition("lemma one_vote")[0]
+            .replace("when all n in q: (n, c) in vote", "when leader == {}")
+            .replace(", q in Quorum", ""),
+            ["are in the decidable fragment: raise --seconds"],
+        ),
+    ],
+    ids=["outside", "inside"],
+)
+def test_an_undecided_proof_says_what_leaves_the_fragment(text, said, tmp_path, monkeypatch):
+    monkeypatch.setattr(solve, "solve", lambda _: Outcome("unknown", 0.0))
+    monkeypatch.setattr("pyspec.prove.engine._Proof._refute", lambda *_, **__: None)
+    monkeypatch.setattr("pyspec.prove.engine._Proof._look_nearby", lambda _: None)
+    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path))
+    (tmp_path / "p.pspec").write_text(text)
+    result = run.prove(tmp_path / "p.pspec", search=False, threads=1)
+    assert result.exit_code == 3
+    assert [words for words in said if words not in result.text] == []
