@@ -1,5 +1,5 @@
 """The commands of pyspec as functions: `check`, `flaws`, `diff`, `prove`, `mutate`, `simulate`, `validate`,
-`observe` and `refine`.
+`observe`, `refine` and `export`.
 
 Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
 its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
@@ -19,8 +19,12 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.diff import DiffRun as DiffRun
     from pyspec.run.verbs.diff import VerdictChange as VerdictChange
     from pyspec.run.verbs.diff import diff as diff
+    from pyspec.run.verbs.export import ExportRun as ExportRun
+    from pyspec.run.verbs.export import export as export
     from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
     from pyspec.run.verbs.flaws import flaws as flaws
+    from pyspec.run.verbs.importing import ImportRun as ImportRun
+    from pyspec.run.verbs.importing import import_tla as import_tla
     from pyspec.run.verbs.mutate import MutateRun as MutateRun
     from pyspec.run.verbs.mutate import mutate as mutate
     from pyspec.run.verbs.observe import ObservedTrace as ObservedTrace
@@ -39,21 +43,25 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.simulate import simulate as simulate
     from pyspec.run.verbs.validate import ValidateRun as ValidateRun
     from pyspec.run.verbs.validate import validate as validate
+    from pyspec.tla.model import TlaModel as TlaModel
 
 #: The public names of each module. A module is imported on first use, so that a command loads only its own.
 _EXPORTS = {
     "verbs.check": ("check", "CheckRun"),
     "verbs.flaws": ("flaws", "FlawsRun"),
     "verbs.diff": ("diff", "DiffRun", "VerdictChange"),
+    "verbs.export": ("export", "ExportRun"),
     "verbs.prove": ("prove", "ProveRun", "Proof"),
     "verbs.mutate": ("mutate", "MutateRun"),
     "verbs.simulate": ("simulate", "SimulateRun"),
     "verbs.validate": ("validate", "ValidateRun"),
     "verbs.observe": ("observe", "ObserveRun", "ObservedTrace"),
     "verbs.refine": ("refine", "RefineRun"),
+    "verbs.importing": ("import_tla", "ImportRun"),
     "verbs.results": ("Result", "Search", "PropertyVerdict", "FlawVerdict"),
     "verbs.arguments": ("UsageError",),
     "search.shards": ("Shard",),
+    ".tla.model": ("TlaModel",),
 }
 __all__ = [name for names in _EXPORTS.values() for name in names]
 
@@ -65,5 +73,5 @@ def __dir__() -> list[str]:
 def __getattr__(name: str) -> Any:
     for module, names in _EXPORTS.items():
         if name in names:
-            return getattr(import_module(f"{__name__}.{module}"), name)
+            return getattr(import_module(f".{module}", __name__), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

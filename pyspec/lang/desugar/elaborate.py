@@ -9,7 +9,9 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
+from pyspec.lang.core.substitute import reading
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
@@ -22,16 +24,17 @@ from pyspec.lang.desugar.lower import (
     lower_function,
     lower_handler,
     lower_init,
-    lower_liveness,
     lower_property,
 )
 from pyspec.lang.desugar.refine import refinement
 from pyspec.lang.desugar.settings import flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
+from pyspec.lang.desugar.taken import expand_taken
+from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.typing.declare import declare
-from pyspec.lang.typing.functions import recursive
+from pyspec.lang.typing.functions import constant_calls
 from pyspec.lang.typing.names import Names
 
 
@@ -57,11 +60,13 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     if out.found:
         raise SpecError(out.found[:50])
     fairness = lower_byzantine(out, fairness)
+    expand_taken(out)
     for a in linked.abstracts:
         out.attempt(lambda a=a: refined(a, linked, out))  # type: ignore[misc]
     if out.found:
         raise SpecError(out.found[:50])
     models, flaws = models_of(linked, out)
+    out.found.extend(constant_calls(out.functions, names))
     if out.found:
         raise SpecError(out.found[:50])
     spec = with_fairness(_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
@@ -78,7 +83,7 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     for role in names.roles.values():
         out.attempt(lambda role=role: crashes(role, out))  # type: ignore[misc]
     network_faults(out)
-    out.found.extend(recursive(tuple(out.functions)))
+    out.found.extend(constant_calls(out.functions, names))
     return out
 
 
@@ -88,23 +93,34 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     names = declare(linked.decls + a.decls, found)
     names.watch = out.names.watch
     below = Lowered(names)
+    read = reading(out.functions)
+    below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
     if not found:
         _variables(a.decls, below)
         pools(below)
         below.vars = [v for v in below.vars if v.name.startswith((f"{a.alias}.", f"network.{a.alias}."))]
         _behaviour(a.decls, [f for f in names.functions if f not in out.names.functions], below)
         below.attempt(lambda: settle(below))
-    found += below.found
+    found += below.found + constant_calls(below.functions, names)
     if found:
         raise SpecError(found)
+    out.names.constant_calls |= names.constant_calls
     lower_byzantine(below, ())
     prop, refines = refinement(a, below, out)
     out.properties.append(prop)
     out.refines.append(refines)
+    _adopt_functions((prop.body, prop.second), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():
         if not name.startswith("budget."):
             out.names.consts.setdefault(name, const)
+
+
+def _adopt_functions(roots: tuple[c.Expr | None, ...], below: Lowered, out: Lowered) -> None:
+    """Add the abstract protocol's functions that were not inlined: recursive ones, and those that constants call."""
+    called = callees(roots) | {f.name for f in below.functions if f.in_constants}
+    needed = reachable(called, call_graph(below.functions)) - {f.name for f in out.functions}
+    out.functions += [f for f in below.functions if f.name in needed]
 
 
 def _variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:
@@ -125,8 +141,14 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     note_actions(out)
     for name in functions:
         out.attempt(lambda n=name: lower_function(n, out))  # type: ignore[misc]
+    assumptions: dict[str, c.Expr] = {}
+    temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
+    for one in temporal:
+        out.attempt(partial(lower_assumption, one, decls, out, assumptions))
     for d in decls:
-        if type(d) in _TOP:
+        if isinstance(d, s.LivenessDecl):
+            out.attempt(partial(lower_liveness, d, out, assumptions))
+        elif type(d) in _TOP and d not in temporal:
             out.attempt(lambda d=d: _TOP[type(d)](d, out))  # type: ignore[misc]
     out.attempt(lambda: add_functions(out))
 
@@ -148,7 +170,6 @@ def _actions(decls: tuple[s.Decl, ...], out: Lowered) -> None:
 
 _TOP: dict[type, Callable[..., None]] = {
     s.PropertyDecl: lower_property,
-    s.LivenessDecl: lower_liveness,
     s.DeadlockDecl: lower_deadlock,
     s.InitDecl: lower_init,
 }
@@ -205,4 +226,5 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         messages=messages,
         refines=tuple(out.refines),
         files=linked.files,
+        origin=linked.origin,
     )

@@ -6,12 +6,22 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any, Final
 
+from pyspec.base.nodes import tree_node
 from pyspec.lang import core as c
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS, SIGNS
+from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, TEMPORAL
 from pyspec.lang.desugar.fairness import fairness_of
 
 NOT, ATOM, LOOSE = 4, 10, 0
+
+
+@tree_node
+class Printed(c.Expr):
+    """Stands for an expression whose text is known. `level` is its precedence."""
+
+    level: int
+    text: str
 
 
 def type_text(of: ty.Type) -> str:
@@ -67,6 +77,8 @@ def _literal(of: c.Lit) -> tuple[int, str]:
 
 
 def _op(of: c.Op) -> tuple[int, str]:
+    if of.op in TEMPORAL:
+        return _temporal(of)
     sign = OPERATORS[of.op].text
     if sign in SIGNS:
         level = SIGNS[sign]
@@ -78,15 +90,38 @@ def _op(of: c.Op) -> tuple[int, str]:
     return _SPECIAL[of.op](of.args) if of.op in _SPECIAL else (ATOM, f"{sign}({_list(of.args)})")
 
 
+def _temporal(of: c.Op) -> tuple[int, str]:
+    first = of.args[0]
+    if of.op in (OR_STUTTER, CHANGING):
+        return EXPRESSIONS[type(first)](first)
+    if of.op == ASSUMING:
+        return _op(replace(of, op="and"))
+    if of.op in FAIRNESS:
+        return ATOM, f"{of.op}({', enabled = '.join(map(expr_text, of.args))})"
+    if of.op == "until":
+        return LOOSE, " until ".join(expr_text(item, SIGNS["or"]) for item in of.args)
+    prefix = isinstance(first, c.Op) and first.op in ("always", "eventually")
+    return LOOSE, f"{of.op} {expr_text(first, LOOSE if prefix else NOT)}"
+
+
+def _choose_any(args: tuple[c.Expr, ...]) -> tuple[int, str]:
+    (values,) = args
+    if not isinstance(values, c.SetComp):
+        return ATOM, f"only({expr_text(values)})"
+    return LOOSE, f"choose any {_gens(values.gens).removeprefix('for ')}{_where(values.cond)}: {expr_text(values.body)}"
+
+
 #: Operators with a notation of their own.
 _SPECIAL: Final[dict[str, Callable[[tuple[c.Expr, ...]], tuple[int, str]]]] = {
     "not": lambda a: (NOT, f"not {expr_text(a[0], NOT)}"),
     "neg": lambda a: (9, f"-{expr_text(a[0], 9)}"),
+    "set.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "seq.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "map.at": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}]"),
     "seq.slice": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}[{expr_text(a[1])}:{expr_text(a[2])}]"),
-    "seq.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
-    "map.update": lambda a: (9, f"{expr_text(a[0], 9)} with [{expr_text(a[1])}] = {expr_text(a[2], 6)}"),
+    "set.agreed": _choose_any,
+    "seq.update": lambda a: (ATOM, f"update({_list(a)})"),
+    "map.update": lambda a: (ATOM, f"update({_list(a)})"),
     "some": lambda a: (ATOM, expr_text(a[0], ATOM)),
     "unwrap": lambda a: (ATOM, f"{expr_text(a[0], ATOM)}!"),
 }
@@ -127,7 +162,9 @@ def _call(of: c.Call) -> tuple[int, str]:
     if not given:
         return ATOM, f"{name}({_list(of.args)})"
     word, action = name.split(" ", 1)  # `enabled act(x)`: see enabled.py
-    return ATOM, f"{word}({action}({_list(of.args)}))" if of.args else f"{word}({action})"
+    named = of.name.partition("(")[2].removesuffix(")")
+    args = of.args[: named.count(",") + bool(named)]  # `taken` also gets the next state
+    return ATOM, f"{word}({action}({_list(args)}))" if args else f"{word}({action})"
 
 
 def _case(of: c.CaseExpr) -> tuple[int, str]:
@@ -135,6 +172,7 @@ def _case(of: c.CaseExpr) -> tuple[int, str]:
 
 
 EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
+    Printed: lambda of: (of.level, of.text),
     c.Lit: _literal,
     c.Const: lambda of: (ATOM, of.name),
     c.StateVar: lambda of: (ATOM, of.name),
@@ -142,7 +180,7 @@ EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
     c.Prime: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}'"),
     c.Op: _op,
     c.IfExpr: lambda of: (1, f"{expr_text(of.then, 2)} if {expr_text(of.cond, 2)} else {expr_text(of.other, 1)}"),
-    c.LetExpr: lambda of: (LOOSE, f"let {of.name} = {expr_text(of.value)} in {expr_text(of.body)}"),
+    c.LetExpr: lambda of: (LOOSE, f"let {of.name} = {expr_text(of.value, 2)}: {expr_text(of.body)}"),
     c.Quant: _quant,
     c.SetComp: lambda of: (ATOM, f"{{{expr_text(of.body)} {_gens(of.gens)}{_if(of.cond)}}}"),
     c.SeqComp: lambda of: (ATOM, f"[{expr_text(of.body)} {_gens((of.gen,))}{_if(of.cond)}]"),
@@ -155,9 +193,9 @@ EXPRESSIONS: Final[dict[type, Callable[[Any], tuple[int, str]]]] = {
     c.IsCase: lambda of: (5, f"{expr_text(of.item, 6)} is {of.case}"),
     c.CaseField: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.name}"),
     c.Field: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.name}"),
-    c.With: lambda of: (9, f"{expr_text(of.item, 9)} with {of.name} = {expr_text(of.value, 6)}"),
+    c.With: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.with({of.name} = {expr_text(of.value)})"),
     c.TupleExpr: lambda of: (ATOM, f"({_list(of.items)})"),
-    c.Proj: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}.{of.index}"),
+    c.Proj: lambda of: (ATOM, f"{expr_text(of.item, ATOM)}[{of.index}]"),
     c.SetLit: lambda of: (ATOM, f"{{{_list(of.items)}}}"),
     c.BagLit: lambda of: (ATOM, f"bag({_list(of.items)})"),
     c.SeqLit: lambda of: (ATOM, f"[{_list(of.items)}]"),
@@ -258,6 +296,8 @@ def _property_lines(prop: c.Property) -> Iterator[str]:
     yield f"{prop.kind} {prop.name}({params}):" if params else f"{prop.kind} {prop.name}:"
     if prop.kind == "refines" and prop.second is not None:
         yield f"    initially {expr_text(prop.second)}"
+    if prop.kind == "temporal" and isinstance(prop.second, c.Op):
+        yield from (f"    assume {name}: {expr_text(one)}" for name, one in zip(prop.premises, prop.second.args))
     leads = f" leads to {expr_text(prop.second)}" if prop.kind == "leads_to" and prop.second is not None else ""
     yield f"    {expr_text(prop.body)}{leads}"
 

@@ -4,12 +4,12 @@ from dataclasses import dataclass
 
 from pyspec.base.source import NOWHERE, Span
 
-#: kind -> (code, what it means). Native code reports the kind by its position in this table.
+#: kind -> (code, what it means). Native code numbers the kinds in this order.
 EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "range": ("E0601", "a stored value is out of range"),
     "overflow": ("E0602", "integer arithmetic overflowed 64 bits"),
     "division": ("E0603", "division by zero"),
-    "index": ("E0604", "a sequence index is outside the sequence"),
+    "index": ("E0604", "an index is outside the sequence, enum or sort"),
     "key": ("E0605", "a map key is outside the key type"),
     "none": ("E0606", "`!` was applied to none"),
     "empty": ("E0607", "min, max, first, last, only or choose found no (or no single) element"),
@@ -17,6 +17,8 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "case": ("E0609", "a field of a union case was read from a value of another case"),
     "order": ("E0610", "the last element has no successor, the first no predecessor"),
     "assertion": ("E0611", "an assert statement does not hold"),
+    "recursion": ("E0612", "a recursion is deeper than its bound"),
+    "choice": ("E0613", "the value of `choose any` depends on the element chosen"),
 }
 
 

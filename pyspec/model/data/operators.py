@@ -14,6 +14,7 @@ from pyspec.model.data.domains import LISTABLE, values_of
 from pyspec.model.data.domains import domain as domain
 from pyspec.model.data.domains import fits as fits
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.recursion import recursive as recursive
 from pyspec.model.data.state import State as State
 from pyspec.model.data.values import Atom, Map, Rec, Value, ordered, show
 
@@ -119,12 +120,31 @@ def greatest(items: Set) -> Value:
     return ordered(items)[-1]
 
 
+def element(items: Set, index: int) -> Value:
+    """The element at a position in canonical order, from 0."""
+    if not 0 <= index < len(items):
+        raise EvaluationError("index", f"index {index} of {len(items)} elements: {show(items)}")
+    return ordered(items)[index]
+
+
 def only(items: Set) -> Value:
     """The one element."""
     if len(items) != 1:
         raise EvaluationError("empty", f"{show(items)} has {len(items)} elements, not one")
     (item,) = items
     return item
+
+
+def agreed(items: Set) -> Value:
+    """The one value that `choose any` has for all elements."""
+    if not items:
+        raise EvaluationError("empty", "`choose any` found no element to choose")
+    first, *others = ordered(items)
+    if others:
+        raise EvaluationError(
+            "choice", f"the choice matters: one element gives {show(first)}, another {show(others[0])}"
+        )
+    return first
 
 
 def each(low: int, high: int) -> range:

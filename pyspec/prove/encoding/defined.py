@@ -39,7 +39,7 @@ def _partial(e: Encoder, node: object) -> bool:
     if isinstance(node, core.Op):
         return node.op in PARTIAL and (node.op != "map.at" or not _any_key(node.args[0].type))
     if isinstance(node, core.Call):
-        return not is_total(e, e.functions[node.name].body)
+        return node.name in e.recursive or not is_total(e, e.functions[node.name].body)
     if isinstance(node, core.RecordExpr | core.With):
         of = node.type
         assert isinstance(of, ty.Record)
@@ -247,6 +247,12 @@ def _nonzero(e: Encoder, expr: core.Op, a: Val, b: Val) -> Truth:
     return b != 0
 
 
+def _has_position(e: Encoder, expr: core.Op, a: Val, at: Val) -> Truth:
+    of = expr.type
+    assert isinstance(of, ty.Enum | ty.Sort)
+    return conj((at >= 0, at < (len(of.members) if isinstance(of, ty.Enum) else order.size(e.u, of))))
+
+
 def _neighbour(offset: int) -> Callable[..., Truth]:
     def exists(e: Encoder, expr: core.Op, a: Val) -> Truth:
         of = expr.args[0].type
@@ -267,7 +273,9 @@ PARTIAL: dict[str, Callable[..., Truth]] = {
     "pred": _neighbour(-1),
     "set.min": _not_empty,
     "set.max": _not_empty,
+    "set.at": _has_position,
     "set.only": _only,
+    "set.agreed": _only,
     "seq.at": _inside,
     "seq.slice": lambda e, expr, a, low, high: conj((low >= 0, high <= a.length)),
     "seq.first": _has_length,
