@@ -24,6 +24,7 @@ from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Ob
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    DERIVING,
     GUIDED,
     LIKELY,
     PATIENT,
@@ -163,7 +164,8 @@ class _Proof:
         tasks = list(self._tasks())
         built = cpu_time() - started
         self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
-        following = self._following(self.quick[:4], self._unknown(tasks))
+        deriving = (*self.quick[:4], *(DERIVING if self.instance is None else ()))
+        following = self._following(deriving, self._unknown(tasks))
         follow = {item.result.part for item in following}
         left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
         self.items = [*following, *self._solved(left), *self.items]

@@ -58,6 +58,11 @@ class Hypotheses:
             label.removeprefix(DEFINITION).rstrip("'"): names for label, names in pairs if label.startswith(DEFINITION)
         }
 
+    @cached_property
+    def called(self) -> list[str]:
+        """The functions in the goal that have a definition."""
+        return [name for name in self._meanings if name in self.named[-1]]
+
     def _unfolded(self, names: frozenset[str]) -> frozenset[str]:
         return names.union(*(self._meanings.get(name, frozenset()) for name in names))
 
@@ -122,6 +127,7 @@ class Selection:
     costly: bool = True  # include the axioms marked as costly
     flat: bool = False  # merge nested universal quantifiers
     vocabulary: int | None = None  # only those in this one of `Hypotheses.vocabularies`
+    folded: int | None = None  # leave out the definition of this one of the functions in the goal
 
     @property
     def everything(self) -> bool:
@@ -154,7 +160,8 @@ class Selection:
             return self.costly
         if not label.startswith(DEFINITION) or self.meanings == "all":
             return True
-        return self.meanings == "goal" and label.removeprefix(DEFINITION).rstrip("'") in given.named[-1]
+        called = (name for at, name in enumerate(given.called) if at != self.folded)
+        return self.meanings == "goal" and label.removeprefix(DEFINITION).rstrip("'") in called
 
 
 def property_of(label: str) -> str:

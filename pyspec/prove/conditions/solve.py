@@ -56,6 +56,12 @@ QUICK = (
     Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
     Attempt("flat", 0.005, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
 )
+#: Further attempts to derive an invariant from the others, which saves an obligation for each action.
+DERIVING = (
+    Attempt("closest at once", 0.004, Selection(1.0, "goal")),
+    *(Attempt(f"function {at} folded", 0.004, Selection(0.0, "goal", 16, folded=at)) for at in range(2)),
+    Attempt("without mbqi", 0.006, params=(("smt.mbqi", False),)),
+)
 #: Tried first if the specification takes majorities of configurations. Few obligations need the costly majority axioms,
 #: and those often need nothing else.
 CONFIGURED = (
@@ -104,6 +110,7 @@ SELECTIVE = (
         Attempt(f"clauses, vocabulary {size}", 0.02, Selection(vocabulary=size), clauses=True, skolems=True)
         for size in (1, 3)
     ),
+    *(Attempt(f"function {at} folded", 0.02, Selection(0.0, "goal", 16, folded=at)) for at in range(3)),
     Attempt("many neighbours", 0.02, Selection(0.0, "goal", 16), skolems=True),
     Attempt("closest", 0.02, Selection(1.0, "goal")),
     Attempt("neighbours", 0.02, Selection(0.0, "goal", 4)),
