@@ -108,6 +108,10 @@ def untried(
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
 
 
+class _OutOfTime(Exception):
+    """The total limit was reached while one formula was being built."""
+
+
 @dataclass
 class _Item:
     """An obligation and its current result."""
@@ -157,12 +161,25 @@ class _Proof:
     def run(self) -> ProofResult:
         """Runs all phases of the proof."""
         started = cpu_time()
+        try:
+            return self._run(started)
+        except _OutOfTime:  # the encoder stopped in the middle of a formula, and cannot be used again
+            self.complete = False
+            return self._result("", cpu_time() - started, cpu_time() - started)
+
+    def _check_time(self) -> None:
+        if cpu_time() > self.until:
+            raise _OutOfTime
+
+    def _run(self, started: float) -> ProofResult:
+        self.problem.encoder.u.now_and_then = self._check_time
         self.problem.leave_out_unsupported()
         satisfiable = consistency.check(self.spec, self.flaws, self.instance, self.problem.about_states)
         if self.flaws and (found := self._first()) is not None:
             return untried(self.spec, self.setting, self.flaws, found, cpu_time() - started)
         tasks = list(self._tasks())
         built = cpu_time() - started
+        self.problem.encoder.u.now_and_then = None
         self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
         deriving = (*self.quick[:4], *(DERIVING if self.instance is None else ()))
         following = self._following(deriving, self._unknown(tasks))
@@ -428,14 +445,21 @@ class _Proof:
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         needed = {label for item in self.items if _of_a_conjunct(item.obligation) for label in item.result.core}
         known = [item.result for item in self.items if item.result.kind == "follows"]
-        wanted = (one for one in self.problem.following(derived_from(known)) if one.part and one.part.label in only)
-        several = (one for one in wanted if one.part and one.part.label not in needed)
-        tasks = [(one, self._task(one, attempts, until)) for one in several]
+        labels = frozenset(part.label for part in self.problem.parts)
+        left = {label: frozenset[str]() for label in labels - needed if label in only}  # with the hypotheses to avoid
         found = []
-        for item in self._solved(tasks):
-            if not item.open and derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
-                known.append(item.result)
-                found.append(item)
+        while left:
+            derived = derived_from(known)
+            without = {label: unused | derived.get(label, frozenset()) for label, unused in left.items()}
+            several = (one for one in self.problem.following(without) if one.part and one.part.label in left)
+            solved, left = self._solved([(one, self._task(one, attempts, until)) for one in several]), {}
+            # Of two that follow from each other, the one that needs more help is the stronger, and harder by induction.
+            for item in sorted((item for item in solved if not item.open), key=lambda item: -len(item.result.core)):
+                if derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
+                    known.append(item.result)
+                    found.append(item)
+                else:  # it closes a cycle, but cores are not minimal: the rest of this one may suffice
+                    left[item.result.part] = labels.difference(item.result.core)
         return found
 
     def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:

@@ -8,8 +8,8 @@ from collections import Counter
 import pytest
 
 from pyspec.model.instances.walk import rewritten
-from pyspec.prove.conditions import solve
-from pyspec.prove.encoding import equals, universe
+from pyspec.prove.conditions import smtlib, solve
+from pyspec.prove.encoding import equals
 from tests.prove.differential.cases import run
 
 #: `make nightly` runs 2,000 seeds.
@@ -29,8 +29,10 @@ def test_what_is_proved_holds(first, tmp_path):
 
 def unescaped_names(monkeypatch):
     """Functions have the user's names, and the literals that track hypotheses are called a0, a1, and so on."""
-    escaped = universe.symbol
-    monkeypatch.setattr(universe, "symbol", lambda kind, name: name if name[1:].isdigit() else escaped(kind, name))
+    numbered = smtlib.numbered_symbol
+    monkeypatch.setattr(
+        smtlib, "numbered_symbol", lambda name, at: name[2:] if name[3:].isdigit() else numbered(name, at)
+    )
     monkeypatch.setattr(solve, "tracker", lambda number: f"a{number}")
 
 

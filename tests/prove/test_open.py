@@ -4,11 +4,13 @@ import pytest
 
 from pyspec import run
 from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions import solve
 from pyspec.prove.conditions.hypotheses import Hypotheses
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Outcome, Task
+from pyspec.prove.engine import Options, prove_instance
 
 ELECTION = """protocol election
 sort Node
@@ -86,3 +88,12 @@ def test_an_undecided_proof_says_what_leaves_the_fragment(text, said, tmp_path, 
     result = run.prove(tmp_path / "p.pspec", search=False, threads=1)
     assert result.exit_code == 3
     assert [words for words in said if words not in result.text] == []
+
+
+def test_a_formula_that_takes_too_long_to_build_ends_at_the_limit():
+    nested = " ".join(f"all x{at} in 0..9:" for at in range(12))
+    total = " + ".join(f"x{at}" for at in range(12))
+    text = f"protocol p\nvar n: 0..9 = 0\naction up: n = 1\ninvariant huge: {nested} n <= {total}"
+    text += "\nmodel ci: int in 0..999\n"
+    result = prove_instance(instantiate(load_text(text)), Options(max_seconds=0.3, threads=1))
+    assert (result.verdict, result.out_of_time, result.properties[0].fate) == ("undecided", True, "undecided")

@@ -59,7 +59,11 @@ QUICK = (
 #: Further attempts to derive an invariant from the others, which saves an obligation for each action.
 DERIVING = (
     Attempt("closest at once", 0.004, Selection(1.0, "goal")),
-    *(Attempt(f"function {at} folded", 0.004, Selection(0.0, "goal", 16, folded=at)) for at in range(2)),
+    *(
+        Attempt(f"function {at} folded", 0.004, Selection(0.0, "goal", many, folded=at))
+        for many in (16, 12)
+        for at in range(2)
+    ),
     Attempt("without mbqi", 0.006, params=(("smt.mbqi", False),)),
 )
 #: Tried first if the specification takes majorities of configurations. Few obligations need the costly majority axioms,

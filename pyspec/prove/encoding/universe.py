@@ -71,6 +71,8 @@ class Universe:
         self._sorts: dict[str, Term] = {}
         self._members: dict[str, tuple[Term, ...]] = {}
         self._fresh: Counter[str] = Counter()
+        self.now_and_then: Callable[[], None] | None = None  # called while quantifiers are expanded; may raise
+        self._guarded = 0
         self._made = 0  # fresh names so far
         self._shapes: dict[ty.Type, tuple[Shape, ...]] = {}
         self._loaded: dict[object, tuple[Val, tuple[Term, ...]]] = {}
@@ -236,6 +238,9 @@ class Universe:
 
     def guarded(self, kind: str, guard: Truth, body: Callable[[], Truth]) -> Truth:
         """Guards a quantifier's body: an implication for `all`, a conjunction for `exists`."""
+        self._guarded += 1
+        if self.now_and_then is not None and self._guarded % 1000 == 0:
+            self.now_and_then()
         if guard is False:
             return kind == "all"
         return implies(guard, body()) if kind == "all" else conj((guard, body()))
