@@ -58,6 +58,7 @@ QUICK = (
 )
 #: Further attempts to derive an invariant from the others, which saves an obligation for each action.
 DERIVING = (
+    Attempt("triggers", 0.003, clauses=True, triggers=True),
     Attempt("closest at once", 0.004, Selection(1.0, "goal")),
     *(
         Attempt(f"function {at} folded", 0.004, Selection(0.0, "goal", many, folded=at))
