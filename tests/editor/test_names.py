@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,7 @@ LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 OTHERS = {
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
-    "disconnects", "assuming", "_",
+    "disconnects", "assuming", "until", "_",
 }  # fmt: skip
 
 
@@ -29,10 +30,11 @@ def test_every_name_of_the_library_is_known(path: Path) -> None:
     answers = Answers(Session([path.parent]))
     uses = answers.known(path).uses
     words = answers.session.words(str(path))
-    places = {use.span for use in uses}
+    places = {words.at(use.span.line, use.span.column) for use in uses}  # `on_Vote` has a use of `Vote` in it
     missed = {word for i, word in enumerate(words.texts) if words.span(i) not in places} - OTHERS
-    generated = ("refines_", "on_")  # names that no declaration spells out
-    assert {word for word in missed if not word.startswith(generated)} == set()
+    if path.parent.name == "lib":  # a module has no models, so its flaws name those of the importing file
+        missed -= set(re.findall(r"^flaw .* in (\w+)", path.read_text(encoding="utf-8"), re.M))
+    assert {word for word in missed if not word.startswith("refines_")} == set()  # no declaration spells those out
     assert [use for use in uses if use.home is None and use.kind != "builtin"] == []
 
 
@@ -149,3 +151,15 @@ def test_rename_is_refused_in_a_file_with_an_error(tmp_path: Path) -> None:
     answers, paths = opened(tmp_path, one=one, two="protocol two\nvar z: 0..3 = \nrefines one with x = z\n")
     with pytest.raises(Refused, match=r"two\.pspec has an error"):
         rename(answers, *at(answers, paths["one"], "var ¦x"), "y")
+
+
+def test_the_key_of_max_is_renamed_with_its_field_or_function(tmp_path: Path) -> None:
+    text = """protocol keyed
+record Vote(round: 0..2)
+var votes: set[Vote] = {Vote(0)}
+def weight(v: Vote): 1
+invariant i: max(votes, key = round) == min(votes, key = (weight, round))
+"""
+    answers, paths = opened(tmp_path, keyed=text)
+    assert renamed(answers, paths["keyed"], "Vote(ro¦und", "term")["keyed"] == text.replace("round", "term")
+    assert renamed(answers, paths["keyed"], "def wei¦ght", "size")["keyed"] == text.replace("weight", "size")

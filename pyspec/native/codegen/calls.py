@@ -23,17 +23,30 @@ def call(em: Em, e: core.Call) -> V:
     args = [em.named(emit(em, a)) for a in e.args]
     if e.name in em.recursing:
         return em.recursing[e.name](e, args)
+    if em.tuned and _is_part(em.functions[e.name].body):
+        with em.parameters(em.functions[e.name], args):
+            return emit(em, em.functions[e.name].body)
     key = ("call", e.name, tuple(a.dom for a in args))
     if key not in em.made:
         em.made[key] = _function(em, em.functions[e.name], [a.dom for a in args])
     made = em.made[key]
     em.fallible += made.text in em.can_fail
+    em.errors += made.text in em.erring
     return em.temp(made.dom, f"{made.text}({', '.join(arguments(em, args))})")
+
+
+def _is_part(body: core.Expr) -> bool:
+    """Whether a function only selects a part of an argument or variable. It is inlined, since a result is copied."""
+    return (
+        _is_part(body.item)
+        if isinstance(body, core.Proj | core.Field)
+        else isinstance(body, core.Local | core.StateVar)
+    )
 
 
 def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     """Emits the C function for a `def` with these argument domains. Returns its name with the result's domain."""
-    name, before = em.fresh("f"), em.fallible
+    name, before, errors = em.fresh("f"), em.fallible, em.errors
     with em.body("s") as lines:
         params = parameters(em, f, doms)
         args = [em.env[param] for param, _ in f.params]
@@ -41,6 +54,8 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
     head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{{em.mark(f.name)}"
     if em.fallible != before:
         em.can_fail.add(name)
+    if em.errors != errors:
+        em.erring.add(name)
     loops, calls = (sum(word in line for line in lines) for word in ("for (", "(cx, s"))
     costly = not args and (loops > 1 or calls)
     if em.once and (loops or costly or f.cycle) and (cases := _cases(doms, value.dom)):

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import pyspec
-from pyspec.tla import bounds, loading
+from pyspec.tla import bounds, loading, sampling
 from tests.tla.commands.conftest import Command, write
 
 PLAIN = "INIT Init\nNEXT Next\nCHECK_DEADLOCK FALSE\n"
@@ -57,11 +57,11 @@ def test_sequences_count_from_one(command: Command) -> None:
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_guess_that_is_too_small_is_widened(command: Command, monkeypatch: pytest.MonkeyPatch, engine: str) -> None:
-    monkeypatch.setattr(bounds, "WORK", 8)
+    monkeypatch.setattr(sampling, "WORK", 8)
     write(f"Queue_{engine}", QUEUE)  # widened bounds are remembered for each module
     found = command(f"check Queue_{engine}.tla --engine {engine} --json")
     assert (found.code, found.json["distinct"]) == (0, 13 * 14 // 2)
-    assert any("a guessed bound was too small" in note for note in found.json["notes"])
+    assert any("the search was repeated" in note for note in found.json["notes"])
 
 
 def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Command) -> None:
@@ -71,8 +71,26 @@ def test_a_value_that_is_built_and_never_stored_widens_its_bound(command: Comman
     assert (found.code, found.json["distinct"]) == (0, 2)
 
 
+def test_deep_recursion_widens_its_bound(command: Command) -> None:
+    body = "EXTENDS Naturals\nVARIABLE x\nRECURSIVE Sum(_)\nSum(n) == IF n = 0 THEN 0 ELSE n + Sum(n - 1)\n"
+    write("Deep", body + "Init == x = 150\nNext == x' = x\nGauss == Sum(x) = 11325", PLAIN + "INVARIANT Gauss")
+    assert command("check Deep.tla --engine python").code == 0
+
+
+def test_symmetry_is_given_up_if_a_choice_matters(command: Command) -> None:
+    body = """EXTENDS TLC
+CONSTANT Node
+VARIABLE left
+Init == left = Node
+Next == left # {} /\\ \\E n \\in left : left' = left \\ {n, CHOOSE m \\in left : TRUE}
+Same == Permutations(Node)"""
+    write("Picks", body, PLAIN + "CONSTANT Node = {a, b, c} SYMMETRY Same")
+    found = command("check Picks.tla --engine python --json")
+    assert (found.code, found.json["distinct"], found.json["symmetry"]) == (0, 5, [])
+
+
 def test_growth_without_end_is_an_error_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bounds, "WORK", 8)
+    monkeypatch.setattr(sampling, "WORK", 8)
     monkeypatch.setattr(bounds, "MOST_CAPACITY", 12)
     write("Grows", "EXTENDS Sequences\nVARIABLE s\nInit == s = <<>>\nNext == s' = Append(s, TRUE)")
     found = command("check Grows.tla --engine python")

@@ -43,6 +43,17 @@ def test_a_state_graph_has_tla_values(command: Command) -> None:
     assert found.code == 0 and "Decide" in found.out and "#34;committed#34;" in found.out
 
 
+def test_processes_that_are_integers_have_a_state_machine(command: Command) -> None:
+    body = """EXTENDS Naturals
+VARIABLE pc
+Init == pc = [p \\in 1..2 |-> "start"]
+Go(p, from, to) == pc[p] = from /\\ pc' = [pc EXCEPT ![p] = to]
+Next == \\E p \\in 1..2 : Go(p, "start", "work") \\/ Go(p, "work", "Done")"""
+    write("Steps", body)
+    found = command("diagram Steps.tla --machine -f mermaid -o -")
+    assert found.code == 0 and "work" in found.out and found.out.count("Go") == 2 and "Go_" not in found.out
+
+
 def test_a_counterexample_is_drawn(command: Command) -> None:
     found = command("diagram Commit.tla --config Hasty.cfg --property Agreement -f mermaid -o -")
     assert found.code == 0 and "Prepare" in found.out
@@ -54,6 +65,18 @@ def test_a_log_is_validated(command: Command, prepared: list[str], code: int) ->
     Path("log.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
     Path("map.toml").write_text(MAPPING)
     assert command("trace validate Commit.tla log.jsonl --map map.toml -c Node=3").code == code
+
+
+@pytest.mark.parametrize(("second", "code"), [("phase 2", 0), ("1a", 1)])
+def test_a_log_has_the_names_and_strings_of_the_module(command: Command, second: str, code: int) -> None:
+    body = """VARIABLE phase
+Init == phase = "none"
+Go(from, to) == phase = from /\\ phase' = to
+Next == Go("none", "1a") \\/ Go("1a", "phase 2")"""
+    write("Phases", body)
+    Path("log.jsonl").write_text("".join(json.dumps({"event": "go", "now": now}) + "\n" for now in ("1a", second)))
+    Path("map.toml").write_text('[[event]]\nname = "go"\naction = "Go"\nafter = { phase = "now" }\n')
+    assert command("trace validate Phases.tla log.jsonl --map map.toml").code == code
 
 
 def test_an_inductive_invariant_is_proved_for_any_size(command: Command) -> None:

@@ -21,7 +21,7 @@ from pyspec.model.instances import evaluate, runs
 from pyspec.tla.export import Export, expressions, occurring, operators, statements, to_tla
 from pyspec.tla.export.names import identifier, model_value, module_name
 from tests.native import random_specs
-from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, UP, loaded
+from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, NOT_FOR_TLC, UP, loaded
 
 with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # the grammar's binding is an old one
     PARSER = tree_sitter.Parser(tree_sitter.Language(tree_sitter_tlaplus.language()))
@@ -63,7 +63,8 @@ def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.Monke
     spec = load_spec(path)
     export = to_tla(spec)
     assert_valid(export)
-    assert {one.what for one in export.omitted} <= {f"property {p.name}" for p in spec.properties if p.kind == "law"}
+    laws = {f"property {one.name}" for one in spec.properties if one.kind == "law"}
+    assert {one.what for one in export.omitted} - laws == NOT_FOR_TLC.get(path.stem, set())
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -115,6 +116,8 @@ prepare(r) ==
         ("unused_argument", "Defined(s[1])"),
         ("unwrap_after_reset", "p' = Unwrap(None)"),
         ("action_that_is_off", r"a == /\ ON /\ \E k \in"),
+        ("large_types", r"Node_n \in [Node -> {1, 1000000}]"),
+        ("large_types", r"wide \in {n \in Int : n \in Wide} \cup {None}"),
         ("arithmetic", "Mod(a, b)"),
         ("order", "Least(nodes, Before_Node)"),
         ("recursion", "RECURSIVE triangle(_)"),
@@ -140,6 +143,13 @@ def test_liveness_is_checked_without_the_view(tmp_path: Path) -> None:
     files = exported("liveness_with_a_view", tmp_path).files
     assert "VIEW" in files["example.cfg"] and "top" not in files["example.cfg"].split()
     assert "VIEW" not in files["example_liveness.cfg"] and "top" in files["example_liveness.cfg"].split()
+
+
+def test_much_strong_fairness_does_not_hold_up_safety(tmp_path: Path) -> None:
+    text = "var x: 0..19 = 0\nstrongly fair action a(n: 0..19): x = n\nliveness top: eventually x == 19"
+    export = to_tla(loaded(text, tmp_path))
+    assert "top" not in export.files["example.cfg"].split() and "top" in export.files["example_liveness.cfg"].split()
+    assert "each of the 20 strong fairness conditions" in export.notes[0]
 
 
 def test_values_that_a_configuration_cannot_hold_are_definitions(tmp_path: Path) -> None:
