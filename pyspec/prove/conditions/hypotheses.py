@@ -105,7 +105,7 @@ class Hypotheses:
                 more: math.fsum(weights[label] for label in missing if missing[label] <= more) / len(more)
                 for more in missing.values()
             }
-            allowed |= max(gains, key=gains.__getitem__)
+            allowed |= max(gains.items(), key=lambda gain: gain[1])[0]
 
     def anonymous(self, numbers: Sequence[int]) -> tuple[str, list[str]]:
         """The declarations and these formulas as a solver gets them, without the user's names."""
