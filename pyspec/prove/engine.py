@@ -16,6 +16,7 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.prove import consistency
 from pyspec.prove.conditions import store
+from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import assumed, not_covered
 from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
@@ -23,6 +24,7 @@ from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Ob
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    DERIVING,
     GUIDED,
     LIKELY,
     PATIENT,
@@ -42,7 +44,7 @@ from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
 from pyspec.prove.counterexamples.start import failing_start
-from pyspec.prove.dependencies import in_one_state, is_part, resting, used_properties
+from pyspec.prove.dependencies import derived_from, in_one_state, is_part, resting, used_properties
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
 from pyspec.prove.verdicts import of_proof, of_properties
 
@@ -106,6 +108,10 @@ def untried(
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
 
 
+class _OutOfTime(Exception):
+    """The total limit was reached while one formula was being built."""
+
+
 @dataclass
 class _Item:
     """An obligation and its current result."""
@@ -135,7 +141,8 @@ class _Proof:
         progress: Progress | None,
     ) -> None:
         self.spec, self.flaws, self.options, self.instance, self.progress = spec, flaws, options, instance, progress
-        self.problem = Obligations(spec, finite=instance is not None, flaws=flaws)
+        self.problem = Obligations(in_canonical_order(spec), finite=instance is not None, flaws=flaws)
+        self.written = {prop.name: at for at, prop in enumerate(spec.properties)}
         self.writer = Writer(self.problem.encoder.u)
         self.items: list[_Item] = []
         self.ctis: dict[str, Cti] = {}
@@ -154,14 +161,28 @@ class _Proof:
     def run(self) -> ProofResult:
         """Runs all phases of the proof."""
         started = cpu_time()
+        try:
+            return self._run(started)
+        except _OutOfTime:  # the encoder stopped in the middle of a formula, and cannot be used again
+            self.complete = False
+            return self._result("", cpu_time() - started, cpu_time() - started)
+
+    def _check_time(self) -> None:
+        if cpu_time() > self.until:
+            raise _OutOfTime
+
+    def _run(self, started: float) -> ProofResult:
+        self.problem.encoder.u.now_and_then = self._check_time
         self.problem.leave_out_unsupported()
         satisfiable = consistency.check(self.spec, self.flaws, self.instance, self.problem.about_states)
         if self.flaws and (found := self._first()) is not None:
             return untried(self.spec, self.setting, self.flaws, found, cpu_time() - started)
         tasks = list(self._tasks())
         built = cpu_time() - started
+        self.problem.encoder.u.now_and_then = None
         self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
-        following = self._following(self.quick[:4], self._unknown(tasks))
+        deriving = (*self.quick[:4], *(DERIVING if self.instance is None else ()))
+        following = self._following(deriving, self._unknown(tasks))
         follow = {item.result.part for item in following}
         left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
         self.items = [*following, *self._solved(left), *self.items]
@@ -170,6 +191,7 @@ class _Proof:
             self._in_turns()
         if not self._enough():
             self._decide()
+            self._by_induction_after_all(tasks)
         return self._result(satisfiable, cpu_time() - started, built)
 
     def holds_with_clamping(self, result: ProofResult) -> bool:
@@ -218,9 +240,10 @@ class _Proof:
 
     def _first(self) -> Cti | None:
         """Searches for a counterexample to induction before any proof attempt, since a flaw should have one."""
-        parts = (*self.problem.parts, *(part for part in self.problem.step_parts if part.prop.kind == "step"))
+        parts = [*self.problem.parts, *(part for part in self.problem.step_parts if part.prop.kind == "step")]
+        parts.sort(key=lambda part: (part.prop.kind == "step", self.written[part.prop.name]))
         actions = [action.name for action in self.spec.actions]
-        targets = [Target(None, part.label, part.prop.name, "initial") for part in self.problem.parts]
+        targets = [Target(None, part.label, part.prop.name, "initial") for part in parts if part.prop.kind != "step"]
         targets += [Target(name, part.label, part.prop.name, "step") for part in parts for name in actions]
         until = min(cpu_time() + FLAWED * self.options.cti_seconds, self.until)
         if self.instance is None:
@@ -228,8 +251,18 @@ class _Proof:
         found = (self._found(target, until, quick=True) for target in targets if cpu_time() < until)
         return next(filter(None, found), None)
 
+    def _as_written(self) -> list[_Item]:
+        """The obligations in the order of the text: by action, then by property."""
+        actions = {action.name: at for at, action in enumerate(self.spec.actions)}
+
+        def place(item: _Item) -> tuple[int, int]:
+            first = len(actions) if _of_a_conjunct(item.obligation) else -1
+            return actions.get(Target.of(item.obligation).action or "", first), self.written.get(item.result.prop, -1)
+
+        return sorted(self.items, key=place)
+
     def _result(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
-        results = [item.result for item in self.items]
+        results = [item.result for item in self._as_written()]
         properties = of_properties(self.spec, results, self.ctis, self.problem.unsupported, self.complete)
         used = used_properties(properties)
         lemmas = [prop.name for prop in self.spec.properties if prop.kind == "lemma"]
@@ -406,15 +439,28 @@ class _Proof:
             item.result = again.result
 
     def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
-        """Finds the conjuncts of invariants that follow from the lemmas and earlier invariants. Uses a quarter of the
-        remaining time, since the others can still be proved by induction."""
+        """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses a quarter of the
+        remaining time, since they can still be proved by induction."""
         until = cpu_time() + self._left() / 4
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         needed = {label for item in self.items if _of_a_conjunct(item.obligation) for label in item.result.core}
-        wanted = (one for one in self.problem.following() if one.part and one.part.label in only)
-        several = (one for one in wanted if one.part and one.part.label not in needed)
-        tasks = [(one, self._task(one, attempts, until)) for one in several]
-        return [item for item in self._solved(tasks) if not item.open]
+        known = [item.result for item in self.items if item.result.kind == "follows"]
+        labels = frozenset(part.label for part in self.problem.parts)
+        left = {label: frozenset[str]() for label in labels - needed if label in only}  # with the hypotheses to avoid
+        found = []
+        while left:
+            derived = derived_from(known)
+            without = {label: unused | derived.get(label, frozenset()) for label, unused in left.items()}
+            several = (one for one in self.problem.following(without) if one.part and one.part.label in left)
+            solved, left = self._solved([(one, self._task(one, attempts, until)) for one in several]), {}
+            # Of two that follow from each other, the one that needs more help is the stronger, and harder by induction.
+            for item in sorted((item for item in solved if not item.open), key=lambda item: -len(item.result.core)):
+                if derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
+                    known.append(item.result)
+                    found.append(item)
+                else:  # it closes a cycle, but cores are not minimal: the rest of this one may suffice
+                    left[item.result.part] = labels.difference(item.result.core)
+        return found
 
     def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
         """Tries again, with other attempts, to derive from the lemmas what induction left open."""
@@ -424,19 +470,32 @@ class _Proof:
             follow = {item.result.part for item in found}
             self.items = [*found, *(item for item in self.items if not self._follows(item.obligation, follow))]
 
+    def _by_induction_after_all(self, tasks: list[tuple[Obligation, Task]]) -> None:
+        """Tries induction for the conjuncts that were derived from an invariant which turned out to be unproved."""
+        sound = resting(item.result for item in self.items)
+        weak = {part.label for part in self.problem.parts if part.prop.kind != "lemma"} - sound
+        derived = {i.result.part for i in self.items if i.result.kind == "follows" and weak & {*i.result.core}}
+        own = self._solved([(one, task) for one, task in tasks if self._follows(one, derived)])
+        if derived := derived - {item.result.part for item in own if item.result.status == "unknown"}:
+            self.items = [item for item in self.items if not self._follows(item.obligation, derived)]
+            self.items += [item for item in own if item.result.part in derived]
+            self._retry_without_errors()
+            self._refute(quick=True, only=derived)
+
     def _follows(self, one: Obligation, follow: set[str]) -> bool:
         return one.part is not None and one.kind != "defined" and one.part.label in follow
 
     # ----------------------------------------------------------------------------------------- counterexamples
 
-    def _refute(self, quick: bool = False, seconds: float = math.inf) -> None:
+    def _refute(self, quick: bool = False, seconds: float = math.inf, only: Container[str] | None = None) -> None:
         """Searches for a counterexample to induction for each property with open obligations. With `quick`, only the
-        first few instances are tried, which is quick."""
+        first few instances are tried, which is quick. `only` restricts the search to these conjuncts."""
         until = min(cpu_time() + seconds, self.until)
-        for name in dict.fromkeys(item.result.prop for item in self.items if item.open):
+        left = [item for item in self._as_written() if item.open and (only is None or item.result.part in only)]
+        for name in dict.fromkeys(item.result.prop for item in left):
             if self._enough():
                 return
-            failed = [item for item in self.items if item.open and item.result.prop == name]
+            failed = [item for item in left if item.result.prop == name]
             if name not in self.ctis and (found := self._counterexample(failed, quick, until)) is not None:
                 self.ctis[name] = found
 
