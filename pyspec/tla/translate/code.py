@@ -268,6 +268,6 @@ def folded(result: str, start: Code, name: str, over: Code, body: Code) -> Code:
 
 def display(items: Sequence[Code], rep: Rep) -> Code:
     """A set, sequence or tuple that is written out."""
-    opening, closing = {"seq": "[]", "tuple": "()"}.get(rep.kind, "{}")
+    opening, closing = {"seq": ("[", "]"), "tuple": ("(", ")")}.get(rep.kind, ("{", "}"))
     exact = bool(items) and all(item.exact for item in items)
     return Code(bracketed(opening, (item.doc for item in items), closing), rep, exact=exact)

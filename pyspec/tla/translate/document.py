@@ -24,27 +24,27 @@ class Document:
         self.types = types
         self.head = head
         self.settings = settings
-        self.declarations = self._used()
+        self.declarations = self._used(Bounds())
         used = {declaration.name for declaration in self.declarations}
         enums = [named for rep, named in types.named_types.items() if rep.kind == "names" and named.name in used]
         counts = Counter(member for named in enums for member in named.cases.values())
         self.unambiguous = {name for name, count in counts.items() if count == 1} - types.globals - types.locals
         self.current = ""
 
-    def _used(self) -> list[Declaration]:
+    def _used(self, bounds: Bounds) -> list[Declaration]:
         everything = self.types.declarations
         by_name = {
             name: one for one in everything if one.section not in _ALWAYS_USED for name in (one.name, *one.defines)
         }
         todo = [flat(setting) for setting in self.settings]
-        todo += [flat(one.text(Bounds())) for one in everything if one.section in _ALWAYS_USED]
+        todo += [flat(one.text(bounds)) for one in everything if one.section in _ALWAYS_USED]
         used: set[str] = set()
         while todo:
             for word in set(re.findall(rf"{SELF}\d+{SELF}|\w+", todo.pop())):
                 one = by_name.get(self.types.placeholders.get(word, word))
                 if one and one.name not in used:
                     used.add(one.name)
-                    todo.append(f"{flat(one.text(Bounds()))} {flat(one.setting or '')}")
+                    todo.append(f"{flat(one.text(bounds))} {flat(one.setting or '')}")
         kept = [one for one in everything if one.section in _ALWAYS_USED or one.name in used]
         return sorted(kept, key=lambda one: _SECTIONS.index(one.section))
 
@@ -58,7 +58,7 @@ class Document:
         page = Page(lambda text: text if text.isascii() else _MARKS.sub(self._resolved, text))
         page.write(group(self.head, NEWLINE))
         section, spaced = "", True
-        for declaration in self.declarations:
+        for declaration in self._used(bounds) if bounds.unique_choices else self.declarations:
             self.current, start = declaration.name, len(page.lines) - 1
             place = () if declaration.span == NOWHERE else (declaration.span,)
             comment = declaration.comment

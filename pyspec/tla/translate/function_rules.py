@@ -119,7 +119,7 @@ def _apply(w: Writer, term: Term, want: Rep) -> Code:
     name = field_of(w.rep(function), key)
     if name and function.kind == "choose" and w.is_symmetric(w.rep(function)):
         with w.scope():
-            ((bound, over),) = w.binders(function.symbols, function.args) or ()
+            ((bound, over),) = w.binders(function.symbols, function.args) or []
             candidates = c.filtered(bound, over, w.condition(function.args[1]))
         return w.choose_symmetric(candidates, lambda item: w.field(w.only(item, "record"), name))
     if name:

@@ -133,8 +133,38 @@ def _functions(w: Writer, term: Term, want: Rep) -> Code:
 
 
 def _flatten(w: Writer, term: Term, want: Rep) -> Code:
-    rep = w.rep(term)
-    return c.applied("flatten", [w.exact(w.emit(term.args[0], set_of(rep)))], rep)
+    rep, sets = w.rep(term), term.args[0]
+    if sets.kind != "image":
+        return c.applied("flatten", [w.exact(w.emit(sets, set_of(rep)))], rep)
+    if found := _bounded_sequences(w, sets, rep):
+        return found
+    with w.scope():  # one comprehension, since a set of sets has a capacity for each of them
+        binders = w.binders(sets.symbols, sets.args, patterns=True)
+        inner = None if binders is None else w.exact(w.emit(sets.args[-1], rep))
+        if binders is None or inner is None:
+            return c.display([], rep)
+        item = w.each("x", rep.item)
+        return c.image(item, [*binders, (item.text, inner)])
+
+
+def _bounded_sequences(w: Writer, sets: Term, rep: Rep) -> Code | None:
+    """`UNION {[1..n -> S] : n \\in a..b}` as the type `seq[S, b]`, whose values are not stored."""
+    lengths, functions, value = meaning(sets.args[0]), sets.args[-1], w.reps.types.evaluator.value
+    if len(sets.args) != 2 or functions.kind != "functions" or lengths.kind != "range" or rep.item.kind != "seq":
+        return None
+    keys, targets = functions.args[0], functions.args[1]
+    low, high = map(value, lengths.args)
+    if keys.kind != "range" or value(keys.args[0]) != 1 or keys.args[1].value is not sets.symbols[0]:
+        return None
+    if low not in (0, 1) or not high or high < 1 or not value(targets) or any(one.free for one in lengths.args):
+        return None
+    items = w.emit(targets, set_of(rep.item.item))
+    if not items.is_type:
+        return None
+    whole = Code(f"seq[{items.text}, {w.emit(lengths.args[1], INT).text}]", rep)
+    with w.scope():
+        item = w.each("items", rep.item)
+        return c.filtered(item.text, whole, c.compared(length(item), ">", c.number(0))) if low else whole
 
 
 def _powerset(w: Writer, term: Term, want: Rep) -> Code:
@@ -166,7 +196,7 @@ def _fold(w: Writer, term: Term, want: Rep) -> Code:
     item, result = term.symbols
     start = w.exact(w.emit(term.args[0], w.rep(result)))
     if term.value == "any order" and w.is_keys_of_pairs(term.args[1]):
-        ((pattern, over),) = w.binders([item], term.args[1:2], patterns=True) or ()
+        ((pattern, over),) = w.binders([item], term.args[1:2], patterns=True) or []
         return c.folded(w.bind(result, start.rep), start, pattern, over, w.emit(term.args[2], start.rep))
     if term.value == "sequence":
         over = w.as_sequence(w.emit(term.args[1]))

@@ -9,6 +9,7 @@ from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead, Level
 from pyspec.tla.translate.layout import group
 from pyspec.tla.translate.laziness import Laziness
+from pyspec.tla.translate.membership import is_large
 from pyspec.tla.translate.ordering import Ordering
 from pyspec.tla.translate.output import SELF, Declaration, Frame
 from pyspec.tla.translate.represent import Representer
@@ -187,7 +188,8 @@ class Writer(Ordering):
             return c.applied(name, [*args, *map(self.read, captured)], self.rep(term))
         if function.origin and (constant := self._constant(term, want)):
             return constant
-        if term.temporal:
+        # A large set of constant arguments is written out, because it may then be a type.
+        if term.temporal or (term.args and is_large(term) and not any(arg.free for arg in term.args)):
             with self.scope():
                 for parameter, arg in zip(function.parameters, term.args):
                     self.postpone(parameter, arg)

@@ -51,6 +51,9 @@ HOLDS = {
         {one, -1} \cap Nat = {1} /\ {one, -1} \ Nat = {-1} /\ {one} \subseteq Nat \ {0}
         Cardinality([Node -> {one, 5}]) = 4 /\ Cardinality([one..two -> Node]) = 4 /\ Cardinality([{} -> {one}]) = 1
         Cardinality([{n \in Node : one = 1} -> {one, 5, 7}]) = 9 /\ [one..two -> {}] = {}
+        \E s \in UNION {[1..n -> Node] : n \in 1..2} : Len(s) = two /\ s[1] # s[2]
+        Cardinality({s \in UNION {[1..n -> Node] : n \in 0..3} : Len(s) # one}) = 13
+        UNION {n..two : n \in one..3} = 1..2
         Cardinality([a : {one, two}, b : BOOLEAN]) = 4
         [type |-> "ask", n |-> one] \in Message /\ [type |-> "ask", n |-> -one] \notin Message
         \A m \in {[type |-> "tell", to |-> first, items |-> <<one>>], [type |-> "ask", n |-> 0]} : m \in Message
@@ -121,7 +124,8 @@ COMMUNITY = r"""
     Zip(<<one>>, <<2, 3>>) = <<<<1, 2>>>>
     BagCardinality(SetToBag({one, two}) (+) SetToBag({one})) = 3 /\ CopiesIn(1, SetToBag({one}) (-) SetToBag({1})) = 0
     BagRemove(BagAdd(EmptyBag, one), 1) = EmptyBag /\ FoldBag(+, 0, BagAdd(SetToBag({two}), 2)) = 4
-    Cardinality(SubBag(BagAdd(SetToBag({one, two}), 1))) = 6 /\ BagOfAll(LAMBDA n : 0, SetToBag({one, two})) = (0 :> 2)
+    Cardinality(SubBag(BagAdd(SetToBag({one, two}), 1))) = 6
+    BagOfAll(LAMBDA n : n % 1, SetToBag({one, two})) = (0 :> 2)
     IsInjective(<<one, two>>) /\ Restrict(<<one, two>>, {2}) = (2 :> 2) /\ Cardinality(Bijection({one, two}, Node)) = 2
 """
 ERRORS = [
@@ -182,6 +186,8 @@ def test_an_undefined_value_is_an_error(tmp_path: Path, formula: str) -> None:
 @pytest.mark.parametrize("name", [*HOLDS, "community modules"])
 def test_formulas_hold_for_tlc(tmp_path: Path, name: str) -> None:
     result = run_tlc(group(tmp_path, name))
+    if "Cannot find source file" in result.output:
+        pytest.skip("needs the jar of the community modules in TLA2TOOLS")
     assert result.verdict == "holds", result.output
 
 
