@@ -58,7 +58,6 @@ QUICK = (
 )
 #: Further attempts to derive an invariant from the others, which saves an obligation for each action.
 DERIVING = (
-    Attempt("triggers", 0.003, clauses=True, triggers=True),
     Attempt("closest at once", 0.004, Selection(1.0, "goal")),
     *(
         Attempt(f"function {at} folded", 0.004, Selection(0.0, "goal", many, folded=at))
@@ -66,6 +65,7 @@ DERIVING = (
         for at in range(2)
     ),
     Attempt("without mbqi", 0.006, params=(("smt.mbqi", False),)),
+    Attempt("triggers", 0.005, Selection(0.0, "goal"), clauses=True, triggers=True),
 )
 #: Tried first if the specification takes majorities of configurations. Few obligations need the costly majority axioms,
 #: and those often need nothing else.
