@@ -224,6 +224,29 @@ factorial[n \in Nat] == FoldAny_(LAMBDA i, total : total * i, 1, 1..n)
 choose(n, k) == factorial[n] \div (factorial[k] * factorial[n - k])
 ====
 
+---- MODULE UndirectedGraphs ----
+LOCAL Reachable(G, a) ==
+    FoldAny_(LAMBDA step, found : found \cup {b \in G.node : \E c \in found : {b, c} \in G.edge}, {a}, G.node)
+IsUndirectedGraph(G) ==
+    G = [node |-> G.node, edge |-> G.edge] /\ \A e \in G.edge : e \subseteq G.node /\ Cardinality(e) \in 1..2
+IsLoopFreeUndirectedGraph(G) == IsUndirectedGraph(G) /\ \A e \in G.edge : Cardinality(e) = 2
+AreConnectedIn(a, b, G) == a \in G.node /\ b \in Reachable(G, a)
+ConnectedComponents(G) == {Reachable(G, a) : a \in G.node}
+IsStronglyConnected(G) == Cardinality(ConnectedComponents(G)) = 1
+UndirectedGraphs(S) == {[node |-> S, edge |-> E] : E \in SUBSET {{a, b} : a, b \in S}}
+====
+
+---- MODULE DyadicRationals ----
+LOCAL Reduced(num, den) ==
+    LET common == Max_({d \in 1..den : num % d = 0 /\ den % d = 0})
+    IN [num |-> num \div common, den |-> den \div common]
+IsDyadicRational(r) == r.den > 0 /\ 1073741824 % r.den = 0
+Zero == [num |-> 0, den |-> 1]
+One == [num |-> 1, den |-> 1]
+Add(p, q) == IF p = Zero THEN q ELSE Reduced(p.num * q.den + q.num * p.den, p.den * q.den)
+Half(p) == Reduced(p.num, 2 * p.den)
+====
+
 ---- MODULE Bitwise ----
 LOCAL Bits(a, b, Keep(_)) ==
     FoldAny_(LAMBDA i, total : total + (IF Keep(((a \div 2^i) % 2) + ((b \div 2^i) % 2)) THEN 2^i ELSE 0), 0, 0..30)

@@ -95,6 +95,8 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return Term("product", span, args)
     if name == "TLCGet" and [arg.value for arg in args] == ["-Dtlc2.tool.impl.Tool.cdot"]:
         return literal("true", span)  # whether actions can be composed
+    if name == "TLCGet" and [arg.value for arg in args] == ["config"]:
+        return Term("record", span, (literal("bfs", span), literal(1, span)), ("mode", "worker"))
     if name == "BOOLEAN":
         return Term("set", span, (literal(False, span), literal(True, span)))
     if name in ("Nat", "Int", "STRING"):

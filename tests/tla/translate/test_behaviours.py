@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import pyspec
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
 from pyspec.tla.translate.result import Bounds
@@ -294,3 +295,17 @@ Perms == Permutations(Node)"""
     result = check(translator(path).write(Bounds(unique_choices=True)))
     assert (result.error and result.error.code) == error
     assert states in (None, result.distinct)
+
+
+@pytest.mark.parametrize(
+    ("formula", "holds"),
+    [
+        ("[](x = 2 => [](x = 2))", True),
+        ("[](y = 1 => [](y = 1))", False),
+        ("[]<>(x = 1) ~> <>(x = 2) /\\ [](x > 0)", True),
+        ("<>[](x = 2 /\\ <>(x = 2) /\\ <>(x > 1))", True),
+    ],
+)
+def test_nested_temporal_formulas_load_from_the_module(tmp_path: Path, formula: str, holds: bool) -> None:
+    body = COUNTER + f"Spec == Init /\\ [][Next]_vars /\\ WF_vars(Up)\nNested == {formula}"
+    assert pyspec.load(write(tmp_path, body, TEMPORAL + "PROPERTY Nested")).check(engine="python").ok == holds

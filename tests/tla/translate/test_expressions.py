@@ -126,6 +126,8 @@ COMMUNITY = r"""
     BagRemove(BagAdd(EmptyBag, one), 1) = EmptyBag /\ FoldBag(+, 0, BagAdd(SetToBag({two}), 2)) = 4
     Cardinality(SubBag(BagAdd(SetToBag({one, two}), 1))) = 6
     BagOfAll(LAMBDA n : n % 1, SetToBag({one, two})) = (0 :> 2)
+    Add(Half(Half(One)), [num |-> one, den |-> 4]) = Half(One) /\ ~IsDyadicRational([num |-> 1, den |-> one + 2])
+    ConnectedComponents([node |-> one..3, edge |-> {{1, two}}]) = {{1, 2}, {3}}
     IsInjective(<<one, two>>) /\ Restrict(<<one, two>>, {2}) = (2 :> 2) /\ Cardinality(Bijection({one, two}, Node)) = 2
 """
 ERRORS = [
@@ -155,7 +157,8 @@ def model(folder: Path, formulas: str, extends: str = STANDARD) -> Path:
 
 def group(folder: Path, name: str) -> Path:
     if name == "community modules":
-        return model(folder, COMMUNITY, f"{STANDARD}, Bags, BagsExt, SequencesExt, FiniteSetsExt, Functions")
+        modules = "Bags, BagsExt, SequencesExt, FiniteSetsExt, Functions, DyadicRationals, UndirectedGraphs"
+        return model(folder, COMMUNITY, f"{STANDARD}, {modules}")
     return model(folder, HOLDS[name])
 
 
