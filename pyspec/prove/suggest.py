@@ -1,5 +1,8 @@
 """Searches for lemmas that strengthen a specification's invariants until they are inductive.
 
+A specification whose state is relations over sorts is first given to `lemmas.relational`. The search in this module,
+with templates, is for all others and for those where that one gives up early.
+
 Each round finds counterexamples to induction in a finite instance (`induct`). For each, it computes the smallest sets
 of literals that the pre-state satisfies and no known state does (`candidates`). The sets that exclude the most
 counterexamples become lemmas. A pre-state that nothing excludes cannot be distinguished from a reachable one in this
@@ -30,6 +33,10 @@ from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting, varied
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
 from pyspec.prove.lemmas.induct import START, Induction, after, before, with_start
+from pyspec.prove.lemmas.relational import search as relational
+from pyspec.prove.lemmas.relational.circuit import GaveUp
+from pyspec.prove.lemmas.relational.predicates import is_relational
+from pyspec.prove.lemmas.samples import has_many_starts
 from pyspec.prove.lemmas.vocabulary import Depth, has_hints
 from pyspec.prove.result import ProofResult
 
@@ -44,6 +51,10 @@ MORE_CANDIDATES = 1
 #: While larger instances remain to be searched: the fraction of its usual time that an obligation gets, and the
 #: fraction of the budget that a whole proof gets at first.
 EASY, EASY_SHARE = 0.2, 0.03
+#: The seconds for a proof of relational lemmas while larger instances remain.
+QUICK_PROOF = 4.0
+#: The maximum number of lemmas in the result of a failed search.
+MOST_SHOWN = 8
 #: The fraction of the budget and the maximum seconds for model checking the lemmas of a partial result, and the
 #: fraction for sampling one instance.
 LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
@@ -66,7 +77,8 @@ class Options:
 @dataclass(frozen=True)
 class Suggestions:
     """Lemmas to add. `status` is "inductive" (proved for any size), "partial" (counterexamples remain or time ran out)
-    or "nothing" (no lemma was found). `left` has counterexamples that no lemma excludes."""
+    or "nothing" (no lemma was found). After a failure, `lemmas` has only the few that are nearest to the invariants,
+    and `left` a counterexample to induction that remains with them."""
 
     status: str
     lemmas: tuple[core.Property, ...]
@@ -79,7 +91,8 @@ class Suggestions:
 
 def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, told: Told | None = None) -> Suggestions:
     """Lemmas that make the invariants of a specification inductive, or as many as were found within the budget."""
-    return _Search(without_crashes(spec), explore, options or Options(), told or (lambda line: None)).run()
+    search = _Search(without_crashes(spec), explore, options or Options(), told or (lambda line: None))
+    return search.with_circuits() or search.run()
 
 
 class _Search:
@@ -95,8 +108,28 @@ class _Search:
         self.lemmas: dict[Candidate, core.Property] = {}
         self.steps: list[core.Property] = []
         self.met: set[object] = set()
+        self.closest: list[core.Property] = []  # from a search with circuits that failed
         self.names = self.rounds = 0
         self.proof: ProofResult | None = None
+
+    def with_circuits(self) -> Suggestions | None:
+        """The result of the search for relational specifications; None if it does not apply, or if it fails and leaves
+        half of the time for `run`."""
+        if not is_relational(self.spec):
+            return None
+        search = relational.Search(self.spec, self.until, self.report, self._is_proved)
+        try:
+            found = search.run()
+        except GaveUp as problem:
+            self.rounds, self.closest = search.rounds, search.used() or list(search.lemmas.values())
+            if cpu_time() - self.began < self.options.seconds / 2 and not has_many_starts(self.spec):
+                self.report(f"{problem}; trying templates")
+                return None
+            return self._failed(self.closest, (), str(problem))
+        return Suggestions("inductive", tuple(found), self.proof, (), search.rounds, cpu_time() - self.began)
+
+    def _is_proved(self, lemmas: Sequence[core.Property], patiently: bool) -> bool:
+        return not self._unproved(lemmas, *((1.0, math.inf) if patiently else (EASY, QUICK_PROOF)))
 
     def run(self) -> Suggestions:
         """Runs rounds until the proof succeeds, the stages are exhausted, or time runs out."""
@@ -151,23 +184,47 @@ class _Search:
         self.met = {self.knowledge.same(candidate) for candidate in self.lemmas}
 
     def _end(self, status: str, left: Sequence[Cti], reason: str) -> Suggestions:
-        if status == "partial":
-            self._leave_out_false()
-            status = "partial" if self.lemmas else "nothing"
-        seconds = cpu_time() - self.began
-        return Suggestions(
-            status, (*self.steps, *self.lemmas.values()), self.proof, tuple(left), self.rounds, seconds, reason
-        )
+        if status == "inductive":
+            found = (*self.steps, *self.lemmas.values())
+            return Suggestions(status, found, self.proof, (), self.rounds, cpu_time() - self.began)
+        if self.closest:
+            return self._failed(self.closest, (), reason)
+        used = self._needed() or list(self.lemmas.values())
+        return self._failed(self._without_false(used[:MOST_SHOWN]), left, reason)
 
-    def _leave_out_false(self) -> None:
-        """Drops the lemmas that a reachable state of a small model violates."""
-        claims = tuple(replace(prop, kind="invariant") for prop in self.lemmas.values())
+    def _failed(self, used: Sequence[core.Property], left: Sequence[Cti], reason: str) -> Suggestions:
+        """The result of a failed search: the first few of the `used` lemmas, and one counterexample with them."""
+        shown = tuple(used[:MOST_SHOWN])
+        names = {prop.name for prop in (*self.spec.properties, *shown)}
+        open_ = [cti for cti in left if cti.target.prop in names] or self._counterexample(shown)
+        status, seconds = "partial" if shown else "nothing", cpu_time() - self.began
+        return Suggestions(status, shown, self.proof, tuple(open_[:1]), self.rounds, seconds, reason)
+
+    def _counterexample(self, lemmas: Sequence[core.Property]) -> list[Cti]:
+        """A counterexample to induction of the specification with these lemmas, if one is found in the time left."""
+        whole, until = (
+            replace(self.spec, properties=(*self.spec.properties, *lemmas)),
+            self.began + self.options.seconds,
+        )
+        for least in (2, 3):
+            sizes = starting(whole, (), least)
+            if sizes is None or cpu_time() > until:
+                break
+            made = instance(whole, sizes := varied(sizes, whole, least), ())
+            if made is not None and (cti := next(Induction(whole, made, sizes).counterexamples((), until), None)):
+                return [cti]
+        return []
+
+    def _without_false(self, lemmas: list[core.Property]) -> list[core.Property]:
+        """The lemmas that no reachable state of a small model violates."""
+        claims = tuple(replace(prop, kind="invariant") for prop in lemmas)
         sizes = starting(self.spec, (), 2)
         made = None if sizes is None else instance(replace(self.spec, properties=claims, refines=()), sizes, ())
-        left = self.began + self.options.seconds - cpu_time()
-        if made is not None and claims and left > 0:
-            false = {result.name for result in self.explore(made, left).properties if result.verdict == "violated"}
-            self.lemmas = {candidate: prop for candidate, prop in self.lemmas.items() if prop.name not in false}
+        left = (self.began + self.options.seconds - cpu_time()) / 2
+        if made is None or not claims or left <= 0:
+            return lemmas
+        false = {result.name for result in self.explore(made, left).properties if result.verdict == "violated"}
+        return [prop for prop in lemmas if prop.name not in false]
 
     # ----------------------------------------------------------------------------------------------- rounds
 
@@ -260,7 +317,8 @@ class _Search:
     def _prove(self) -> tuple[str, Sequence[Cti], str] | None:
         """Runs the prover for any size. Returns the final status, or None to continue with a larger instance or fewer
         lemmas. The prover gets little time while there are larger instances that may have a counterexample."""
-        fewest, unproved = self._fewest(self._needed()), list[str]()
+        needed = self._needed()
+        fewest, unproved = self._fewest([prop for prop in self.lemmas.values() if prop in needed]), list[str]()
         everything = [*self.steady, *self.lemmas.values()]
         likely = has_hints(self.spec) and len(self.inductions) > 1
         easy = [(everything, 1.0)] if likely else [(fewest, EASY), (everything, EASY)]
@@ -331,10 +389,9 @@ class _Search:
         return self.knowledge.cost(by_name[prop.name]) if prop.name in by_name else math.inf
 
     def _needed(self) -> list[core.Property]:
-        """The lemmas that the induction uses in some instance."""
+        """The lemmas that the induction uses in some instance, those nearest to the invariants first."""
         lemmas = list(self.lemmas.values())
-        used = {prop.name for one in self.inductions for prop in one.needed(lemmas)}
-        return [prop for prop in lemmas if prop.name in used]
+        return list({prop.name: prop for one in self.inductions for prop in one.needed(lemmas)}.values())
 
     def _fewest(self, lemmas: list[core.Property]) -> list[core.Property]:
         """Drops lemmas one at a time, the costliest first, while the rest stays inductive in the finite instances."""
@@ -345,12 +402,12 @@ class _Search:
                 lemmas = fewer
         return lemmas
 
-    def _unproved(self, given: Sequence[core.Property], share: float = 1.0) -> list[str]:
+    def _unproved(self, given: Sequence[core.Property], share: float = 1.0, most: float = math.inf) -> list[str]:
         """The names of the properties, including the `given` ones, that are not proved for any size in the remaining
         time. Each obligation gets `share` of its usual time. Refinement and laws are skipped."""
         asked = [prop for prop in self.spec.properties if prop.kind not in ("refines", "law")]
         whole = replace(self.spec, properties=(*asked, *given))
-        left, proof = max(0.0, self.until - cpu_time()), self.options.proof
+        left, proof = min(most, max(0.0, self.until - cpu_time())), self.options.proof
         if self.larger:
             left = min(left, EASY_SHARE * len(self.inductions) ** 2 * self.options.seconds)
         limits = replace(

@@ -35,6 +35,8 @@ VISIT = (0.03, 60)
 FEW_LITERALS, MOST_ROWS = 3, 10
 #: How many of the cheapest candidates are considered for one counterexample.
 MOST_OFFERS = 200
+#: The fraction of the remaining time for listing templates. Preparing them takes several times as long.
+TEMPLATE_SHARE = 0.1
 Table = list[set[int]]
 
 
@@ -91,7 +93,9 @@ class Knowledge:
 
     def widen(self, variables: int, depth: Depth) -> None:
         """Adds the templates with up to `variables` variables, and evaluates the sampled states again."""
-        more = [one for count in range(variables + 1) for one in templates(self.spec, count, depth)]
+        every = (one for count in range(variables + 1) for one in templates(self.spec, count, depth))
+        soon = cpu_time() + (self.until - cpu_time()) * TEMPLATE_SHARE
+        more = list(itertools.takewhile(lambda _: cpu_time() < soon, every))
         known = {template.atoms for template in self.templates}
         self.templates += [one for one in encodable(self.spec, more) if one.atoms not in known]
         self.plan = rows.Plan(self.templates)

@@ -245,9 +245,10 @@ class Induction:
         return next(self.counterexamples(lemmas, until), None) is None
 
     def needed(self, lemmas: Sequence[core.Property]) -> list[core.Property]:
-        """The lemmas that the proofs of the invariants used, directly or indirectly."""
-        used = {goal.part.prop.name for _, goal in self._goals_of({lemma.name for lemma in lemmas})}
-        return [lemma for lemma in lemmas if lemma.name in used]
+        """The lemmas that the proofs of the invariants used, directly first, then indirectly."""
+        by_name = {lemma.name: lemma for lemma in lemmas}
+        used = dict.fromkeys(goal.part.prop.name for _, goal in self._goals_of(by_name.keys()))
+        return [by_name[name] for name in used if name in by_name]
 
 
 def with_start(spec: core.Spec) -> core.Spec:

@@ -7,14 +7,14 @@ vote), or where something came from (this response has a matching request).
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import expressions, locals_in, nodes, parts, rewritten
+from pyspec.model.instances.walk import expressions, locals_in, nodes, parts, reads, rewritten, sorts_in
 
 #: The maximum numbers of parameters and of quantifiers in a mined predicate.
 MOST_PARAMETERS, MOST_QUANTIFIERS = 4, 3
@@ -34,17 +34,70 @@ class Predicate(NamedTuple):
 def guards(spec: core.Spec) -> list[Predicate]:
     """The quantified parts of guards and invariants, and for quorum conditions the weaker "can still hold" form."""
     found = [one for action in spec.actions for one in _of_action(action)]
-    for prop in spec.properties:
-        if prop.kind in ("invariant", "lemma"):
-            found += [one for one in expressions(prop.body) if isinstance(one, core.Quant) and one.kind == "exists"]
-    return _predicates([*found, *(weaker for one in found for weaker in _possible(spec, one))])
+    found += [one.body for one in claimed(spec)]
+    return normalized([*found, *(weaker for one in found for weaker in _possible(spec, one))])
+
+
+def claimed(spec: core.Spec) -> list[Predicate]:
+    """The existential parts of the invariants and lemmas."""
+    parts = (one for prop in spec.properties if prop.kind in ("invariant", "lemma") for one in expressions(prop.body))
+    return normalized([one for one in parts if isinstance(one, core.Quant) and one.kind == "exists"])
+
+
+def quorums(spec: core.Spec) -> list[Predicate]:
+    """The guards that all members of a quorum did something, and that this can still happen.
+
+    A quorum is a set that an action chooses, or an element of a sort that a constant relates to its members. In the
+    second case the predicates are about some quorum, and about a given one if the state or other constants mention it.
+    """
+    found: list[core.Expr] = []
+    for action in spec.actions:
+        chosen = [one for one in _of_action(action) if _is_of_sets(one)]
+        found += [*chosen, *(weaker for one in chosen for weaker in _possible(spec, one, _can_expire))]
+        for cond in (one for whole in _conditions(action) for one in _outermost(whole)):
+            found += _of_quorum_sort(spec, cond)
+    return normalized(found, quantifiers=MOST_QUANTIFIERS + 1)
+
+
+def _is_of_sets(cond: core.Expr) -> bool:
+    return not isinstance(cond, core.Quant) or isinstance(getattr(cond.domain.type, "item", None), ty.Set)
+
+
+def _of_quorum_sort(spec: core.Spec, cond: core.Expr) -> Iterator[core.Expr]:
+    while isinstance(cond, core.Quant) and cond.kind == "exists":
+        cond = cond.body
+    match cond:
+        case core.Quant(kind="all", body=core.Op(op="implies", args=(core.Op(op="set.in") as member, done))):
+            apart = [one for one in _free(member) if one not in _free(done) and one.name != cond.var]
+        case _:
+            return
+    if not reads(member):
+        for quorum in apart:
+            some = _exists((quorum,), cond)
+            assert isinstance(some, core.Quant)
+            closed = [some, *_possible(spec, some, _can_expire)]
+            yield from closed
+            types = [*(var.type for var in spec.vars), *(decl.type for decl in spec.consts)]
+            if sum(sorts_in(quorum.type) <= sorts_in(of) for of in types) > 1:
+                yield from (one.body for one in closed if isinstance(one, core.Quant))
+                yield from _restricted(spec, quorum, member, some)
+        if not apart:
+            yield cond
+
+
+def _restricted(spec: core.Spec, quorum: core.Local, member: core.Op, some: core.Quant) -> Iterator[core.Expr]:
+    """Restricts `exists quorum` by each other relation about quorums, such as "is a quorum of this configuration"."""
+    for other in _relations(spec):
+        if isinstance(other.body, core.Op) and other.body.args[1] != member.args[1]:
+            for param in (param for param in other.params if param.type == quorum.type):
+                yield replace(some, body=core.Op(BOOL, "and", (other.of({param: quorum}), some.body)))
 
 
 def landmarks(spec: core.Spec) -> list[Predicate]:
     """The guard atoms that mention a constant element, such as "the origin of the ring is between two nodes"."""
     conditions = (one for action in spec.actions for cond in _conditions(action) for one in expressions(cond))
     atoms = (one for one in conditions if isinstance(one, core.Call) or getattr(one, "op", "") == "set.in")
-    return _predicates([one for one in atoms if one.type == BOOL and any(map(_is_landmark, expressions(one)))])
+    return normalized([one for one in atoms if one.type == BOOL and any(map(_is_landmark, expressions(one)))])
 
 
 def _is_landmark(expr: core.Expr) -> bool:
@@ -53,7 +106,7 @@ def _is_landmark(expr: core.Expr) -> bool:
 
 def projections(spec: core.Spec) -> list[Predicate]:
     """The predicates that a relation has a row with given values in some columns."""
-    return _predicates([
+    return normalized([
         _exists(hidden, one.body)
         for one in _relations(spec)
         for count in range(1, len(one.params))
@@ -72,15 +125,15 @@ def pending(spec: core.Spec) -> list[Predicate]:
         conditions = list(_conditions(action))
         for there, absent in itertools.permutations(conditions, 2):
             match there, absent:
-                case core.Op(op="set.in", args=(row, pool)), core.Op(op="not", args=(core.Op(op="set.in"),)):
-                    columns = _free(row)
+                case core.Op(op="set.in", args=(taken, pool)), core.Op(op="not", args=(core.Op(op="set.in"),)):
+                    columns = _free(taken)
                 case _:
                     continue
-            if len(columns) >= MOST_PARAMETERS and locals_in(absent) < locals_in(row):
+            if len(columns) >= MOST_PARAMETERS and locals_in(absent) < locals_in(taken):
                 for var in (core.StateVar(v.type, v.name) for v in spec.vars if v.type == pool.type):
-                    both = core.Op(BOOL, "and", (core.Op(BOOL, "set.in", (row, var)), absent))
+                    both = core.Op(BOOL, "and", (core.Op(BOOL, "set.in", (taken, var)), absent))
                     found += [_exists(hidden, both) for hidden in itertools.combinations(columns, len(columns) - 2)]
-    return _predicates(found)
+    return normalized(found)
 
 
 def joins(spec: core.Spec) -> list[Predicate]:
@@ -91,7 +144,7 @@ def joins(spec: core.Spec) -> list[Predicate]:
         for mine, theirs in itertools.product(one.params, other.params):
             if mine.type == theirs.type and len(one.params) + len(other.params) <= 5:
                 found.append(_exists((mine,), core.Op(BOOL, "and", (one.body, other.of(apart | {theirs: mine})))))
-    return _predicates(found)
+    return normalized(found)
 
 
 def _relations(spec: core.Spec) -> list[Predicate]:
@@ -102,18 +155,19 @@ def _relations(spec: core.Spec) -> list[Predicate]:
     for term in (*bases, *(core.Const(decl.type, decl.name) for decl in spec.consts)):
         numbers = itertools.count()
         while isinstance(term.type, ty.Map):
-            term = core.Op(term.type.value, "map.at", (term, _row(term.type.key, numbers)))
+            term = core.Op(term.type.value, "map.at", (term, row(term.type.key, numbers)))
         if isinstance(term.type, ty.Set):
-            term = core.Op(BOOL, "set.in", (_row(term.type.item, numbers), term))
+            term = core.Op(BOOL, "set.in", (row(term.type.item, numbers), term))
         found += [term] if term.type == BOOL else []
-    return _predicates(found, most=6)
+    return normalized(found, most=6)
 
 
-def _row(of: ty.Type, numbers: Iterator[int]) -> core.Expr:
+def row(of: ty.Type, numbers: Iterator[int]) -> core.Expr:
+    """A value of a type, with a new variable for each component."""
     if isinstance(of, ty.Tuple):
-        return core.TupleExpr(of, tuple(_row(item, numbers) for item in of.items))
+        return core.TupleExpr(of, tuple(row(item, numbers) for item in of.items))
     if isinstance(of, ty.Record):
-        return core.RecordExpr(of, tuple(_row(item, numbers) for _, item in of.fields))
+        return core.RecordExpr(of, tuple(row(item, numbers) for _, item in of.fields))
     return core.Local(of, f"column {next(numbers)}")
 
 
@@ -152,30 +206,39 @@ def _counts(expr: core.Expr) -> bool:
     return isinstance(expr, core.Op) and expr.op in ("set.size", "set.majority", "set.subset")
 
 
-def _possible(spec: core.Spec, found: core.Expr) -> Iterator[core.Expr]:
+def _can_expire(guard: core.Expr) -> bool:
+    """Whether a guard is about the state, and more than the arrival of something, such as "has not promised"."""
+    arrives = getattr(guard, "op", "") in ("set.in", "implies") or getattr(guard, "kind", "") == "exists"
+    return not arrives and any(isinstance(one, core.StateVar | core.Call) for one in expressions(guard))
+
+
+def _possible(spec: core.Spec, found: core.Expr, wanted: Callable[[core.Expr], bool] = bool) -> Iterator[core.Expr]:
     """Weakens `exists q: all n in q: done(n)` to `done(n) or G`, for each guard G of an action that writes `done`."""
     if not (isinstance(found, core.Quant) and isinstance(each := found.body, core.Quant) and each.kind == "all"):
         return
     if found.kind != "exists":
         return
     read = {one.name for one in expressions(each.body) if isinstance(one, core.StateVar)}
-    known = _free(each.body)
+    known = [one for one in _free(each.body) if one.name != found.var]
     for action in spec.actions:
         if any(isinstance(node, core.Assign) and node.var in read for node in nodes(action)):
-            for guard in _predicates(list(_conditions(action))):
+            for guard in normalized(list(filter(wanted, _conditions(action)))):
                 for args in itertools.product(*([x for x in known if x.type == p.type] for p in guard.params)):
                     if each.var in [one.name for one in args]:
-                        either = core.Op(BOOL, "or", (each.body, guard.of(dict(zip(guard.params, args)))))
+                        apart = _renamed(guard.of(dict(zip(guard.params, args))), {}, MOST_QUANTIFIERS + 2)
+                        either = core.Op(BOOL, "or", (each.body, apart))
                         yield replace(found, body=replace(each, body=either))
 
 
-def _predicates(bodies: list[core.Expr], most: int = MOST_PARAMETERS) -> list[Predicate]:
+def normalized(
+    bodies: list[core.Expr], most: int = MOST_PARAMETERS, quantifiers: int = MOST_QUANTIFIERS
+) -> list[Predicate]:
     """The distinct predicates among `bodies` that are simple enough to apply to template variables."""
     found = []
     for body in bodies:
         free, binders = _free(body), [one for one in nodes(body) if hasattr(one, "var") or type(one) is core.LetExpr]
-        plain = len(binders) <= MOST_QUANTIFIERS and all(isinstance(one, core.Quant) for one in binders)
-        if plain and len(free) <= most and all(_is_simple(one.type) for one in free):
+        plain = len(binders) <= quantifiers and all(isinstance(one, core.Quant) for one in binders)
+        if plain and len(free) <= most and all(_is_simple(one.type) or one.type == BOOL for one in free):
             params = {one.name: core.Local(one.type, f"parameter {at}") for at, one in enumerate(free)}
             found.append(Predicate(tuple(params.values()), _renamed(body, params, 1)))
     return list(dict.fromkeys(found))

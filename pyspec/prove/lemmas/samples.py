@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import replace
 from random import Random
@@ -14,7 +15,7 @@ from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value
 from pyspec.prove.conditions import free, limits
 from pyspec.prove.conditions.obligations import Obligations
-from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.counterexamples.sizes import Sizes, instance, starting
 from pyspec.prove.encoding.decode import Decoder, TooLarge
 from pyspec.prove.encoding.logic import Truth, neg
 from pyspec.prove.encoding.structure import equal, lift
@@ -25,6 +26,31 @@ from pyspec.prove.lemmas import rows
 Values = dict[str, Value]
 #: How many other choices of constants are sampled. For a type with more than MANY values, the solver picks one.
 CHOICES, MANY = 6, 64
+#: The maximum number of combinations of initial values that the interpreter is asked to list.
+MOST_STARTS = 100_000
+
+
+def unconstrained(spec: core.Spec) -> frozenset[str]:
+    """The variables that start with any value of their type."""
+    return frozenset(
+        var.name for var in spec.vars if isinstance(var.choices, core.Domain) and var.choices.of == var.type
+    )
+
+
+def with_defaults(spec: core.Spec) -> core.Spec:
+    """Gives the unconstrained variables one initial value, so that there is an instance however many they can have."""
+    names = unconstrained(spec)
+    plain = (replace(var, init=free.plain(var.type), choices=None) if var.name in names else var for var in spec.vars)
+    return replace(spec, vars=tuple(plain))
+
+
+def has_many_starts(spec: core.Spec) -> bool:
+    """Whether the default model has too many combinations of initial values to list them."""
+    sizes = starting(with_defaults(spec), (), 1)
+    made = None if sizes is None else instance(with_defaults(spec), sizes, ())
+    return (
+        made is not None and math.prod(cardinality(made.var(name).type) for name in unconstrained(spec)) > MOST_STARTS
+    )
 
 
 def sample(spec: core.Spec, sizes: Sizes, seconds: float, most: int) -> list[Values]:

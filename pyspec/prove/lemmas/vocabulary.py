@@ -105,7 +105,7 @@ def templates(spec: core.Spec, count: int, depth: Depth = Depth.ALL) -> Iterator
         kinds = [types[one] for one in chosen]
         if any(chosen.count(one) > _most(types[one], count, depth) for one in chosen):
             continue
-        variables = _named(spec, kinds)
+        variables = named(spec, kinds)
         found = _Atoms(spec, variables, depth).all(own)
         if found and _all_used(variables, [atom for atom, _ in found]):
             yield Template(variables, tuple(atom for atom, _ in found), tuple(cost for _, cost in found))
@@ -144,7 +144,7 @@ def _parts(of: ty.Type) -> Iterator[ty.Type]:
         yield of.item
 
 
-def _named(spec: core.Spec, kinds: Sequence[ty.Type]) -> Variables:
+def named(spec: core.Spec, kinds: Sequence[ty.Type]) -> Variables:
     """Names each variable by its type's initial, with a number if needed to avoid a name in use."""
     used = {name for prop in spec.properties if prop.kind == "hint" for name in _bound(prop.body)}
     used |= {name for prop in spec.properties for name, _ in prop.params}
@@ -152,15 +152,13 @@ def _named(spec: core.Spec, kinds: Sequence[ty.Type]) -> Variables:
     used |= {var.name for var in spec.vars} | {function.name for function in spec.functions}
     used |= {decl.name for decl in spec.consts} | {flaw.name for flaw in spec.flaws} | {*spec.types}
     used |= {member for kind in spec.types.values() if isinstance(kind, ty.Enum) for member in kind.members}
-    used |= {f"x_{depth + 1}" for depth in range(mined.MOST_QUANTIFIERS)}
+    used |= {f"x_{depth + 1}" for depth in range(mined.MOST_QUANTIFIERS + 1)}
     found: list[tuple[str, ty.Type]] = []
     for kind in kinds:
         first = getattr(kind, "name", "k")[0].lower()
-        for letters in (first, f"{first}2", f"{first}3", f"{first}_1", f"{first}_2", f"{first}_3"):
-            if letters not in used:
-                used.add(letters)
-                found.append((letters, kind))
-                break
+        options = itertools.chain([first], (f"{first}{number}" for number in itertools.count(2)))
+        found.append((next(name for name in options if name not in used), kind))
+        used.add(found[-1][0])
     return tuple(found)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from pyspec.run.proofs.searching import search_for
@@ -26,13 +27,13 @@ def provable(spec: core.Spec) -> list[core.Property]:
     return [prop for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "law")]
 
 
-def search_model(spec: core.Spec, asked: Asked) -> CheckResult | None:
+def search_model(spec: core.Spec, asked: Asked, seconds: float = math.inf) -> CheckResult | None:
     """Model-checks the properties to be proved, in the flaw's model if it names one. None without a model."""
     names = tuple(prop.name for prop in provable(spec))
     if not spec.models or not names:
         return None
     limits = Request("", only=names, threads=asked.threads, use_cache=False)
-    return search_for(SEARCH_SECONDS, limits, _searched(spec, asked))
+    return search_for(min(seconds, SEARCH_SECONDS), limits, _searched(spec, asked))
 
 
 def _searched(spec: core.Spec, asked: Asked) -> Instance:

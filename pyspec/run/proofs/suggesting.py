@@ -20,10 +20,12 @@ if TYPE_CHECKING:
 
 #: States and seconds of one search of the explored model for states that violate candidates.
 EXPLORE_STATES, EXPLORE_SECONDS = 1_000_000, 20.0
+#: The fraction of the time for model checking the invariants before the search.
+SEARCH_SHARE = 0.05
 #: The message for each status of the search.
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
-    "partial": "partial: these lemmas hold in the explored model, but do not make the invariants inductive yet",
+    "partial": "partial: these lemmas hold in the explored states and help, but do not make the invariants inductive",
     "nothing": "open: no candidate lemma has passed the checks so far",
     "false": "an invariant is violated in the explored model: no lemma can help",
 }
@@ -34,13 +36,15 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import Options as ProofOptions
+    from pyspec.prove.lemmas.samples import has_many_starts
     from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.pasted import confirmed
     from pyspec.prove.suggest import Options, suggest
 
     spec, began = load(path), cpu_time()
     kinds = {prop.name: prop.kind for prop in spec.properties}
-    false = [name for name in violated(search_model(spec, asked)) if kinds[name] in ("invariant", "lemma")]
+    searched = None if has_many_starts(spec) else search_model(spec, asked, SEARCH_SHARE * max_seconds)
+    false = [name for name in violated(searched) if kinds[name] in ("invariant", "lemma")]
     report: Report = {"file": path, "protocol": spec.name, "status": "false", "lemmas": [], "left": [], "errors": []}
     if false:
         reason = f"{false[0]} is violated"

@@ -1,0 +1,146 @@
+"""A finite instance as a circuit: its initial states, actions, invariants, and the predicates at every argument."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from pyspec.lang import core
+from pyspec.model.data.domains import values_of
+from pyspec.model.instances.walk import assigned
+from pyspec.prove.conditions.free import opened
+from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.lemmas.relational.circuit import FALSE, TRUE, Choice, Circuit, GaveUp
+from pyspec.prove.lemmas.relational.predicates import Predicate
+from pyspec.prove.lemmas.relational.symbolic import Env, Members, Table, Translator, variable
+from pyspec.prove.lemmas.samples import unconstrained, with_defaults
+from pyspec.prove.lemmas.vocabulary import BOOL
+
+#: A predicate by its number, and the numbers of the elements that it is applied to.
+Atom = tuple[int, tuple[int, ...]]
+
+
+@dataclass(frozen=True)
+class Action:
+    """The inputs that choose an action's arguments, its guard, and the state after it."""
+
+    choices: Sequence[Choice]
+    guard: int
+    after: Env
+
+
+class System:
+    """The circuit of one instance. Free constants are variables that no action writes."""
+
+    def __init__(self, spec: core.Spec, predicates: Sequence[Predicate], sizes: Sizes) -> None:
+        added = tuple(
+            core.Function(f"predicate {at}", tuple((p.name, p.type) for p in one.params), BOOL, one.body)
+            for at, (one, _, _) in enumerate(predicates)
+        )
+        # As functions, initial values read the free constants; in the variables they have defaults instead.
+        chosen, spec = unconstrained(spec), with_defaults(spec)
+        starts = (core.Function(f"start {v.name}", (), e.type, e) for v in spec.vars if (e := v.init or v.choices))
+        made = instance(replace(spec, functions=(*spec.functions, *added, *starts)), sizes, ())
+        if made is None:
+            raise GaveUp(f"there is no instance with {sizes.text()}")
+        self.spec, self.sizes, self.predicates = opened(made, chosen).spec, sizes, predicates
+        self.count = dict(sizes.values)
+        self.circuit = Circuit()
+        self.t = Translator(self.circuit, made.spec)
+        self.before: Env = {}
+        self.open: list[Choice] = []  # the cells whose initial value is chosen
+        self.written: list[Choice] = []
+        self._assigned = assigned(statement for action in self.spec.actions for statement in action.body)
+        for var in self.spec.vars:
+            first = len(self.circuit.choices)
+            self.before[variable(var.name)] = self.t.fresh(var.type)
+            self.open += self.circuit.choices[first:] if var.init is None else []
+            self.written += self.circuit.choices[first:] if var.name in self._assigned else []
+        self.cells = list(self.circuit.choices)
+        assumed = {prop.name for prop in spec.properties if prop.kind == "assume"}
+        claims = [prop for prop in self.spec.properties if prop.kind in ("invariant", "lemma")]
+        self.claims = [prop for prop in claims if prop.name not in assumed]
+        axioms = [self.t.holds(prop.body, self.before) for prop in claims if prop.name in assumed]
+        first_values = {var.name: self._starts(var) for var in self.spec.vars}
+        frozen = [one for name, one in first_values.items() if name not in self._assigned]
+        self.axioms = self.circuit.all([*axioms, *frozen])
+        filters = [self.t.holds(cond, self.before) for cond in self.spec.init_where]
+        self.initial = self.circuit.all([self.axioms, *first_values.values(), *filters])
+        self._after: dict[Atom, int] = {}
+
+    def _starts(self, var: core.Var) -> int:
+        if isinstance(var.choices, core.Domain) and var.choices.of == var.type:
+            return TRUE
+        start = var.init if var.kind == "budget" and var.init else self.t.functions[f"start {var.name}"].body
+        value = self.before[variable(var.name)]
+        return (self.t.contains if var.init is None else self.t.equal)(value, self.t.value(start, self.before))
+
+    @cached_property
+    def actions(self) -> list[Action]:
+        """Each action, with inputs of its own."""
+        found = []
+        for action in self.spec.actions:
+            first, env = len(self.circuit.choices), dict(self.before)
+            guard = self.t.execute([*(core.Any(p.name, p.domain, None) for p in action.params), *action.body], env)
+            found.append(Action(self.circuit.choices[first:], guard, {name: env[name] for name in self.before}))
+        return found
+
+    @cached_property
+    def step(self) -> Action:
+        """Any action."""
+        chosen = list(zip(self.actions, self.circuit.choice(None, len(self.actions)), strict=True))
+        after = {name: self.t.select([(one.after[name], cond) for one, cond in chosen]) for name in self.before}
+        return Action((), self.circuit.any(self.circuit.all((one.guard, cond)) for one, cond in chosen), after)
+
+    def changes(self, action: Action) -> list[tuple[int, int]]:
+        """The inputs of the state that an action may change, each with its next value."""
+        pairs = (pair for name, old in self.before.items() for pair in self._aligned(old, action.after[name]))
+        return [(old, new) for old, new in pairs if old != new and old > TRUE and not old & 1]
+
+    def idle(self) -> set[str]:
+        """The variables that no guard and no invariant depends on, directly or through other variables."""
+        changes = [pair for action in self.actions for pair in self.changes(action)]
+        needed: set[int] = set()
+        outputs = [self.safe, *(action.guard for action in self.actions)]
+        while more := self.circuit.cone(outputs, needed):
+            needed.update(more)
+            outputs = [new for old, new in changes if old >> 1 in needed]
+        values = {var.name: self.before[variable(var.name)] for var in self.spec.vars}
+        cells = {name: self._aligned(value, value) for name, value in values.items()}
+        return {name for name, pairs in cells.items() if not any(literal >> 1 in needed for literal, _ in pairs)}
+
+    def _aligned(self, old: Any, new: Any) -> Iterator[tuple[int, int]]:
+        if isinstance(old, Table):
+            cells = self.t.table(new)
+            yield from (pair for key, cell in old.items() if key in cells for pair in self._aligned(cell, cells[key]))
+        else:
+            conds = self.t.members(new) if isinstance(old, Members) else dict(self.t.options(new))
+            yield from ((literal, conds.get(key, FALSE)) for key, literal in old.items())
+
+    @cached_property
+    def safe(self) -> int:
+        """The condition that the specification's own invariants and lemmas hold."""
+        return self.circuit.all(self.t.holds(prop.body, self.before) for prop in self.claims)
+
+    @cached_property
+    def atoms(self) -> dict[Atom, int]:
+        """The literal of every predicate at every argument."""
+        return {
+            (number, args): self._atom((number, args), self.before)
+            for number, predicate in enumerate(self.predicates)
+            for args in itertools.product(*(range(self.count[sort.name]) for sort in predicate.sorts))
+        }
+
+    def after(self, atom: Atom) -> int:
+        """The literal of an atom after any action."""
+        if atom not in self._after:
+            self._after[atom] = self._atom(atom, self.step.after)
+        return self._after[atom]
+
+    def _atom(self, atom: Atom, state: Env) -> int:
+        function = self.t.functions[f"predicate {atom[0]}"]
+        given = {name: values_of(of)[at] for (name, of), at in zip(function.params, atom[1], strict=True)}
+        return self.t.holds(function.body, state | given)

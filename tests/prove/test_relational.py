@@ -1,0 +1,175 @@
+"""The lemma search with circuits: its parts against simple oracles, and the whole on texts in first-order style."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import operator
+from random import Random
+
+import pytest
+
+from pyspec.lang import load_text
+from pyspec.lang.core import types as ty
+from pyspec.model.interpreter.machine import Machine
+from pyspec.prove import engine, suggest
+from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.counterexamples.sizes import instance, starting
+from pyspec.prove.lemmas.relational.checks import Checks
+from pyspec.prove.lemmas.relational.cubes import Comparison, Cube, Literal, Sample
+from pyspec.prove.lemmas.relational.symbolic import variable
+from pyspec.prove.lemmas.relational.system import System
+from pyspec.prove.lemmas.relational.walks import Walker
+from pyspec.prove.lemmas.spell import lemma_line
+from tests.prove import lemma_table
+
+MIXED = """protocol mixed
+ordered sort Round
+enum Mode: idle, asking, leading
+message Ask(round: Round) from Node to Node
+role Node as self:
+    mode: Mode = idle
+    seen: Round? = none
+    action ask(r: Round):
+        when mode == idle and seen < r
+        either:
+            mode = asking
+            send Ask(r) to others
+        or:
+            seen = max({r, default(seen, r)})
+    on Ask(r) from sender:
+        if sender.mode == asking:
+            sender.mode = leading
+        else:
+            for n in Node: n.seen = r
+invariant anything: true
+model ci: Node = 2, Round = 2
+"""
+
+SETS = """protocol sets
+sort Node
+quorum Q of Node
+var home: Node in Node
+var marked: set[Node] = {}
+var done: set[Node] = {}
+def rest(some: set[Node]) -> set[Node]: Node - some
+action mark(n in rest(marked)):
+    when n != home or majority(marked)
+    marked += {n}
+action finish(q in Q):
+    when q <= marked
+    any n in q where n not in done
+    done = {m for m in Node if m == n or (m in done and m != home)}
+invariant anything: true
+model ci: Node = 3
+"""
+
+BALLOTS = """protocol ballots
+sort Voter, Group, Choice
+const belongs: set[(Voter, Group)]
+assume overlap: all g, h in Group: exists v in Voter: (v, g) in belongs and (v, h) in belongs
+var cast: set[(Voter, Choice)] = {}
+var counted: set[(Voter, Choice)] = {}
+var elected: set[Choice] = {}
+action vote(v: Voter, c: Choice):
+    when all d in Choice: (v, d) not in cast
+    cast += {(v, c)}
+action tally(v: Voter, c: Choice):
+    when (v, c) in cast
+    counted += {(v, c)}
+action declare(g: Group, c: Choice):
+    when all v in Voter: (v, g) in belongs implies (v, c) in counted
+    elected += {c}
+invariant one_winner: all c, d in elected: c == d
+model ci: Voter = 2, Group = 1, Choice = 2, belongs = {(v, g) for v in Voter, g in Group}
+"""
+
+#: Any initial state with at most one token for each lock: too many to list.
+TOKENS = """protocol tokens
+sort Node, Lock
+var holds: set[(Node, Lock)] in set[(Node, Lock)]
+var noise: set[(Node, Node, Lock)] in set[(Node, Node, Lock)]
+var moving: set[(Node, Lock)] = {}
+init where all a, b in Node, k in Lock: (a, k) in holds and (b, k) in holds implies a == b
+action give(a, b: Node, k: Lock):
+    when (a, k) in holds and (a, b, k) in noise
+    holds -= {(a, k)}
+    moving += {(b, k)}
+action take(b: Node, k: Lock):
+    when (b, k) in moving
+    moving -= {(b, k)}
+    holds += {(b, k)}
+invariant exclusive: all a, b in Node, k in Lock: (a, k) in holds and (b, k) in holds implies a == b
+model ci: Node = 3, Lock = 3
+"""
+
+
+@pytest.mark.parametrize("text", [MIXED, SETS], ids=["roles", "sets"])
+def test_walks_in_the_circuit_reach_the_states_that_the_interpreter_reaches(text: str) -> None:
+    spec = without_crashes(load_text(text))
+    sizes = starting(spec, (), 1)
+    assert sizes is not None
+    made = instance(spec, sizes, ())
+    assert made is not None
+    machine = Machine(made)
+    reached = list(machine.initial())
+    for state in reached:
+        runs = (machine.runs(one, state, args) for one in machine.runners for args in machine.arguments(one, state))
+        reached += [after for after in dict.fromkeys(itertools.chain(*runs)) if after not in reached]
+    system = System(spec, (), sizes)
+    checks, walker = Checks(system, math.inf), Walker(system)
+    walked = walker.walk(walker.initial(checks.solver, checks.start, 1024), 60, 12)
+    conditions = tuple(
+        system.circuit.all(system.t.equal(system.before[variable(name)], value) for name, value in one.values().items())
+        for one in reached
+    )
+    columns = walker.evaluate(conditions, walked)
+    assert len(reached) > 30
+    assert sum(columns) == (1 << walked.width) - 1, "each sampled state is one of the reachable ones"
+    assert sum(map(bool, columns)) > 0.9 * len(reached)
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_a_cube_matches_where_trying_all_values_finds_it(seed: int) -> None:
+    random, width = Random(seed), 2
+    pairs = list(itertools.product(range(3), repeat=2))
+    columns = {(number, args): random.getrandbits(width) for number in range(2) for args in pairs}
+    literals = tuple(Literal(random.randrange(2), random.random() < 0.5, (at, random.randrange(3))) for at in range(3))
+    checks = tuple(Comparison(random.choice(["ne", "lt", "le"]), *random.sample(range(3), 2)) for _ in range(2))
+    expected = [
+        (state, dict(enumerate(row)))
+        for state in range(width)
+        for row in itertools.product(range(3), repeat=3)
+        if all(getattr(operator, kind)(row[a], row[b]) for kind, a, b in checks)
+        and all(columns[number, (row[a], row[b])] >> state & 1 == truth for number, truth, (a, b) in literals)
+    ]
+    found = Sample({"S": 3}, width, columns).match(Cube((ty.Sort("S", True),) * 3, literals, checks))
+    assert found in expected if expected else found is None
+
+
+@pytest.mark.parametrize("text", [BALLOTS, TOKENS], ids=["quorums as a sort", "many initial states"])
+def test_circuits_find_lemmas_that_the_prover_confirms(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(suggest._Search, "run")
+    spec, found = lemma_table.searched(text, 300)
+    assert found.status == "inductive"
+    assert found.lemmas
+    whole = load_text(text + "".join(f"{lemma_line(spec, one)}\n" for one in found.lemmas))
+    assert engine.prove(whole, options=lemma_table.PROOF).verdict == "proved"
+
+
+def test_a_failed_search_shows_few_lemmas_and_a_counterexample_to_them(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(suggest, "MOST_SHOWN", 1)
+    monkeypatch.setattr(suggest._Search, "_is_proved", lambda *_: False)
+    monkeypatch.setattr(suggest._Search, "run", lambda self: self._end("partial", (), "stopped"))
+    monkeypatch.setattr(suggest.relational, "SIZES", ((2, 2),))
+    _, found = lemma_table.searched(BALLOTS, 300)
+    assert found.status == "partial"
+    (lemma,), (left,) = found.lemmas, found.left
+    assert left.target.prop in ("one_winner", lemma.name)
+
+
+def test_a_false_invariant_gets_no_proof(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(suggest._Search, "run", lambda self: self._end("partial", (), "stopped"))
+    _, found = lemma_table.searched(BALLOTS.replace("(v, d) not in cast", "(v, c) not in cast"), 300)
+    assert found.status != "inductive"
+    assert found.left
