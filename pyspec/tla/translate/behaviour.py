@@ -230,7 +230,8 @@ class Behaviour:
             parts["invariant"] = [unfolded(whole) if whole.kind == "call" and not whole.value.recursive else whole]
         for bindings, term in () if invariant else conjuncts(whole):
             kind = "liveness" if term.temporal else "initially"
-            if term.kind == "always" and not term.args[0].temporal:
+            fixed = not any(one.ranges and one.term.reads_state() for one in bindings)
+            if term.kind == "always" and not term.args[0].temporal and fixed:
                 kind, term = "step" if term.args[0].is_action() else "invariant", term.args[0]
             parts.setdefault(kind, []).append(closed(bindings, term))
         for kind, terms in parts.items():

@@ -94,6 +94,8 @@ def postfix(operand: Code, suffix: Doc, rep: Rep) -> Code:
 
 def indexed(operand: Code, key: Code, rep: Rep) -> Code:
     """`operand[key]`."""
+    if operand.text.endswith("!"):  # the formatter would put a space before the bracket
+        operand = Code(group("(", operand.doc, ")"), operand.rep)
     return postfix(operand, group("[", key.doc, "]"), rep)
 
 

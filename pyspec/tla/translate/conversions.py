@@ -37,7 +37,7 @@ class Conversions(Types):
         if len(result) > 70:
             alias = bracketed("(", map(self.type, body.rep.parts), ")") if body.rep.kind == "tuple" else result
             result = self.declare(Declaration("types", f"{name}Type", group(f"type {SELF} = ", alias)))
-        head = group(bracketed(f"def {SELF}(", types, ")"), f" -> {result}")
+        head = bracketed(f"def {SELF}(", types, f") -> {result}")
         line = group(head, ": ", body.doc)
         return block(head, body.as_body()) if is_long(group(name, "_99", line)) or body.comment else line
 

@@ -87,6 +87,8 @@ class Resolver:
             found = _RULES[node.kind](self, node, scope)
         else:
             found = Term(node.kind, node.span, self._each(node.args, scope), node.names or None)
+        if found.unsupported and found.kind in ("if", "implies", "and", "or") and found.value is None:
+            found = _without_dead_branch(found, self.evaluator.value(found.args[0]))
         if node.comment:
             found = replace(found, comment=[*node.comment, *found.comment])
         return found
@@ -413,6 +415,15 @@ class Resolver:
             return Term(node.name[1:], node.span)
         step = Argument(Node("angle", node.span, (action.node, subscript.node)), action.scope)
         return Term(node.name[1:], node.span, (self.term(step.node, step.scope), self._enabled(node, step)))
+
+
+def _without_dead_branch(term: Term, first: Value | None) -> Term:
+    """A term without the operands that its constant first operand rules out."""
+    if not isinstance(first, bool):
+        return term
+    if term.kind == "if":
+        return term.args[1 if first else 2]
+    return t.literal(term.kind != "and", term.span) if first == (term.kind == "or") else term
 
 
 def _parameters(definition: Definition) -> Sequence[Parameter]:

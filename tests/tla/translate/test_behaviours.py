@@ -135,6 +135,13 @@ MODELS = {
         PLAIN + "INVARIANT Inv",
         9,
     ),
+    "a function of functions with gaps": Model(
+        r"""VARIABLE link
+        Init == link = [a \in {1, 3} |-> [b \in {1, 3} \ {a} |-> <<>>]]
+        Next == \E a, b \in 1..3 : link' = [link EXCEPT ![a][b] = <<a>>]""",
+        PLAIN,
+        4,
+    ),
     "a bag of messages": Model(
         r"""VARIABLE bag
         Init == bag = [m \in {} |-> 0]

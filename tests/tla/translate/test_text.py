@@ -157,3 +157,14 @@ def test_liveness_is_left_out_with_its_fairness(tmp_path: Path) -> None:
     translation = translate(write(tmp_path, body, "SPECIFICATION Spec PROPERTY Done"))
     assert [one.name for one in translation.omissions] == ["Done"]
     assert "liveness" not in translation.text
+
+
+def test_a_branch_that_the_constants_rule_out_needs_no_translation(tmp_path: Path) -> None:
+    step = "Logged == Next /\\ (Debug => TLCSet(1, x)) /\\ IF ~Debug THEN TRUE ELSE TLCGet(1) > 0"
+    path = write(tmp_path, f"CONSTANT Debug\n{COUNTER}{step}", "INIT Init NEXT Logged CONSTANT Debug = FALSE")
+    assert check(translate(path)).distinct == 3
+
+
+def test_a_temporal_formula_over_a_set_that_changes_is_left_out(tmp_path: Path) -> None:
+    body = COUNTER + "Kept == \\A n \\in {x} : [](x = n)"
+    assert [one.name for one in translate(write(tmp_path, body, PLAIN + "PROPERTY Kept")).omissions] == ["Kept"]
