@@ -148,6 +148,8 @@ def beside_tlc(model: Model, row: Row, options: argparse.Namespace) -> Row:
     if not wanted or "tlc_seconds" in row:
         return row
     result = run_tlc(model.module, model.config, seconds=options.tlc_seconds, quick=False)
+    if result.verdict not in ("holds", "timeout"):
+        return row | {"why": f"TLC was not timed: its verdict is {result.verdict}"}
     return row | {"tlc_seconds": round(result.cpu_seconds, 1), "tlc_finished": result.verdict != "timeout"}
 
 
