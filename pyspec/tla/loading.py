@@ -59,7 +59,7 @@ class Imported:
     @cached_property
     def _translator(self) -> Translator:
         if not all(map(importlib.util.find_spec, ("tree_sitter", "tree_sitter_tlaplus"))):
-            hint = "install it with pip install 'pyspec[tla]'"
+            hint = "install it with pip install 'pyspec-protocols[tla]'"
             raise error("E0023", "reading TLA+ needs the extra `tla`", Span(str(self.files)), hint)
         from pyspec.tla.translate.translator import Translator
 

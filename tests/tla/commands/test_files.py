@@ -81,7 +81,7 @@ def test_a_missing_extra_is_named(command: Command, monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if "tree_sitter" in name else find(name))
     write("Unseen", FLIP)
     found = command("check Unseen.tla")
-    assert found.code == 2 and "pyspec[tla]" in found.err
+    assert found.code == 2 and "pyspec-protocols[tla]" in found.err
 
 
 @pytest.mark.parametrize(
