@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib.util
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import cached_property, lru_cache
@@ -58,9 +57,6 @@ class Imported:
 
     @cached_property
     def _translator(self) -> Translator:
-        if not all(map(importlib.util.find_spec, ("tree_sitter", "tree_sitter_tlaplus"))):
-            hint = "install it with pip install 'pyspec-protocols[tla]'"
-            raise error("E0023", "reading TLA+ needs the extra `tla`", Span(str(self.files)), hint)
         from pyspec.tla.translate.translator import Translator
 
         return Translator(Path(self.files), self.config, self.files.search_path())

@@ -1,11 +1,12 @@
 """Finding the files of a TLA+ model, and the errors for those that are missing or wrong."""
 
-import importlib.util
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
 
+from pyspec.tla.syntax import parser
 from tests.tla.commands.conftest import Command, write
 
 FLIP = "VARIABLE x\nInit == x = TRUE\nNext == x' = ~x"
@@ -77,8 +78,8 @@ def test_untranslated_pluscal_is_named(command: Command, markers: str) -> None:
 
 
 def test_a_missing_extra_is_named(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
-    find = importlib.util.find_spec
-    monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if "tree_sitter" in name else find(name))
+    monkeypatch.setitem(sys.modules, "tree_sitter_tlaplus", None)
+    parser._language.cache_clear()
     write("Unseen", FLIP)
     found = command("check Unseen.tla")
     assert found.code == 2 and "pyspec-protocols[tla]" in found.err
