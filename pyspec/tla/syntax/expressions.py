@@ -23,6 +23,10 @@ _PLAIN = {"finite_set_literal": "set", "tuple_literal": "tuple", "if_then_else":
 _PLAIN |= {"set_of_functions": "functions", "step_expr_or_stutter": "box", "step_expr_no_stutter": "angle"}
 _DECLARATIONS = {"extends": "extends", "constant_declaration": "constant", "variable_declaration": "variable"}
 _DECLARATIONS |= {"recursive_declaration": "recursive"}
+#: Prefix operators that reach over every infix operator but the logical ones, and those that reach over none.
+_LOOSE = frozenset({"\\lnot", "\\always", "\\eventually", "\\enabled", "\\unchanged"})
+_TIGHT = frozenset({"\\powerset", "\\union", "\\domain"})
+_LOGICAL = frozenset({"\\land", "\\lor", "\\implies", "\\iff", "\\leads_to", "\\plus_arrow"})
 
 
 def children(raw: Raw) -> list[Raw]:
@@ -60,6 +64,7 @@ class Builder:
     def __init__(self, file: str) -> None:
         self.file = file
         self.anchors: dict[int, list[str]] = {}
+        self.unclosed: set[Node] = set()  # prefix operators whose operand may go on after its parentheses
 
     def span(self, raw: Raw) -> Span:
         """The position of a node."""
@@ -133,7 +138,25 @@ class Builder:
 
     def _call(self, raw: Raw) -> Node:
         operator, *args = children(raw)
-        return self._node("call", raw, args, _name(operator))
+        node = self._node("call", raw, args, _name(operator))
+        if node.name in _LOOSE | _TIGHT:
+            self.unclosed.add(node)
+        return node
+
+    def _parentheses(self, raw: Raw) -> Node:
+        node = self.expression(children(raw)[0])
+        self.unclosed.discard(node)
+        return node
+
+    def _regrouped(self, node: Node) -> Node:
+        """Corrects tree-sitter, which reads `~(a) = b` as `(~a) = b` and `DOMAIN (f)[x]` as `(DOMAIN f)[x]`."""
+        prefix = node.args[0]
+        postfix = node.kind == "apply" or len(node.args) == 1
+        inside = prefix.name in _LOOSE and node.name not in _LOGICAL
+        if prefix not in self.unclosed or not (postfix or inside):
+            return node
+        node.args, prefix.args, prefix.span = (*prefix.args, *node.args[1:]), (node,), node.span
+        return prefix
 
     def _operator(self, raw: Raw) -> Node:
         operands = _fields(raw, "lhs") + _fields(raw, "rhs")
@@ -143,7 +166,7 @@ class Builder:
             node.kind = node.name[2:]
         if operands[0].type == "bound_infix_op" and left.name == node.name in ("\\land", "\\lor", "\\times"):
             node.args = (*left.args, node.args[1])
-        return node
+        return node if raw.type == "bound_prefix_op" else self._regrouped(node)
 
     def _list(self, raw: Raw) -> Node:
         items = children(raw)
@@ -182,7 +205,7 @@ class Builder:
     def _apply(self, raw: Raw) -> Node:
         function, *keys = children(raw)
         key = self._field(keys[0]) if raw.type == "record_value" else self._key(raw, keys)
-        return Node("apply", self.span(raw), (self.expression(function), key))
+        return self._regrouped(Node("apply", self.span(raw), (self.expression(function), key)))
 
     def _record(self, raw: Raw) -> Node:
         parts = children(raw)
@@ -238,7 +261,7 @@ _RULES: dict[str, Callable[[Builder, Raw], Node]] = {
     **dict.fromkeys(("function_evaluation", "record_value"), Builder._apply),
     **dict.fromkeys(("record_literal", "set_of_records"), Builder._record),
     **dict.fromkeys(("prefixed_op", "subexpression"), Builder._prefixed),
-    "parentheses": lambda builder, raw: builder.expression(children(raw)[0]),
+    "parentheses": Builder._parentheses,
     "label": lambda builder, raw: builder._node("label", raw, children(raw)[-1:], text_of(children(raw)[0])),
     "prev_func_val": lambda builder, raw: Node("call", builder.span(raw), name="@"),
     "bounded_quantification": lambda builder, raw: builder._binder(raw, children(raw)[0].type),

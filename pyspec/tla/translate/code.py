@@ -146,6 +146,11 @@ def negated(operand: Code) -> Code:
     return replace(found, opposite=replace(operand, comment=()))
 
 
+def has_call(operand: Code) -> bool:
+    """Whether code calls a function. That can be an Assert, so the code must be kept even if its value is known."""
+    return re.search(r"[^\s(\[{-]\(", operand.text) is not None
+
+
 def _junction(word: str, level: Level, operands: Iterable[Code]) -> Code:
     """Operands after one that decides the result are not generated."""
     neutral = truth(word == "and")
@@ -155,7 +160,9 @@ def _junction(word: str, level: Level, operands: Iterable[Code]) -> Code:
         if operand.text not in (neutral.text, *texts):
             kept.append(operand)
         if operand.text == negated(neutral).text or (operand.opposite and operand.opposite.text in texts):
-            return negated(neutral)
+            if not any(map(has_call, kept)):
+                return negated(neutral)
+            break
     if len(kept) < 2:
         return kept[0] if kept else neutral
     docs = [

@@ -168,7 +168,7 @@ class Conversions(Types):
             raise Dead
         if not atoms and len(parts) == 1:
             return converted(value, *parts)
-        if value.rep.kind == "names" and len(value.rep.atoms) == 1:
+        if value.rep.kind == "names" and len(value.rep.atoms) == 1 and not c.has_call(value):
             return self.atom(atoms[0], rep)
         return self.helper(f"as_{self.type(rep).replace('?', '_option')}".rstrip("]"), {"value": value}, by_cases)
 

@@ -15,11 +15,12 @@ from pyspec.tla.translate.output import SELF, Declaration, Frame
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import BOOL, NOTHING, Rep, set_of
 from pyspec.tla.translate.result import Bounds
-from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of, is_cheap, meaning
+from pyspec.tla.translate.terms import Function, Symbol, Term, atom_of, is_cheap, meaning, walk
 from pyspec.tla.translate.values import Table, Value
 
 #: Generates a term. The result may have another representation than the wanted one, and is then converted.
 Rule = Callable[["Writer", Term, Rep], Code]
+_TESTS = frozenset({"eq", "in", "is", "subset", "has domain", "forall", "exists"})
 MOST_CONSTANT = 5_000  # elements of a set that is declared as a constant
 
 
@@ -56,7 +57,17 @@ class Writer(Ordering):
             found = self.convert(self.rules[term.kind](self, term, want), want)
         except Dead:
             found = self.undefined(want)
+        if term.kind in _TESTS and found.text in ("true", "false"):
+            # The types decide the test, but an Assert in an operand must still be checked.
+            for arg in term.args[:1] if term.symbols else term.args:
+                if self._may_assert(arg):
+                    found = self.helper("after", {"checked": self.emit(arg), "result": found}, lambda _, result: result)
         return replace(found, comment=term.comment) if term.comment else found
+
+    def _may_assert(self, term: Term) -> bool:
+        pending = self.frame.pending
+        values = [pending[one] for one in self.laziness.through(term.free, pending, certain=False) if one in pending]
+        return any(part.kind == "undefined" for part in walk([term, *values]))
 
     def condition(self, term: Term) -> Code:
         """The code of a Boolean term."""

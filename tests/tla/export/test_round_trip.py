@@ -18,11 +18,7 @@ SMALL = ["two_phase_commit", "transaction_commit", "fenced_lock", "atomic_broadc
 OTHERS = {
     "unreachable_goal": "the import does not read the module of the goals",
     "false_law": "a false ASSUME makes a model invalid",
-    "unwrap": "the import drops a failing Assert in an expression that can only be None",
-    "unwrap_after_reset": "the import drops a failing Assert in an expression that can only be None",
     "large_types": "the import lists the types",
-    "weak_assumption": "the import does not translate a nested `[]`",
-    "strong_assumption": "the import does not translate a nested `[]`",
 }
 
 

@@ -43,6 +43,11 @@ HOLDS = {
         (one = 1 <=> two = 2) /\ (one = 2 => 1 \div (one - 1) = 7)
         (CASE one = 1 -> "a" [] two = 2 -> "b" [] OTHER -> "c") = "a"
     """,
+    "a prefix operator before parentheses": r"""
+        ~(one) = 2 /\ ~(one + 1) + 1 \in {2} /\ (~(one = 1)) = FALSE
+        DOMAIN (<<<<one>>, 2>>)[1] = {1} /\ DOMAIN(<<one>>) \cup {2} = 1..2
+        SUBSET (<<{one}, {}>>)[1] = {{}, {1}} /\ UNION ([s |-> {{one}}]).s = {1}
+    """,
     "sets": r"""
         UNION {{one}, {two, 3}} = 1..3 /\ Cardinality(SUBSET (one..3)) = 8
         {a + b : <<a, b>> \in {one, two} \X {10}} = {11, 12}
@@ -143,6 +148,11 @@ ERRORS = [
     "Either(Nil, 1) + 1 = 2",
     "(CASE one = 2 -> 1) = 1",
     'Assert(one = 2, "no")',
+    'Either(IF one = 2 THEN Nil ELSE Assert(FALSE, "no"), 1) = Nil',
+    '(IF one = 2 THEN "a" ELSE Assert(FALSE, "no")) # "b"',
+    r"(CASE one = 2 -> first) \in Node",
+    r'Assert(one = 2, "no") \/ TRUE',
+    r"\A x \in (CASE one = 2 -> {}) : x = 1",
     "fact[-one] = 1",
     r"(CHOOSE x \in {one} : x = 2) = 1",
 ]
