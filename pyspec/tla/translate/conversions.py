@@ -37,7 +37,7 @@ class Conversions(Types):
         if len(result) > 70:
             alias = bracketed("(", map(self.type, body.rep.parts), ")") if body.rep.kind == "tuple" else result
             result = self.declare(Declaration("types", f"{name}Type", group(f"type {SELF} = ", alias)))
-        head = group(bracketed(f"def {SELF}(", types, ")"), f" -> {result}")
+        head = bracketed(f"def {SELF}(", types, f") -> {result}")
         line = group(head, ": ", body.doc)
         return block(head, body.as_body()) if is_long(group(name, "_99", line)) or body.comment else line
 
@@ -168,7 +168,7 @@ class Conversions(Types):
             raise Dead
         if not atoms and len(parts) == 1:
             return converted(value, *parts)
-        if value.rep.kind == "names" and len(value.rep.atoms) == 1:
+        if value.rep.kind == "names" and len(value.rep.atoms) == 1 and not c.has_call(value):
             return self.atom(atoms[0], rep)
         return self.helper(f"as_{self.type(rep).replace('?', '_option')}".rstrip("]"), {"value": value}, by_cases)
 

@@ -19,8 +19,6 @@ OTHERS = {
     "unreachable_goal": "the import does not read the module of the goals",
     "false_law": "a false ASSUME makes a model invalid",
     "large_types": "the import lists the types",
-    "weak_assumption": "the import does not translate a nested `[]`",
-    "strong_assumption": "the import does not translate a nested `[]`",
 }
 
 
