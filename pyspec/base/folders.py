@@ -26,7 +26,13 @@ def files_in(folder: str) -> list[str]:
         if real in seen:
             continue
         seen.add(real)
-        for entry in sorted(current.iterdir()):
+        try:
+            entries = sorted(current.iterdir())
+        except FileNotFoundError:
+            if current == Path(folder):
+                raise
+            continue  # another program removed its temporary folder meanwhile
+        for entry in entries:
             if not os.path.isdir(entry):
                 found += [entry] if _is_specification(entry) else []
             elif not _is_skipped(entry):
