@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from pyspec.model.data.values import Rec, ordered
+import pytest
+
+from pyspec.model.data import values as plain
+from pyspec.model.data.values import Rec
+from pyspec.model.persistent import values as persistent
+
+pytestmark = pytest.mark.parametrize("ordered", [plain.ordered, persistent.ordered], ids=["plain", "persistent"])
 
 
-def test_booleans_and_integers_are_not_mixed_up() -> None:
+def test_booleans_and_integers_are_not_mixed_up(ordered) -> None:
     assert [type(x) for x in ordered(frozenset({0, 1}))] == [int, int]
     assert [type(x) for x in ordered(frozenset({False, True}))] == [bool, bool]
     assert [type(x) for x in ordered(frozenset({None, 1}))] == [type(None), int]
     assert [type(x) for x in ordered(frozenset({None, True}))] == [type(None), bool]
 
 
-def test_nor_within_tuples_and_records() -> None:
+def test_nor_within_tuples_and_records(ordered) -> None:
     for make in (lambda x: (x, 7), lambda x: Rec("r", ("a",), (x,)), lambda x: frozenset({x})):
         for values, kind in (((0, 1), int), ((False, True), bool)):
             for item in ordered(frozenset(map(make, values))):

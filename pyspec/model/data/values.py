@@ -318,14 +318,18 @@ def sort_key(value: Value) -> Key:
 
 def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     """The elements of a set in canonical order."""
+    return _ordered(items, element_types(items))
+
+
+def element_types(items: frozenset[Value]) -> object:
+    """A part of a cache key that separates sets which Python considers equal, such as {0, 1} and {false, true}."""
     for first in items:
-        return _ordered(items, _signature(first) if first is not None else frozenset(map(type, items)))
-    return ()
+        return _signature(first) if first is not None else frozenset(map(type, items))
+    return None
 
 
 @functools.lru_cache(maxsize=1 << 16)
-def _ordered(items: frozenset[Value], signature: object) -> tuple[Value, ...]:
-    """Sort a set. `signature` separates cache entries that Python considers equal, such as {0, 1} and {false, true}."""
+def _ordered(items: frozenset[Value], types: object) -> tuple[Value, ...]:
     return tuple(sorted(items, key=sort_key))
 
 

@@ -14,7 +14,7 @@ from typing import Any
 import immutables
 
 from pyspec.lang.core import types as ty
-from pyspec.model.data.values import Atom, Bag, Map, Persistent, Rec, Value, sort_key
+from pyspec.model.data.values import Atom, Bag, Map, Persistent, Rec, Value, element_types, sort_key
 from pyspec.model.persistent.vector import Vector
 
 #: Sequences up to this length are plain tuples.
@@ -360,9 +360,13 @@ def _order(value: Value) -> Any:
     return sort_key(value) if key is None else key(value)
 
 
-@functools.lru_cache(maxsize=1 << 14)
 def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     """The elements of a set in canonical order."""
+    return _ordered(items, element_types(items))
+
+
+@functools.lru_cache(maxsize=1 << 14)
+def _ordered(items: frozenset[Value], types: object) -> tuple[Value, ...]:
     return tuple(sorted(items, key=_order))
 
 
