@@ -44,7 +44,7 @@ def parse(text: str, file: str) -> list[Module]:
     code, comments = split(with_line_feeds(text).expandtabs(8), file)
     root = Parser(language).parse(code.encode()).root_node
     builder = Builder(file)
-    if wrong := _first_error(root):
+    if "MODULE" in text and (wrong := _first_error(root)):
         raise _syntax_error(wrong, builder)
     modules = [module for raw in root.children if raw.type == "module" for module in _modules(raw, builder)]
     if not modules:
@@ -69,8 +69,10 @@ def _syntax_error(wrong: Raw, builder: Builder) -> Exception:
     if wrong.children and wrong.children[0].type == "header_line":
         complete = ("MODULE", "extends", "theorem", "assumption", "instance")
         wrong = next((child for child in broken[2:] if child.type not in complete), wrong)
-    found = (text_of(wrong).split() or ["the end of the file"])[0]
     span = builder.span(wrong)
+    if not text_of(wrong).strip():
+        return error("E0025", "syntax error at the end of the file", span)
+    found = text_of(wrong).split()[0]
     place = Span(span.file, span.line, span.column, span.line, span.column + len(found))
     return error("E0025", f"syntax error at or after `{found[:40]}`", place)
 

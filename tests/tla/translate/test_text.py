@@ -8,6 +8,7 @@ import pytest
 
 import pyspec
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.tla.syntax.parser import parse
 from pyspec.tla.translate.result import Bounds, IntForm, MapForm, NameForm, OptionForm, SetForm, UnionForm
 from tests.tla.translate.helpers import check, translate, translator, write
 
@@ -142,6 +143,12 @@ def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
 def test_refusals_name_the_line(tmp_path: Path, body: str, config: str, code: str, line: int) -> None:
     found = refusal(write(tmp_path, body, config))
     assert (found.code, found.span.line) == (code, line)
+
+
+@pytest.mark.parametrize("text", ["", "Init == x = 0\n"])
+def test_a_file_without_a_module(text: str) -> None:
+    with pytest.raises(SpecError, match="this file has no TLA"):
+        parse(text, "M.tla")
 
 
 def test_a_property_that_is_left_out_is_named(tmp_path: Path) -> None:
