@@ -22,6 +22,8 @@ def library() -> dict[str, Path]:
 def find(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
     """The path for a path or a library name. An existing file wins over the library; so does a folder, if `folders`."""
     name = os.fspath(spec)
-    if not name.isidentifier() or (os.path.exists(name) and (folders or not os.path.isdir(name))):
+    is_name = all(part.isidentifier() for part in name.split("/"))  # `raft`, or `liveness/paxos_duel`
+    if not is_name or (os.path.exists(name) and (folders or not os.path.isdir(name))):
         return name
-    return str(library().get(name, name))
+    path = home() / "specs" / f"{name}.pspec"
+    return str(path) if os.path.isfile(path) else name
