@@ -190,6 +190,9 @@ def _flaws(spec: core.Spec, group: dict[str, Any], made: Pictures) -> Iterator[s
         yield f"### {found['name']}\n"
         yield _prose(found["doc"])
         names = ", ".join(f"`{name}`" for name in found["violates"])
+        if not found["trace"]:  # a goal that is never reached has no counterexample
+            yield f"\nNo run reaches {names} (model `{found['model']}`, {found['distinct']:,} states searched).\n"
+            continue
         yield f"\nViolates {names} after {found['steps']} steps (model `{found['model']}`, {found['distinct']:,} states searched)."
         yield from _chart(spec, flaw, found, made)
 

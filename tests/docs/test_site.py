@@ -173,3 +173,12 @@ def test_the_chain_of_a_page_is_that_of_its_folder() -> None:
     chain = chain_of(ROOT / "specs" / "paxos.pspec")
     assert chain is not None and "voting" in chain.dot()
     assert chain_of(ROOT / "specs" / "tombstones.pspec") is None
+
+
+def test_a_flaw_that_only_blocks_a_goal_has_no_chart(tmp_path: Path) -> None:
+    path = tmp_path / "stuck.pspec"
+    path.write_text(
+        "protocol stuck\nvar done: bool = false\nflaw idles violates finished\n"
+        "action go: done = not idles\nreachable finished: done\nmodel ci\n"
+    )
+    assert "No run reaches `finished`" in files(load_spec(path), path, None)["protocols/stuck.md"]

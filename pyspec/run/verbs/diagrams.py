@@ -468,7 +468,7 @@ class Maker:
             ((p["verdict"], p["evidence"]) for p in report["properties"] if p["name"] == prop), (None, "")
         )
         if found == verdict:
-            return error("E0803", f"there is no trace to draw: {prop} is not about runs")
+            return error("E0803", f"there is no trace to draw: {prop} fails without a run, as a law or a goal does")
         if part := evidence.partition("within ")[2]:
             where += f", within its {part}"
         what = f"{prop} is never reached {where}" if verdict == "holds" else f"{prop} is not violated {where}"
