@@ -32,6 +32,7 @@ OURS: Final = re.compile(r"\s*\{(pyspec-[\w-]*)\}(.*)")
 FOLDER: Final = "assets/pyspec"
 
 
+# The `__init_subclass__` methods of both base classes have no annotations in MkDocs.
 class Settings(Config):  # type: ignore[no-untyped-call]
     """The plugin has no settings, so MkDocs warns of any."""
 

@@ -91,6 +91,7 @@ class Extremes:
 
     def record_state(self, values: Mapping[str, object]) -> bool:
         """Records the values of the variables. Returns whether a slot grew."""
+        # A list, because `any` over a generator would stop before every variable is recorded.
         return any([self.record(values[name], form) for name, form in self.variables.items()])  # noqa: C419
 
     def record(self, value: Any, form: f.Form) -> bool:

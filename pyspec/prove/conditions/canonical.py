@@ -1,7 +1,7 @@
 """Puts declarations in an order that depends neither on their order in the text nor on their names.
 
 A solver's running time changes by orders of magnitude with the order of its input. Each declaration is described by its
-structure, with references in place of names. Declarations of equal structure are told apart by colour refinement: by
+structure, with references in place of names. Declarations of equal structure are distinguished by colour refinement: by
 what they refer to, and by what refers to them.
 """
 

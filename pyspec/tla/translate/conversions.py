@@ -197,6 +197,7 @@ class Conversions(Types):
             return self.case(rep, case, {name: self.convert(self.field(value, name), rep.part(name)) for name in own})
 
         cases = [case for case in value.rep.cases if case in rep.cases]
+        # `or_undefined` calls the lambda at once, so it sees the current case.
         arms = [(self.is_case(value, [case]), self.or_undefined(lambda: rebuilt(case), rep)) for case in cases]  # noqa: B023
         return c.chain(arms, None if len(cases) == len(value.rep.cases) else self.undefined(rep))
 
