@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import exits
 
 Json = Mapping[str, Any]
@@ -136,6 +137,25 @@ def of_errors(report: Json, suite: str) -> list[Outcome]:
     """The errors that kept a specification from being checked."""
     found = tuple(_of_diagnostic(report, suite, one, report["exit_code"]) for one in report["errors"])
     return list(RunResult(found).at_least(report["exit_code"], suite).outcomes)
+
+
+def of_skipped(report: Json, suite: str, known: Sequence[Outcome] = ()) -> list[Outcome]:
+    """An unfinished check for each claim that a report skipped without excuse, unless a `known` check fails already.
+
+    A claim is often skipped because another one failed, or a budget ran out; that failure then explains the run.
+    """
+    if any(outcome.problem for outcome in known):
+        return []
+    unexcused = [omission for omission in VerdictScope.from_json(report).skipped if not omission.excused]
+    return [
+        replace(
+            _at(report, suite, omission.claim, {}),
+            problem=f"{omission.claim} was not checked: {omission.reason}",
+            code="incomplete",
+            severity=exits.BUDGET,
+        )
+        for omission in unexcused
+    ]
 
 
 # ------------------------------------------------------------------------------------------------------ check

@@ -5,12 +5,13 @@ from __future__ import annotations
 import errno
 import json
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.expectation import Expectation
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome, RunResult, of_search
@@ -26,6 +27,22 @@ class Result:
     outcomes: tuple[Outcome, ...]  # every check, passed or failed
     _json: Report
     error: SpecError | None = None  # why the run could not be carried out
+    scope: VerdictScope = field(default_factory=VerdictScope)
+
+    @property
+    def checked(self) -> tuple[CheckedClaim, ...]:
+        """Each claim that was decided or tested, with its evidence and extent."""
+        return self.scope.checked
+
+    @property
+    def assumed(self) -> tuple[str, ...]:
+        """What the result takes for granted."""
+        return self.scope.assumed
+
+    @property
+    def skipped(self) -> tuple[SkippedClaim, ...]:
+        """What was asked for or given, and was not checked."""
+        return self.scope.skipped
 
     @property
     def ok(self) -> bool:

@@ -1,0 +1,68 @@
+"""What a result checked, assumed and skipped. The commands that give a verdict all report these three lists."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass
+from typing import Any, Literal
+
+Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
+
+
+@dataclass(frozen=True)
+class CheckedClaim:
+    """A claim that was decided or tested. `extent` says how far the evidence goes: sizes, runs, events."""
+
+    claim: str
+    evidence: Evidence
+    extent: str
+
+
+@dataclass(frozen=True)
+class SkippedClaim:
+    """Something that was asked for or given, and was not checked.
+
+    It makes the exit code 3, unless it is `excused`: the user asked to leave it out, or the command never covers it.
+    """
+
+    claim: str
+    reason: str
+    excused: bool = False
+
+
+@dataclass(frozen=True)
+class VerdictScope:
+    """The three lists. `assumed` has only the user's own assumptions and the fixed meaning of the language."""
+
+    checked: tuple[CheckedClaim, ...] = ()
+    assumed: tuple[str, ...] = ()
+    skipped: tuple[SkippedClaim, ...] = ()
+
+    def to_json(self) -> dict[str, Any]:
+        """Returns the fields `checked`, `assumed` and `skipped` of a report."""
+        return {
+            "checked": [asdict(claim) for claim in self.checked],
+            "assumed": list(self.assumed),
+            "skipped": [asdict(claim) for claim in self.skipped],
+        }
+
+    @classmethod
+    def from_json(cls, report: Mapping[str, Any]) -> VerdictScope:
+        """Reads the lists of a report. They are empty in a report of errors, and in one that 0.2.0 stored."""
+        return cls(
+            tuple(CheckedClaim(**claim) for claim in report.get("checked", ())),
+            tuple(report.get("assumed", ())),
+            tuple(SkippedClaim(**claim) for claim in report.get("skipped", ())),
+        )
+
+    @classmethod
+    def join(cls, named: Iterable[tuple[str, VerdictScope]]) -> VerdictScope:
+        """Joins the lists of several results. Each entry begins with the name of its result, as in `raft.ci: `."""
+        checked: list[CheckedClaim] = []
+        assumed: list[str] = []
+        skipped: list[SkippedClaim] = []
+        for name, scope in named:
+            checked += [CheckedClaim(f"{name}: {item.claim}", item.evidence, item.extent) for item in scope.checked]
+            assumed += [f"{name}: {assumption}" for assumption in scope.assumed]
+            skipped += [SkippedClaim(f"{name}: {item.claim}", item.reason, item.excused) for item in scope.skipped]
+        return cls(tuple(checked), tuple(assumed), tuple(skipped))
