@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from pyspec.base.deadline import seconds_left
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check import laws
 from pyspec.check.canonical import Canonical
@@ -20,6 +21,7 @@ from pyspec.check.graph import LIVENESS, Explored, Undefined
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
+from pyspec.check.out_of_time import search_in_time
 from pyspec.lang import core
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
@@ -287,6 +289,11 @@ def _true(antecedent: Antecedent, scope: Scope) -> bool:
 def check(instance: Instance, options: SearchOptions = USUAL, **changes: Any) -> CheckResult:
     """Searches all reachable states of an instance. `changes` are options by name, such as `max_states=1000`."""
     options = replace(options, **changes)
+    options = replace(options, max_seconds=seconds_left(options.max_seconds))
+    return search_in_time(instance, options, "python", lambda: _check(instance, options))
+
+
+def _check(instance: Instance, options: SearchOptions) -> CheckResult:
     search = Search(instance, options)
     search.run()
     result = _Report(search).result()

@@ -5,6 +5,7 @@ text -> lexer (logical lines) -> parser (syntax.File) -> link (Linked) -> declar
 
 from pathlib import Path
 
+from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import Translated
 from pyspec.base.source import Source, Span
@@ -31,7 +32,8 @@ def load_text(text: str, file: str = "<text>") -> core.Spec:
 def load(source: Source, texts: files.Texts = files.DISK) -> core.Spec:
     """Like `load_spec`, for a `Source`. `texts` supplies the files that it imports or refines."""
     try:
-        return phases.elaborate(files.link(source, texts))
+        with phase("parsing and checking types", Span(source.file)):
+            return phases.elaborate(files.link(source, texts))
     except SpecError as wrong:
         # File and syntax errors already have their hints, and a fix to a translation is of no use.
         if isinstance(source, Translated) or wrong.diagnostics[0].code.startswith(("E00", "E01")):

@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 import z3
 
+from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform.following.clock import OutOfTime, limited
 from pyspec.lang import core, load_spec, load_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State

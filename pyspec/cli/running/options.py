@@ -155,7 +155,12 @@ def search_options() -> Decorate:
         click.option("--engine", type=engines, default="auto", show_default=True, help=engine_help),
         click.option("--no-symmetry", is_flag=True, help="Disable symmetry reduction."),
         click.option("--no-cache", is_flag=True, help="Ignore cached verdicts."),
-        click.option("--max-seconds", type=seconds, metavar="S", help="Stop after S seconds of search."),
+        click.option(
+            "--max-seconds",
+            type=seconds,
+            metavar="S",
+            help="Stop after S seconds, compiling included.",
+        ),
         click.option("--max-states", type=positive, metavar="N", help="Stop after N distinct states."),
         click.option("--memory", type=MemorySize(), help="Memory to use before spilling to disk: 500M, 2G."),
     )

@@ -24,11 +24,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.library import find
 from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
-from pyspec.conform.following.clock import OutOfTime, limited
 from pyspec.conform.following.course import Taken, course
 from pyspec.conform.following.plan import Check, Problems, RulePlan
 from pyspec.conform.following.pools import Covering, growing

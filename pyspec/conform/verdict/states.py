@@ -8,9 +8,9 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.conform.following.clock import OutOfTime, limited
 from pyspec.conform.inference import Checker, Observation, Outcome
 from pyspec.conform.log.feed import feed
 from pyspec.conform.log.lines import ABSENT, Line, Record, getter

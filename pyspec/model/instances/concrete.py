@@ -12,6 +12,7 @@ import math
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeVar
 
+from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
@@ -99,7 +100,8 @@ class Concretizer:
             raise error("E0704", f"circular definition in the model: {circle}", span)
         self._busy.append(what)
         try:
-            return work()
+            with phase(f"evaluating {what}", span):
+                return work()
         finally:
             self._busy.pop()
 

@@ -7,6 +7,7 @@ import difflib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -89,7 +90,8 @@ def instantiate(
     check_flaws(spec, flaws)
     try:
         make = Concretizer(spec, Given(spec, block, overrides or {}), flaws, most_elements)
-        return _instantiate(make, block, flaws, searched)
+        with phase("putting the sizes and constants into the specification"):
+            return _instantiate(make, block, flaws, searched)
     except RecursionError:
         raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
 
@@ -222,7 +224,8 @@ def _check_assumptions(spec: core.Spec) -> None:
         if prop.kind != "assume":
             continue
         try:
-            holds = evaluate(prop.body, Scope(functions=functions))
+            with phase(f"evaluating the assumption {prop.name}", prop.span):
+                holds = evaluate(prop.body, Scope(functions=functions))
         except EvaluationError as problem:
             code = EVALUATION_ERRORS[problem.kind][0]
             raise error(code, f"in assumption {prop.name}: {problem.message}", problem.span) from None

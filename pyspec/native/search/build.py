@@ -14,6 +14,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -25,6 +26,7 @@ from functools import cache
 from pathlib import Path
 
 from pyspec.base.cache import BLOCK, added, cache_dir, folder_for_module, used
+from pyspec.base.deadline import GRACE, POLL, OutOfTime, is_overdue, phase, seconds_left
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 COMMON = '#include "common/all.c"\n'
@@ -38,6 +40,8 @@ FAST = ("-O1", "-finline-small-functions", "-fno-tree-loop-optimize")
 CAREFUL = ("-O2",)
 #: For a short search: compiles in a third of the time, and runs two or three times slower.
 DRAFT = ("-O0",)
+#: Seconds for which a compiler may run whatever the time limit. A small model is then searched even under a short one.
+LEAST_COMPILING = 2.0
 _LITERAL_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|/\*.*?\*/|//[^\n]*""", re.DOTALL)
 
 
@@ -225,10 +229,7 @@ def _compile(command: tuple[str, ...], source: str, path: Path) -> str | None:
         text, out = Path(work) / "model.c", Path(work) / f"model{path.suffix}"
         text.write_text(source)
         try:
-            run = subprocess.run(
-                [*command, f"-I{RUNTIME}", "-o", str(out), str(text)],
-                capture_output=True, text=True, check=False, env=_environment(command, work),
-            )  # fmt: skip
+            run = _run_compiler([*command, f"-I{RUNTIME}", "-o", str(out), str(text)], _environment(command, work))
         except OSError as problem:
             return str(problem)
         if run.returncode != 0 and os.strerror(errno.ENOSPC) in run.stderr:
@@ -237,6 +238,26 @@ def _compile(command: tuple[str, ...], source: str, path: Path) -> str | None:
             return run.stderr.strip()[-2000:] or f"exit code {run.returncode}"
         _publish(out, path)
     return None
+
+
+@phase("compiling the generated C")
+def _run_compiler(command: list[str], environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    """Runs a compiler to its end. Raises OSError, or OutOfTime after killing it."""
+    if seconds_left(None) is None:
+        return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+    # The driver starts the compiler proper, which would outlive it. A group of their own lets us end both.
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment, process_group=0) as compiler:
+        try:
+            began = time.monotonic()
+            while time.monotonic() - began < LEAST_COMPILING or not is_overdue(GRACE):
+                with suppress(subprocess.TimeoutExpired):
+                    output, errors = compiler.communicate(timeout=POLL)
+                    return subprocess.CompletedProcess(command, compiler.returncode, output, errors)
+            raise OutOfTime
+        finally:
+            if compiler.returncode is None:
+                os.killpg(compiler.pid, signal.SIGKILL)
 
 
 def _environment(command: tuple[str, ...], work: str) -> dict[str, str]:

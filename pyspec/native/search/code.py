@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.model.instances.instance import Instance
 from pyspec.native.search.build import CannotBuild, Library, build, known
 
@@ -41,12 +42,12 @@ class Code:
         return self.text is not None and used > PATIENCE + PER_CHARACTER * len(self.text)
 
     def optimize(self) -> None:
-        """Compiles with optimization. If that fails, the draft stays in use."""
+        """Compiles with optimization. If that fails or time runs out, the draft stays in use."""
         if self.text is not None:
             text, self.text = self.text, None
             try:
                 self.library = build(text)
-            except (CannotBuild, OSError):
+            except (CannotBuild, OSError, OutOfTime):
                 return
 
 

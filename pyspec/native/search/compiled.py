@@ -6,6 +6,7 @@ import os
 import time
 from dataclasses import dataclass, replace
 
+from pyspec.base.deadline import phase
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
@@ -30,6 +31,7 @@ class Compiled:
         return self.code.library
 
 
+@phase("translating the model to C")
 def compile_model(
     instance: Instance, symmetry: bool = True, draft: bool | None = False, kind: SearchOptions = USUAL
 ) -> Compiled:

@@ -9,10 +9,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
+from pyspec.check.out_of_time import search_in_time
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
@@ -44,6 +46,7 @@ __all__ = [
 
 POLL = 0.1  # seconds between two polls of a running search
 GRACE, HURRY = 60.0, 1.0  # seconds to wait for a search to stop: after a request, after a second Ctrl-C
+SHORT_GRACE = 2.0  # the same after the time limit, if there is nothing to save
 PROCESS_BYTES = 24 << 20  # what a search needs besides its table
 
 
@@ -78,10 +81,20 @@ def check(
     asked = replace(options, **changes)
     refuse_equal_names(instance.spec)
     refuse_impossible(instance, asked)
+    if asked.ranks is not None:  # ranks agree among themselves when to stop; one must not leave the others waiting
+        with uninterrupted():
+            return _check(instance, asked, False, None)
+    asked = replace(asked, max_seconds=seconds_left(asked.max_seconds))
+    return search_in_time(instance, asked, "native", lambda: _check_locally(instance, asked, fallback, shared))
+
+
+def _check_locally(
+    instance: Instance, asked: SearchOptions, fallback: bool, shared: tuple[Compiled, int] | None
+) -> CheckResult:
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
     own_library = asked.bitstate or asked.checkpoint or asked.resume
-    return _check(instance, asked, fallback and asked.ranks is None, None if own_library else shared)
+    return _check(instance, asked, fallback, None if own_library else shared)
 
 
 def _check(
@@ -162,9 +175,10 @@ def _search(
     with folder_for(asked.checkpoint, bool(asked.resume)) as folder:
         options = c_options(asked, made, folder, variant)
         with Search(compiled.library.handle, made, options) as search:
-            code.begin()
-            search.start()
-            stopped = _watch(search, asked, began, code)
+            with uninterrupted():  # the threads must have ended before the search is freed
+                code.begin()
+                search.start()
+                stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
             if not stopped and liveness.wanted(instance, asked.only) and code.lasts(again=liveness.SEARCHES):
                 code.optimize()
@@ -180,7 +194,7 @@ def _search(
 def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bool:
     """Waits for a search, switching to optimized code when that pays. Returns whether it was stopped early.
 
-    A thread that is busy with one state does not notice a stop request, and is abandoned after GRACE seconds.
+    A thread that is busy with one state does not notice a stop request, and is abandoned after a grace period.
     """
     clock, wait = FirstOften(asked.checkpoint_seconds), 0.005
     left: float | None = None  # when to stop waiting
@@ -205,7 +219,7 @@ def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bo
                 asked.progress(state.distinct, state.generated, state.depth, state.queue)
             if left is None and asked.max_seconds is not None and now - began > asked.max_seconds:
                 search.stop(S_TIME)
-                left = now + GRACE
+                left = now + (GRACE if asked.checkpoint else max(SHORT_GRACE, asked.max_seconds / 20))
             if left is None and asked.checkpoint and clock.due():
                 search.checkpoint()
         except KeyboardInterrupt:

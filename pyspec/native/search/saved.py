@@ -23,6 +23,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.deadline import uninterrupted
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.program import identity
 from pyspec.native.search.build import runtime_digest
@@ -83,7 +84,7 @@ def folder_for(saved: str | None, resume: bool) -> Iterator[str]:
         _write_seal(path, {})
         yield saved
         if (path / "checkpoint").exists():
-            with suppress(OSError):  # on a full disk the search keeps its seal without digests
+            with suppress(OSError), uninterrupted():  # on a full disk the search keeps its seal without digests
                 _write_seal(path, _digests(path))
         else:
             (path / SEAL).unlink(missing_ok=True)

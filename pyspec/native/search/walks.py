@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
 
+from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.resources import processors
 from pyspec.check import simulate as interpreted
 from pyspec.check.options import SearchOptions
@@ -66,7 +67,8 @@ def simulate(
     with ExitStack() as stack:
         searches = [stack.enter_context(Search(library.handle, made, options)) for _ in range(threads)]
         team = _Team(searches, runs, steps, seed)
-        team.run(max_seconds)
+        with uninterrupted():  # the threads must have ended before the searches are freed
+            team.run(seconds_left(max_seconds))
         ends = [search.progress() for search in searches]
         fired = [sum(counts) for counts in zip(*(search.counters()[0] for search in searches), strict=True)]
     if any(end.stop == S_ROOM for end in ends):

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
+from pyspec.base.deadline import OUT_OF_TIME
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.expectation import Expectation
 from pyspec.base.source import Span
@@ -92,8 +93,9 @@ def of_result(result: CheckResult, file: str) -> Report:
 
 
 def of_errors(found: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> Report:
-    """The report of a run that could not be carried out: its errors."""
+    """The report of a run that could not be carried out: its errors. Running out of time is exit code 3."""
     errors = [diagnostics.to_json(d) for d in found]
+    code = exits.BUDGET if any(problem["code"] == OUT_OF_TIME for problem in errors) else code
     shown = errors[:MOST_ERRORS]
     report = {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
     return {**report, **RunResult(tuple(of_search(report))).to_json()}

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import refusing_after
+from pyspec.check.out_of_time import claims_of
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report
 from pyspec.run.search.runner import Request, load, run
@@ -20,9 +22,9 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
     A property that runs out of time is incomplete, and so is the report; the other verdicts stand. If every property
     has a budget, the states are counted within the largest one.
     """
-    spec = load(request.path)
-    named = request.only
-    asked = [p for p in spec.properties if p.kind not in NOT_SEARCHED and (named is None or p.name in named)]
+    with refusing_after(request.max_seconds):
+        spec = load(request.path)
+    asked = claims_of(spec, request.only)
     apart = tuple(p.name for p in asked if p.name in budgets)
     if not apart:
         return run(request, progress, spec)
@@ -44,9 +46,6 @@ def _counts(request: Request, seconds: float, progress: ProgressLine | None, spe
     if report["stopped_by"] != "time" or report["expectations"]:
         return report
     return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
-
-
-NOT_SEARCHED = frozenset({"assume", "hint", "terminal"})
 
 
 def _with_part(report: Report, part: Report, name: str) -> Report:

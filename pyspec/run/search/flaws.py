@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import SpecError
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
@@ -29,7 +30,8 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
     if name and (known := cache.load(name)):
         return {**known, "cached": True}
     try:
-        spec = runner.load(path)
+        with refusing_after(base.max_seconds):
+            spec = runner.load(path)
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
         found = Campaign(spec, replace(base, path=path), quiet, models).run(chosen)
     except SpecError as wrong:
@@ -54,9 +56,10 @@ class Campaign:
         """The outcome of each flaw."""
         from pyspec.model.instances.instance import instantiate
 
-        instantiate(self.spec, self.base.model, dict(self.base.consts), self.base.flaws)  # raises on unknown names
-        if self.base.engine != "python":
-            self._together = self._compiled_together(flaws)
+        with refusing_after(self.base.max_seconds):
+            instantiate(self.spec, self.base.model, dict(self.base.consts), self.base.flaws)  # raises on unknown names
+            if self.base.engine != "python":
+                self._together = self._compiled_together(flaws)
         for request in self._models:
             self._clean[request.model, (), (), None] = self._search(request)
         return [self.outcome(flaw) for flaw in flaws]

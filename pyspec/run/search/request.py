@@ -33,7 +33,7 @@ class Request(SearchOptions):
         engine = self.engine if self.engine != "auto" else None
         return {
             "model": self.model,
-            "consts": sorted(self.consts),
+            "consts": sorted(dict(self.consts).items()),
             "flaws": sorted(self.flaws),
             "symmetry": self.symmetry,
             "engine": engine,

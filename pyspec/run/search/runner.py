@@ -10,6 +10,7 @@ from functools import lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
@@ -99,7 +100,8 @@ def models(path: str, request: Request) -> list[str | None]:
         return [*known]
     from pyspec.model.instances.instance import choose_model
 
-    spec = load(path)
+    with refusing_after(request.max_seconds):
+        spec = load(path)
     names, usual = [model.name for model in spec.models], choose_model(spec, None).name
     fitting = [None if model == usual else model for model in fnmatch.filter(names, pattern)]
     if not fitting:
@@ -134,8 +136,9 @@ def found(
     name = cache.key(request.path, request.decides()) if request.use_cache and not saved(request) else None
     if name and (known := cache.load(name)) and not _warns_of_compiler_in_vain(known):
         return {**known, "cached": True}
-    spec = spec or load(request.path)
-    report = search(request, spec, progress, together)
+    with refusing_after(request.max_seconds):
+        spec = spec or load(request.path)
+        report = search(request, spec, progress, together)
     if name and is_complete(report) and not _cut_short(request, report):
         remember(name, report, spec)
     return report

@@ -7,8 +7,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.origin import ForeignPath
+from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import Printer
@@ -56,7 +58,8 @@ def imported(path: str) -> Imported:
 
 def load(path: ForeignPath) -> core.Spec:
     """The translation of a model. Raises SpecError."""
-    return imported(path).spec(cast("TlaModel", path).fit)
+    with phase("translating the TLA+ module", Span(str(path))):
+        return imported(path).spec(cast("TlaModel", path).fit)
 
 
 def until_it_fits(path: str, work: Callable[[], T]) -> T:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
 from pyspec.model.instances.variants import aligned, may_align
@@ -76,7 +77,7 @@ def _compiled(group: _Group) -> Compiled | None:
     if group.compiled is None and not group.failed:
         try:
             compiled = compile_variants(aligned(group.variants), None, group.symmetry)
-        except (CannotBuild, CannotEmit):
+        except (CannotBuild, CannotEmit, OutOfTime):  # a library for one search may still compile in time
             compiled = None
         group.failed = compiled is None
         group.compiled = compiled and replace(compiled, seconds=0.0)

@@ -31,13 +31,16 @@ def as_names(given: Names) -> tuple[str, ...]:
 
 
 def as_constants(given: Constants) -> tuple[tuple[str, str], ...]:
-    """Constants as the command line has them: (name, text of the value)."""
+    """Constants as the command line has them: (name, text of the value).
+
+    Of several values for one name the last counts. Only that one is kept, because cache keys ignore the order.
+    """
     pairs = given.items() if isinstance(given, Mapping) else given
     found = tuple((name.strip(), _literal(value).strip()) for name, value in pairs)
     for name, text in found:
         if not name or not text:
             raise UsageError(f"{f'{name}={text}'[:40]!r} is not of the form NAME=VALUE, for example RM=5")
-    return found
+    return tuple(dict(found).items())
 
 
 def _literal(value: object) -> str:

@@ -104,7 +104,7 @@ def _failed(kind: type[R], wrong: SpecError) -> R:
     found = wrong.diagnostics
     report = of_errors(found, next((d.span.file for d in found if d.span.file != "<none>"), None))
     text = "\n".join(diagnostics.rendered(found))
-    return kind(exit_code=exits.WRONG, text=text, outcomes=tuple(of_search(report)), _json=report, error=wrong)
+    return kind(exit_code=report["exit_code"], text=text, outcomes=tuple(of_search(report)), _json=report, error=wrong)
 
 
 @dataclass(frozen=True)

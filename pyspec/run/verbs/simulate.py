@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from pyspec.base.deadline import refusing_after, seconds_left
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.outcomes import RunResult
@@ -60,12 +61,13 @@ def simulate(
     known_engine(engine)
     positive(runs=runs, steps=steps, threads=threads, max_seconds=max_seconds)
     path, out = tla.fitted(locate(spec, folders=False), "roomy"), Transcript(on_line)
-    instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
     walk = partial(_walked, engine=engine, threads=threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
-    if origin := instance.spec.origin:
-        walked = origin.in_original_terms(origin.searched(instance, dict(as_constants(consts)), walk))
-    else:
-        walked = walk(instance)
+    with refusing_after(max_seconds):
+        instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
+        if origin := instance.spec.origin:
+            walked = origin.in_original_terms(origin.searched(instance, dict(as_constants(consts)), walk))
+        else:
+            walked = walk(instance)
     report = {**of_result(walked, path), "constants": describe_constants(instance), "seed": seed, "runs": runs}
     report["each"] = True
     story.write(out, report)
@@ -78,6 +80,7 @@ def _walked(instance: Instance, engine: str, threads: int | None, **asked: Any) 
     """Runs the random walks with the chosen engine."""
     from pyspec.check.simulate import simulate
 
+    asked["max_seconds"] = seconds_left(asked["max_seconds"])
     if engine == "python" or (engine == "auto" and asked["runs"] * asked["steps"] <= FEW):
         return simulate(instance, **asked)
     from pyspec.native.data.domains import CannotEmit
