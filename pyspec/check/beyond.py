@@ -4,11 +4,14 @@ A search stops at the first level with a violation. If that is of a lemma, a ref
 expects to fail, the real failure (two leaders, a lost write) may come a few steps later. A second search checks only
 the more important properties, up to a state limit. So that both engines agree, a result counts only if its level is
 completed below that limit.
+
+If the model expects every violation that was found, the run is about to pass. All other properties must then be
+decided, since a pass claims them too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import replace
 
 from pyspec.model.instances.instance import Instance
@@ -16,6 +19,8 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, names_of_har
 
 #: The second search may visit GROWTH times as many states as the first, at least LEAST, and twice a pinned count.
 GROWTH, LEAST = 5, 50_000
+#: The most states beyond an expected violation, where a model need not be finite. --keep-going has no such limit.
+BEYOND_EXPECTED = 2_000_000
 #: The kinds of properties that can be decided without the whole state graph.
 SAFETY = ("invariant", "initially", "step", "deadlock_free", "refines", "lemma")
 EXPECTED = 9  # the weight of a property that the model expects to be violated (lower is more important)
@@ -46,6 +51,40 @@ def go_on(instance: Instance, result: CheckResult, again: Again, most: int | Non
             if any(p.verdict == "violated" for p in found.values()):
                 break
     return result
+
+
+def finish_after_expected(
+    result: CheckResult, expected: Collection[str], again: Again, most: int | None = None
+) -> CheckResult:
+    """Decides the properties that an expected violation left open. The counts remain those of the first search."""
+    while result.error is None and result.stopped_by is None and only_expected(result, expected):
+        open_names = tuple(p.name for p in result.properties if p.verdict == "incomplete")
+        if not open_names:
+            break
+        second = again(open_names, most or BEYOND_EXPECTED)
+        decided = {p.name: p for p in second.properties if p.verdict != "incomplete"}
+        result = replace(
+            result,
+            properties=tuple(decided.get(p.name, p) for p in result.properties),
+            beyond=max(result.beyond, second.distinct),
+            seconds=result.seconds + second.seconds,
+            error=second.error,
+            error_trace=second.error_trace,
+            limited=result.limited or second.limited,
+        )
+        if second.stopped_by:
+            cause = "--keep-going searches on" if second.stopped_by == "states" and not most else "a budget ran out"
+            note = f"the search beyond the expected violation did not finish: {cause}"
+            return replace(result, notes=(*result.notes, note))
+        if not decided:
+            break
+    return result
+
+
+def only_expected(result: CheckResult, expected: Collection[str]) -> bool:
+    """Whether there is a violation, and the model expects every one."""
+    violated = {p.name for p in result.properties if p.verdict == "violated"}
+    return bool(violated) and violated <= set(expected)
 
 
 def undecided(instance: Instance, result: CheckResult) -> list[tuple[str, ...]]:

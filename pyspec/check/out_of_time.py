@@ -7,18 +7,10 @@ from collections.abc import Callable
 from typing import Literal
 
 from pyspec.base.deadline import OutOfTime, time_limit
+from pyspec.check.claims import claims_of
 from pyspec.check.options import SearchOptions
-from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult
-
-#: Kinds of declarations that are no claims: they restrict runs, excuse deadlocks or help the prover.
-NOT_CLAIMS = frozenset({"assume", "hint", "terminal"})
-
-
-def claims_of(spec: core.Spec, only: tuple[str, ...] | None = None) -> list[core.Property]:
-    """The properties that a search decides; with `only`, those among these names."""
-    return [p for p in spec.properties if p.kind not in NOT_CLAIMS and (only is None or p.name in only)]
 
 
 def search_in_time(

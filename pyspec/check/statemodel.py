@@ -10,6 +10,7 @@ from functools import partial
 from typing import Protocol
 
 from pyspec.check.ask import Asker
+from pyspec.check.claims import scope_of_walks
 from pyspec.check.search import check
 from pyspec.check.simulate import simulate
 from pyspec.lang import core
@@ -187,7 +188,9 @@ class StateModel:
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
         result = simulate(self.instance, runs=runs, steps=depth, seed=seed)
-        return replace(result, assess=partial(Assessment, result.verdict != "violated" and not result.stopped_by))
+        passed = result.verdict != "violated" and not result.stopped_by
+        scope = scope_of_walks(self.instance, result, runs, seed)
+        return replace(result, assess=partial(Assessment, passed, (), scope))
 
     # --------------------------------------------------------------------------------------------- names
 

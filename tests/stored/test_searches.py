@@ -99,18 +99,56 @@ def released(name: str, to: Path) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("reworded", [False, True])
-def test_a_search_of_the_second_release_resumes(reworded: bool, tmp_path: Path) -> None:
-    """If this fails after a change of the C runtime, see `COMPATIBLE` in pyspec/native/search/saved.py."""
-    text = text_of("relay")
-    if reworded:
-        text = text.replace("Every value was sent.", "No node invents a value.").replace("fair ", "# a\n\nfair ")
+def test_a_search_of_the_second_release_restarts_and_is_kept(tmp_path: Path) -> None:
+    """It does not say which properties it checked."""
     folder = released("relay", tmp_path)
-    first, restarts = resume(text, folder, max_states=1)
-    assert not restarts and 500 <= first.distinct < 12_512
-    result, restarts = resume(text, folder)
-    assert not restarts
+    before = stored(folder)
+    result, restarts = resume(text_of("relay"), folder)
+    assert len(restarts) == 1 and "did not record which properties it checked" in restarts[0]
     assert (result.verdict, result.distinct, result.generated) == ("holds", 12_512, 76_081)  # as f3dd30c counted
+    assert stored(folder / "earlier-1") == before
+
+
+def test_a_search_resumes_after_its_comments_were_edited(tmp_path: Path) -> None:
+    text = text_of("relay")
+    engine.check(instantiate(load_text(text)), threads=1, draft=True, checkpoint=str(tmp_path), max_states=500)
+    reworded = text.replace("Every value was sent.", "No node invents a value.").replace("fair ", "# a\n\nfair ")
+    result, restarts = resume(reworded, tmp_path)
+    assert not restarts
+    assert (result.verdict, result.distinct, result.generated) == ("holds", 12_512, 76_081)
+
+
+GRID = """protocol grid
+var across, down: 0..30 = 0
+action east:
+    when across < 30
+    across += 1
+action south:
+    when down < 30
+    down += 1
+invariant avoids_corner: across != 1 or down != 1
+invariant avoids_end: across + down < 60
+invariant on_grid: across + down <= 60
+"""
+
+
+@pytest.mark.parametrize(
+    ("saved_with", "resumed_with"),
+    [
+        ({"only": ("on_grid",)}, {}),
+        ({"only": ("on_grid",)}, {"only": ("avoids_corner",)}),
+        ({"keep_going": True}, {}),
+        ({"only": ("avoids_end",), "keep_going": True}, {"keep_going": True}),
+    ],
+)
+def test_a_resume_with_another_question_answers_it_from_the_start(saved_with, resumed_with, tmp_path: Path) -> None:
+    instance = instantiate(load_text(GRID))
+    engine.check(instance, threads=1, draft=True, checkpoint=str(tmp_path), max_states=200, **saved_with)
+    result, restarts = resume(GRID, tmp_path, **resumed_with)
+    expected = search.check(instance, **resumed_with)
+    assert len(restarts) == 1 and "other properties" in restarts[0]
+    assert [(p.name, p.verdict) for p in result.properties] == [(p.name, p.verdict) for p in expected.properties]
+    assert result.distinct == expected.distinct
 
 
 def test_a_search_restarts_where_a_correction_changes_the_states(tmp_path: Path) -> None:
@@ -119,7 +157,7 @@ def test_a_search_restarts_where_a_correction_changes_the_states(tmp_path: Path)
     result, restarts = resume(text_of("mixed"), folder)
     expected = search.check(instantiate(load_text(text_of("mixed"))))
     assert result.distinct == expected.distinct != 2367  # the count of f3dd30c
-    assert len(restarts) == 1 and "a correction changes its states" in restarts[0]
+    assert len(restarts) == 1 and "restarted from scratch" in restarts[0]
     assert stored(folder / "earlier-1") == before
 
 
@@ -134,6 +172,13 @@ def test_a_search_resumes_after_changes_to_the_python_sources(tmp_path: Path, mo
     warnings: list[str] = []
     assert check(warnings, resume=str(tmp_path)) == WHOLE
     assert not warnings
+
+
+def test_another_version_restarts_for_other_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    engine.check(instantiate(load_text(GRID)), checkpoint=str(tmp_path), max_states=200, keep_going=True)
+    monkeypatch.setattr("pyspec.native.search.saved.identity", lambda *packages: "another")
+    _, restarts = resume(GRID.replace("down += 1", "down = 30"), tmp_path, keep_going=True)
+    assert len(restarts) == 1 and "generated other code" in restarts[0]
 
 
 def test_the_runtime_digest_ignores_comments_but_not_code() -> None:

@@ -9,6 +9,7 @@ from itertools import zip_longest
 
 import click
 
+from pyspec.base.scope import VerdictScope
 from pyspec.base.text import read_text
 from pyspec.cli.commands import flaws, mutate, prove
 from pyspec.cli.running import options, shards
@@ -17,6 +18,7 @@ from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.summary import COLUMNS, summary_rows
 from pyspec.run.reports.summary import write as write_search
 from pyspec.run.reports.text import Transcript, plain
@@ -61,6 +63,7 @@ def _of_check(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
     story.list_failures(console, result)
     console.print()
     table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
+    write_summary(console, join_reports(reports, flawed))
     for line in drift:
         console.print(plain(line))
     return result.exit_code
@@ -108,7 +111,10 @@ def _conclude(
     result = _result(found, parts)
     ci.write(result)
     if as_json:
-        print(json.dumps({"results": _dealt(parts), **result.to_json()}))
+        part = {"flaws": "flaws", "prove": "proof"}.get(parts[0]["shard"]["command"])
+        named = [(outcomes.suite_of(report, part), VerdictScope.from_json(report)) for report in _dealt(parts) if part]
+        lists = VerdictScope.join(named).to_json() if part else {}
+        print(json.dumps({"results": _dealt(parts), **lists, **result.to_json()}))
     else:
         show(_dealt(parts))
     return result.exit_code
@@ -130,7 +136,7 @@ def _read(file: str) -> Report:
 
 def _complete(said: Sequence[Report]) -> None:
     if len({(one["of"], one["job"]) for one in said}) > 1:
-        raise click.ClickException("these shards are from different commands, options or source files")
+        raise click.ClickException("these shards are from different commands, options, source files or versions")
     given, of = Counter(one["number"] for one in said), said[0]["of"]
     for number in range(1, of + 1):
         if given[number] != 1:

@@ -10,6 +10,7 @@ from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.expectation import Expectation
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.model.traces.trace import Trace
@@ -46,6 +47,7 @@ class Assessment:
 
     ok: bool
     expectations: tuple[Expectation, ...] = ()
+    scope: VerdictScope = field(default_factory=VerdictScope)
 
 
 @dataclass(frozen=True, repr=False)
@@ -98,6 +100,21 @@ class CheckResult:
     def expectations(self) -> tuple[Expectation, ...]:
         """The model's `expect` lines, compared with what was found. There are none with overrides, flaws or `only`."""
         return self._assessment.expectations
+
+    @property
+    def checked(self) -> tuple[CheckedClaim, ...]:
+        """Each claim that was decided or tested, with its evidence and extent. Only `StateModel` provides it."""
+        return self._assessment.scope.checked
+
+    @property
+    def assumed(self) -> tuple[str, ...]:
+        """The fairness and the temporal assumptions under which liveness was decided."""
+        return self._assessment.scope.assumed
+
+    @property
+    def skipped(self) -> tuple[SkippedClaim, ...]:
+        """The properties and `expect` lines that were not decided, each with the reason."""
+        return self._assessment.scope.skipped
 
     @cached_property
     def _assessment(self) -> Assessment:

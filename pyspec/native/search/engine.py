@@ -31,7 +31,7 @@ from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, 
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
-from pyspec.native.search.saved import FirstOften, discard, folder_for, set_aside
+from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
 
 __all__ = [
     "CannotEmit",
@@ -72,7 +72,7 @@ def check(
 ) -> CheckResult:
     """Search all states of an instance. `changes` are options by name, such as `threads=1`.
 
-    `resume` continues a saved search; if it is incompatible with this version, the search restarts with a warning.
+    `resume` continues a saved search; if that is incompatible or checked something else, it restarts with a warning.
     Ctrl-C ends the search with verdict `incomplete`. A model that cannot be generated or compiled is searched in
     Python, with a warning; without `fallback`, or with a `checkpoint`, CannotEmit or CannotBuild is raised instead.
     `shared` is the result of `compile_variants` and the index of this instance. Raises SpecError for a disk that cannot
@@ -116,7 +116,8 @@ def _check(
         if options.ranks is not None:
             return ranks.check(instance, options, options.ranks)
         ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
-        restart = set_aside(folder, ready.made.keys) if options.resume and folder else None
+        question = question_of(options, ready.made)
+        restart = set_aside(folder, ready.made.keys, question) if options.resume and folder else None
         if restart:
             options = replace(options, resume=False)
         result, state = _search(instance, options, ready, variant, began)
@@ -172,7 +173,7 @@ def _search(
     if not asked.symmetry:
         compiled = replace(compiled, made=replace(compiled.made, symmetry=()))
     made, code = compiled.made, compiled.code
-    with folder_for(asked.checkpoint, bool(asked.resume)) as folder:
+    with folder_for(asked.checkpoint, bool(asked.resume), question_of(asked, made)) as folder:
         options = c_options(asked, made, folder, variant)
         with Search(compiled.library.handle, made, options) as search:
             with uninterrupted():  # the threads must have ended before the search is freed

@@ -4,6 +4,9 @@ The meaning of a saved state depends on three things: the model's generated C (i
 codegen/keys.py), the C runtime, and the machine's architecture. `seal.json` records the last two, the format version,
 the version of pyspec, and, once the search has stopped, a digest of each file. A search that was killed has no such
 digests; there the checksums in the checkpoint detect damage.
+
+The saved states were checked only for the properties that were asked for, and are not checked again. So the seal also
+records the question (`question_of`), and a search that asks another one starts again.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ import shutil
 import sys
 import tempfile
 import time
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -26,22 +29,17 @@ from typing import Any
 from pyspec.base.deadline import uninterrupted
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.program import identity
+from pyspec.check.options import SearchOptions
+from pyspec.native.codegen.model import Generated
 from pyspec.native.search.build import runtime_digest
 
 FIRST = 1.0  # seconds until the first checkpoint
-FORM = 2  # version 1 had no seal
+FORM = 3  # version 1 had no seal, and version 2 no question
 SEAL = "seal.json"
 KEPT = "its files are unchanged; start again with --checkpoint and another folder"
+OTHER_QUESTION = "the saved search checked other properties, or differs in --keep-going"
 PROGRAM = ("base", "lang", "model", "check", "native")  # the packages that generate and run a search
-#: Versions of the C runtime that can resume each other's searches. Add a new `runtime_digest()` only if the change
-#: leaves the successors, the packing, the fingerprints and the files of every search as they were.
-COMPATIBLE = frozenset(
-    {
-        "aee6afa0f50f7246c1c11e82e873d4097c8b497f405f6444c98c0656bb0919ad",  # 0.2.0 (f3dd30c), by its `program`
-        "8ac59631872aaef5da013d3c4ccf57f53952386cc7895aaf7778b931463de508",
-        "3f72f9ee008fc95f1b15cf632ba5d39cef9c24a1d2348daa6ccb29bec2bd585b",
-    }
-)
+Question = Mapping[str, object]
 
 
 class FirstOften:
@@ -60,8 +58,18 @@ class FirstOften:
         return True
 
 
+def question_of(asked: SearchOptions, made: Generated) -> Question:
+    """What a search evaluates in each state, and what ends it. Properties go by position, as in the generated code."""
+    properties = [prop for prop in (*made.properties, made.deadlock) if prop is not None]
+    return {
+        "properties": [at for at, prop in enumerate(properties) if asked.only is None or prop.name in asked.only],
+        "keep_going": asked.keep_going,
+        "ends_when_decided": asked.only is not None and not asked.whole,
+    }
+
+
 @contextmanager
-def folder_for(saved: str | None, resume: bool) -> Iterator[str]:
+def folder_for(saved: str | None, resume: bool, question: Question | None = None) -> Iterator[str]:
     """Yields the folder for a search's files: a temporary one, or `saved`, locked for this process.
 
     Raises SpecError if there is nothing to resume (E0908), or a saved search would be overwritten (E0909).
@@ -81,11 +89,11 @@ def folder_for(saved: str | None, resume: bool) -> Iterator[str]:
     handle = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         _claim(handle, path, resume)
-        _write_seal(path, {})
+        _write_seal(path, {}, question)
         yield saved
         if (path / "checkpoint").exists():
             with suppress(OSError), uninterrupted():  # on a full disk the search keeps its seal without digests
-                _write_seal(path, _digests(path))
+                _write_seal(path, _digests(path), question)
         else:
             (path / SEAL).unlink(missing_ok=True)
     finally:
@@ -112,7 +120,7 @@ def _claim(handle: int, path: Path, resume: bool) -> None:
         raise error("E0908", f"the search saved in {path} cannot be resumed: {reason}", hint=KEPT)
 
 
-def set_aside(saved: str, keys: Container[int] = ()) -> Diagnostic | None:
+def set_aside(saved: str, keys: Container[int] = (), question: Question | None = None) -> Diagnostic | None:
     """Moves an incompatible saved search to a subfolder and returns a warning. None if there is no such search."""
     path = Path(saved)
     if not (path / "checkpoint").is_file():
@@ -120,7 +128,7 @@ def set_aside(saved: str, keys: Container[int] = ()) -> Diagnostic | None:
     handle = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        if (reason := restart_reason(path, keys)) is None:
+        if (reason := restart_reason(path, keys, question)) is None:
             return None
         aside = next(path / f"earlier-{n}" for n in itertools.count(1) if not (path / f"earlier-{n}").exists())
         aside.mkdir()
@@ -131,11 +139,11 @@ def set_aside(saved: str, keys: Container[int] = ()) -> Diagnostic | None:
         return None
     finally:
         os.close(handle)
-    hint = f"the saved files were moved to {aside}; the version that saved them can resume them"
+    hint = f"the saved files were moved to {aside}; the version and options that saved them can resume them"
     return Diagnostic("W0903", f"the search restarted from scratch: {reason}", hint=hint, severity="warning")
 
 
-def restart_reason(path: Path, keys: Container[int] = ()) -> str | None:
+def restart_reason(path: Path, keys: Container[int] = (), question: Question | None = None) -> str | None:
     """Why the search saved in a folder must restart, or None. `keys` are those of the model to be searched."""
     try:
         seal = _seal(path)
@@ -143,10 +151,13 @@ def restart_reason(path: Path, keys: Container[int] = ()) -> str | None:
         return "it was saved by an early version of pyspec, whose files cannot be verified"
     if seal.get("machine") != platform.machine():
         return "it was saved on a machine with another architecture"
-    runtimes = {seal.get("runtime", seal.get("program")), runtime_digest()}
-    if seal.get("form") != FORM or (len(runtimes) > 1 and not runtimes <= COMPATIBLE):
+    if seal.get("form") == 2:
+        return "it was saved by a version of pyspec that did not record which properties it checked"
+    if seal.get("form") != FORM or seal.get("runtime") != runtime_digest():
         return "it was saved by a version of pyspec whose search engine may store states differently"
-    if seal.get("program") == identity(*PROGRAM) or _model_key(path) in keys:
+    if _model_key(path) in keys:
+        return None if seal.get("question") == question else OTHER_QUESTION
+    if seal.get("program") == identity(*PROGRAM):
         return None  # within one version another key means another model, which the search reports as an error
     return (
         "it was saved by a version of pyspec that generated other code for this model: "
@@ -200,9 +211,9 @@ def _digest(path: Path) -> str:
         return hashlib.file_digest(file, "blake2b").hexdigest()
 
 
-def _write_seal(path: Path, files: dict[str, str]) -> None:
+def _write_seal(path: Path, files: dict[str, str], question: Question | None) -> None:
     versions = {"form": FORM, "program": identity(*PROGRAM), "runtime": runtime_digest()}
-    seal = {**versions, "machine": platform.machine(), "files": files}
+    seal = {**versions, "machine": platform.machine(), "question": question, "files": files}
     part = path / f"{SEAL}.part"
     part.write_text(json.dumps({**seal, "sum": sum_of(seal)}), encoding="utf-8")
     part.replace(path / SEAL)

@@ -178,6 +178,7 @@ def of_search(report: Json, *, strict: bool = False) -> list[Outcome]:
     found += [_of_expectation(report, one) for one in report["expectations"]]
     found += of_omissions(report)
     found += _of_whole_search(report, found)
+    found += of_skipped(report, suite, found)
     if strict and not _is_unfinished(report):
         found += _of_strict(report)
     return [replace(found[0], seconds=report["seconds"]), *found[1:]]
@@ -228,7 +229,7 @@ def _of_property(report: Json, found: Json) -> Outcome:
     problem = f"{found['kind']} {found['name']} is {verdict}"
     if verdict == "violated":
         return _with_trace(replace(passed, problem=problem), found["trace"])
-    if _is_unfinished(report):
+    if _is_unfinished(report) or not (report["errors"] or unexpected_violations(report)):
         return replace(passed, problem=problem, severity=exits.BUDGET)
     why = "an error" if report["errors"] else "a violation of another property"
     return replace(passed, skipped=f"not decided: the search ended at {why}")
@@ -238,9 +239,8 @@ def _of_expectation(report: Json, found: Json) -> Outcome:
     what = found["what"] if found["expected"] == "violated" else f"{found['expected']} {found['what']}"
     problem = "" if found["met"] else f"expected {what}, found {found['found']}"
     at = _at(report, suite_of(report), f"expect {found['what']}", found)
-    return replace(
-        at, problem=problem, code="expectation", severity=exits.BUDGET if report["stopped_by"] else exits.FAILED
-    )
+    undecided = report["stopped_by"] or found["found"] in ("incomplete", "unknown")
+    return replace(at, problem=problem, code="expectation", severity=exits.BUDGET if undecided else exits.FAILED)
 
 
 def _of_whole_search(report: Json, found: Sequence[Outcome]) -> list[Outcome]:
@@ -296,7 +296,8 @@ def of_flaws(group: Json) -> list[Outcome]:
     suite = suite_of(group, "flaws")
     if group.get("verdict") == "error":
         return of_errors(group, suite)
-    return [_of_flaw(group, suite, one) for one in group["flaws"]]
+    flaws = [_of_flaw(group, suite, one) for one in group["flaws"]]
+    return flaws + of_skipped(group, suite, flaws)
 
 
 def _of_flaw(group: Json, suite: str, found: Json) -> Outcome:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from pyspec.base.scope import VerdictScope
-from pyspec.run.reports.text import Line, Printer, count, plain
+from pyspec.run.reports.outcomes import Json, suite_of
+from pyspec.run.reports.text import Line, Printer, count, plain, plural
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
+MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
 
 
 def write_scope(out: Printer, scope: VerdictScope) -> None:
@@ -25,10 +27,34 @@ def write_scope(out: Printer, scope: VerdictScope) -> None:
         skipped[omission.reason, omission.excused].append(omission.claim)
     for (reason, excused), claims in skipped.items():
         if excused:
-            out.print(Line(plain(f"  skipped: {', '.join(claims)} ({reason})"), "yellow"))
+            out.print(Line(plain(f"  skipped: {_name_some(claims)} ({reason})"), "yellow"))
         else:
             out.print(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow"))
 
 
+def _name_some(claims: Sequence[str]) -> str:
+    more = len(claims) - MAX_EXCUSED
+    return ", ".join(claims[:MAX_EXCUSED]) + (f" and {count(more)} more" if more > 0 else "")
+
+
 def _name_or_count(claims: Sequence[str]) -> str:
     return ", ".join(claims) if len(claims) <= MAX_NAMED else f"{count(len(claims))} claims"
+
+
+def join_reports(reports: Sequence[Json], flawed: Sequence[Json] = ()) -> VerdictScope:
+    """The lists of several searches and of their flaws. A single report keeps its entries as they are."""
+    named = [(suite_of(report), report) for report in reports] + [(suite_of(group, "flaws"), group) for group in flawed]
+    if len(named) == 1:
+        return VerdictScope.from_json(named[0][1])
+    return VerdictScope.join((suite, VerdictScope.from_json(report)) for suite, report in named)
+
+
+def write_summary(out: Printer, scope: VerdictScope) -> None:
+    """Like `write_scope`, for a run over many models, whose extents are in its table and whose entries are in JSON."""
+    evidence = Counter(claim.evidence for claim in scope.checked)
+    if evidence:
+        kinds = ", ".join(f"{count(number)} {kind}" for kind, number in evidence.most_common())
+        out.print(f"  checked: {plural(len(scope.checked), 'claim')} ({kinds})")
+    if len(scope.assumed) > MAX_NAMED:
+        out.print(f"  assumed: {count(len(scope.assumed))} conditions of fairness or time, listed by --json")
+    write_scope(out, VerdictScope((), scope.assumed if len(scope.assumed) <= MAX_NAMED else (), scope.skipped))

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import Report, exit_code, never_fired, violated_runs
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, count, duration, plain, plural, size
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
@@ -184,6 +186,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"no violation in {plural(report['runs'], 'random run')} (seed {report['seed']}); no proof", "bold")
     if code == exits.BUDGET and report["verdict"] == "unknown" and not report["stopped_by"]:
         return _undecided(report, cached)
+    if code == exits.BUDGET and violated and not report["stopped_by"] and (undecided := _open_names(report)):
+        return Line(f"unknown: the expected violation was found, but not decided: {undecided}{cached}", "bold yellow")
     if code == exits.BUDGET:
         why = STOPS.get(str(report["stopped_by"]), "the search did not finish")
         return Line(f"incomplete: {why}; the results above cover only the states seen so far{cached}", "bold yellow")
@@ -193,9 +197,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         why = "an expectation is not met" if exit_code(report) else f"strict: {_strict_reason(report)}"
         return Line(f"failed: {why}{cached}", "bold red")
     if violated:
-        open_ones = ", ".join(plain(p["name"]) for p in report["properties"] if p["verdict"] == "incomplete")
-        rest = f"; not decided: {open_ones}" if open_ones else ""
-        return Line(f"as expected, violated: {', '.join(map(plain, violated))}{rest}{cached}", "bold green")
+        return Line(f"as expected, violated: {', '.join(map(plain, violated))}{cached}", "bold green")
     bounds = [name for name, given in (("limit", report["limited"]), ("view", report.get("viewed"))) if given]
     scope = f" within the {' and the '.join(bounds)}" if bounds else ""
     what = f"all {plural(report['distinct'], 'state')}" if report["distinct"] != 1 else "the only state"
@@ -209,6 +211,10 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
+
+
+def _open_names(report: Report) -> str:
+    return ", ".join(plain(p["name"]) for p in report["properties"] if p["verdict"] in ("incomplete", "unknown"))
 
 
 def _samples(report: Report) -> str:
@@ -245,6 +251,7 @@ def write(out: Printer, report: Report, *, strict: bool = False) -> None:
         out.print(property_line(found, width, report["file"]))
     for line in expectation_lines(report):
         out.print(line)
+    write_scope(out, VerdictScope.from_json(report))
     oddities(out, report)
     traces(out, report)
     for known in report.get("known_mistakes", ()):

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report, exit_code, never_fired
+from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.text import Line, Printer, Transcript, count, duration, plain, plural
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
@@ -23,6 +24,7 @@ def show_table(
         story.list_failures(out, result)
         out.print()
         table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
+        write_summary(out, join_reports(reports, flawed))
 
 
 def in_short(reports: Sequence[Report], group: Report | None, strict: bool) -> Line | None:
@@ -37,13 +39,10 @@ def in_short(reports: Sequence[Report], group: Report | None, strict: bool) -> L
 
 
 def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence[Report], *, update: bool) -> None:
-    """Writes the differences from the snapshot, and what could not be compared."""
+    """Writes the differences from the snapshot."""
     from pyspec.run.reports.snapshot import left_out
 
     early = left_out(reports)
-    if early:
-        names = ", ".join(map(plain, early))
-        out.print(Line(f"snapshot {plain(path)}: the search ended too early to compare {names}", "yellow"))
     if not drift:
         if len(early) < len(reports):
             out.print(Line(f"snapshot {plain(path)}: no difference", "green"))
@@ -135,5 +134,6 @@ def show_flaws(out: Printer, groups: Sequence[Report], trace: bool = False) -> N
     rows = [row for g in groups for row in flaw_rows(g, alone=True)]
     if rows:
         table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
+        write_summary(out, join_reports((), groups))
     else:
         out.print("no flaw is declared")

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Any
 
+from pyspec.base.scope import VerdictScope
+from pyspec.check.claims import scope_of_search
 from pyspec.check.options import SearchOptions
 from pyspec.lang import core
 from pyspec.model.traces.result import Assessment, CheckResult
@@ -24,8 +26,9 @@ def assess(
     request = replace(runner.Request(**loaded), engine=engine, use_cache=False, **asked)
     if result.stopped_by:
         report = of_result(result, request.path)
-        expects = runner.prepared(request, spec)[2]
+        instance, _, expects = runner.prepared(request, spec)
+        report |= scope_of_search(instance, result).to_json()
         report["expectations"] = expectations(expects, report, symmetric=True if result.symmetry else None)
     else:
         report = runner.without_idle_flaws(request, runner.search(request, spec, None, done=result), spec)
-    return Assessment(exit_code(report) == exits.OK, expectations_in(report))
+    return Assessment(exit_code(report) == exits.OK, expectations_in(report), VerdictScope.from_json(report))

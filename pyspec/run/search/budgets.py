@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import refusing_after
-from pyspec.check.out_of_time import claims_of
+from pyspec.base.scope import VerdictScope
+from pyspec.check.claims import claims_of
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report
 from pyspec.run.search.runner import Request, load, run
@@ -65,7 +66,25 @@ def _with_part(report: Report, part: Report, name: str) -> Report:
         "error_trace": report["error_trace"] or part["error_trace"],
         "cached": report["cached"] and part["cached"],
         "notes": [*report["notes"], note],
+        "expectations": [_with_verdict(expectation, name, found) for expectation in report["expectations"]],
+        **_with_scope(VerdictScope.from_json(report), VerdictScope.from_json(part), name).to_json(),
     }
+
+
+def _with_verdict(expectation: Report, name: str, verdicts: Sequence[Report]) -> Report:
+    """An expectation, compared again if it is that the separately searched property is violated."""
+    if expectation["what"] != f"violated {name}" or not verdicts:
+        return expectation
+    return {**expectation, "found": verdicts[0]["verdict"], "met": verdicts[0]["verdict"] == "violated"}
+
+
+def _with_scope(shared: VerdictScope, part: VerdictScope, name: str) -> VerdictScope:
+    """The lists of the shared search, with what the separate one says about its property."""
+    checked = [claim for claim in part.checked if claim.claim == name]
+    skipped = [claim for claim in shared.skipped if claim.claim != name]
+    skipped += [claim for claim in part.skipped if claim.claim == name]
+    assumed = dict.fromkeys((*shared.assumed, *part.assumed))
+    return VerdictScope((*shared.checked, *checked), tuple(assumed), tuple(skipped))
 
 
 _WORST = ("violated", "incomplete", "unknown", "holds")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
@@ -33,10 +34,13 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
         with refusing_after(base.max_seconds):
             spec = runner.load(path)
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
-        found = Campaign(spec, replace(base, path=path), quiet, models).run(chosen)
+        campaign = Campaign(spec, replace(base, path=path), quiet, models)
+        found = campaign.run(chosen)
     except SpecError as wrong:
         return {**of_spec_error(wrong, path), "protocol": path, "flaws": []}
     report: Report = {"file": path, "protocol": spec.name, "flaws": found, "cached": False}
+    unnamed = [SkippedClaim(f"flaw {f.name}", "not named with --flaw", True) for f in spec.flaws if f not in chosen]
+    report |= VerdictScope(tuple(campaign.checked), tuple(campaign.assumed), (*campaign.skipped, *unnamed)).to_json()
     report |= RunResult(tuple(outcomes.of_flaws(report))).to_json()
     if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in found):
         runner.remember(name, report, spec)
@@ -51,6 +55,9 @@ class Campaign:
         self._named_only, self._models = base.named_only, models
         self._clean: dict[object, Report] = {}
         self._together: Together | None = None
+        self.checked: list[CheckedClaim] = []
+        self.assumed: list[str] = []
+        self.skipped: list[SkippedClaim] = []
 
     def run(self, flaws: Sequence[Flaw]) -> list[Report]:
         """The outcome of each flaw."""
@@ -111,12 +118,14 @@ class Campaign:
         already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated" and p["name"] not in excused]
         violated = {p["name"]: p["trace"] for p in flawed["properties"] if p["verdict"] == "violated"}
         traces = [t for name in flaw.violates if (t := violated.get(name))]
+        decision = verdict(flaw, flawed, set(violated), clean, already)
+        self._record_scope(flaw, decision, clean)
         return {
             "name": flaw.name,
             "doc": flaw.doc,
             **place(flaw.span),
             "violates": list(flaw.violates),
-            "verdict": verdict(flaw, flawed, set(violated), clean, already),
+            "verdict": decision,
             "model": flawed["model"],
             "steps": max((t["length"] for t in traces), default=None),
             "distinct": flawed["distinct"],
@@ -132,6 +141,23 @@ class Campaign:
             "changes_nothing": same_behaviour(flawed, clean),
             "trace": traces[0] if traces else None,
         }
+
+    def _record_scope(self, flaw: Flaw, decision: str, clean: Report) -> None:
+        """Adds a flaw to the three lists. Its counterexample is certain, so the evidence is that of the control."""
+        from pyspec.check.claims import EVALUATION, NOT_NAMED
+
+        control = VerdictScope.from_json(clean)
+        if decision == "incomplete":
+            self.skipped.append(SkippedClaim(f"flaw {flaw.name}", "a search with or without it was not decided"))
+            return
+        for claim in control.checked:
+            if claim.claim == EVALUATION:
+                self.checked.append(CheckedClaim(f"flaw {flaw.name}", claim.evidence, f"without it, {claim.extent}"))
+        self.assumed += [assumption for assumption in control.assumed if assumption not in self.assumed]
+        left_out = [omission.claim for omission in control.skipped if omission.reason == NOT_NAMED]
+        reason = "--named-only" if self._named_only else "not compared within the bounds of a flaw"
+        omissions = [SkippedClaim(f"{name} without a flaw", reason, excused=True) for name in left_out]
+        self.skipped += [omission for omission in omissions if omission not in self.skipped]
 
     def _search(self, request: Request) -> Report:
         progress = progress_line(quiet=self.quiet)
@@ -166,5 +192,7 @@ def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, alrea
     if flawed["errors"]:
         return "error"
     if not set(flaw.violates) <= violated:
-        return "incomplete" if flawed["stopped_by"] or flawed["verdict"] == "unknown" else "missed"
-    return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" else "caught"
+        undecided = any(p["verdict"] == "unknown" for p in flawed["properties"])
+        return "incomplete" if flawed["stopped_by"] or undecided else "missed"
+    undecided = any(p["verdict"] in ("incomplete", "unknown") for p in clean["properties"])
+    return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" or undecided else "caught"

@@ -6,10 +6,22 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from pyspec.check.options import SearchOptions
+from pyspec.run.search.key import deciding_fields
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
+
+
+#: The fields that cannot change the result of a search that ran to its end. Only such a search is cached.
+NEUTRAL = frozenset(
+    {
+        *("max_states", "max_seconds", "memory"),  # a search that a budget ends is incomplete
+        *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
+        *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
+        *("path", "use_cache", "progress"),  # the key has the texts instead of their place
+    }
+)
 
 
 @dataclass(frozen=True)
@@ -30,20 +42,7 @@ class Request(SearchOptions):
 
     def decides(self) -> dict[str, object]:
         """The options on which the answer depends; with the text of the specification they make the cache key."""
-        engine = self.engine if self.engine != "auto" else None
-        return {
-            "model": self.model,
-            "consts": sorted(dict(self.consts).items()),
-            "flaws": sorted(self.flaws),
-            "symmetry": self.symmetry,
-            "engine": engine,
-            "only": self.only,
-            "without": self.without,
-            "bounds_of": self.bounds_of,
-            "unpinned": self.unpinned,
-            "keep_going": self.keep_going,
-            **{kind: True for kind in ("partial_order", "bitstate", "named_only") if getattr(self, kind)},
-        }
+        return deciding_fields(self, NEUTRAL)
 
 
 #: The instance, the request for its first search, and its `expect` lines.

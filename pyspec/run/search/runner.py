@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import fnmatch
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from pathlib import Path
@@ -18,6 +18,7 @@ from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
 from pyspec.run.search import cache, sources, tla
+from pyspec.run.search.expecting import list_uncompared
 from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
 
@@ -123,7 +124,7 @@ def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None)
     from pyspec.run.search.idle import of_idle, same_behaviour
 
     spec = spec or load(request.path)
-    plain = replace(request, unpinned=True, checkpoint=None, resume=None)
+    plain = replace(unsaved(request), unpinned=True)
     others = {flaw: tuple(name for name in request.flaws if name != flaw) for flaw in request.flaws}
     idle = [f for f in others if same_behaviour(report, found(replace(plain, flaws=others[f]), None, spec))]
     return of_idle(report, spec, idle)
@@ -156,7 +157,7 @@ def _warns_of_compiler_in_vain(report: Report) -> bool:
 def _cut_short(request: Request, report: Report) -> bool:
     """Whether a budget may have ended the search after the first violation, and so hidden others."""
     budget = request.max_states or request.max_seconds or request.memory
-    return bool(budget) and any(p["verdict"] == "incomplete" for p in report["properties"])
+    return bool(budget) and any(p["verdict"] in ("incomplete", "unknown") for p in report["properties"])
 
 
 def search(
@@ -170,51 +171,70 @@ def search(
 
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
-    from pyspec.check.growth import endless
+    from pyspec.check.claims import scope_of_search
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
 
-    named, pristine = request.only or (), is_pristine(request)
+    given = request
     request = in_generated_names(request, spec)
     instance, first, expects = (together and together.prepared.get(request)) or prepared(request, spec)
     request = leaving_out(request, spec)
-    wanted = {needs_symmetry(e) for e in expects}
     full_only = request.symmetry and not first.symmetry
     usable = done is not None and not (full_only and done.symmetry)
-    result = execute_on(first, instance, progress, together, done if usable else None)
+    result = execute_on(first, instance, progress, together, done if usable else None, expects)
     if spec.origin is not None:
-        result = spec.origin.in_original_terms(result, with_omissions=not named)
+        result = spec.origin.in_original_terms(result, with_omissions=not given.only)
     report = {**of_result(result, request.path), "known_mistakes": known_mistakes(request, result)}
-    if pristine and spec.origin is None:
+    if is_pristine(given) and spec.origin is None:
         report["warnings"] = [*map(to_json, lint(spec)), *report["warnings"]]
-    report["asked"], report["each"] = list(named), request.keep_going or bool(named)
+    report["asked"] = list(given.only or ())
+    report["each"] = request.keep_going or bool(given.only)
     report["constants"] = describe_constants(instance)
     report["files"] = list(spec.files)
+    report["notes"] = _notes(request, spec, instance, result, full_only)
+    report |= _compare_expects(report, request, instance, expects, progress, full_only)
+    scope = scope_of_search(instance, result)
+    uncompared = list_uncompared(instance.model.expects, report, given)
+    return report | replace(scope, skipped=(*scope.skipped, *uncompared)).to_json()
+
+
+def _notes(request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool) -> list[str]:
+    from pyspec.check.growth import endless
+
+    notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
+    notes += result.notes
+    notes += instance.notes if request.symmetry else []
+    notes += endless(instance) if result.stopped_by else []
+    if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
+        notes += ["no reduction by symmetry: liveness is decided on the graph of all states"]
+    if result.stopped_by and (folder := saved(request)) and (Path(folder) / "checkpoint").exists():
+        notes += [f"the search is saved: continue with --resume {folder}"]
+    return notes
+
+
+def _compare_expects(
+    report: Report,
+    request: Request,
+    instance: Instance,
+    expects: Sequence[core.Expect],
+    progress: ProgressLine | None,
+    full_only: bool,
+) -> Report:
+    """The fields of a report that its `expect` lines decide. Searches again for counts pinned without symmetry."""
     reduced = bool(report["symmetry"])
-    report["expectations"] = expectations(expects, report, symmetric=reduced if instance.symmetric else None)
+    compared = expectations(expects, report, symmetric=reduced if instance.symmetric else None)
     if request.symmetry and not full_only and instance.symmetric and not reduced:
         never = [e for e in expects if needs_symmetry(e)]
-        report["expectations"] += [
-            of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never
-        ]
-    report["notes"] = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
-    report["notes"] += result.notes
-    report["notes"] += instance.notes if request.symmetry else []
-    report["notes"] += endless(instance) if report["stopped_by"] else []
-    if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
-        report["notes"] += ["no reduction by symmetry: liveness is decided on the graph of all states"]
-    if report["stopped_by"] and (folder := saved(request)) and (Path(folder) / "checkpoint").exists():
-        report["notes"] += [f"the search is saved: continue with --resume {folder}"]
-    if reduced and False in wanted and saved(request):
-        report["notes"] += ["the expected counts without symmetry are not compared with --checkpoint or --resume"]
-    elif reduced and False in wanted:
-        second = of_result(execute(replace(request, symmetry=False), instance, progress), request.path)
-        pinned = [e for e in expects if needs_symmetry(e) is False]
-        report["expectations"] += expectations(pinned, second, symmetric=False)
-        if second["stopped_by"]:
-            report["stopped_by"] = second["stopped_by"]
-            report["verdict"] = "incomplete" if report["verdict"] == "holds" else report["verdict"]
-    return report
+        compared += [of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never]
+    pinned = [e for e in expects if needs_symmetry(e) is False]
+    if not reduced or not pinned or (report["stopped_by"] and saved(request)):
+        return {"expectations": compared}
+    second = of_result(execute(replace(unsaved(request), symmetry=False), instance, progress), request.path)
+    compared += expectations(pinned, second, symmetric=False)
+    if not second["stopped_by"]:
+        return {"expectations": compared}
+    verdict = "incomplete" if report["verdict"] == "holds" else report["verdict"]
+    return {"expectations": compared, "stopped_by": second["stopped_by"], "verdict": verdict}
 
 
 def in_generated_names(request: Request, spec: core.Spec) -> Request:
@@ -265,9 +285,10 @@ def prepared(request: Request, spec: core.Spec) -> Prepared:
 
 def known(names: Iterable[str], spec: core.Spec) -> None:
     """Raises SpecError unless each name is a property that a search can check."""
+    from pyspec.check.claims import claims_of
     from pyspec.lang.text.messages import closest
 
-    there = [p.name for p in spec.properties if p.kind not in ("terminal", "assume", "hint")]
+    there = [p.name for p in claims_of(spec)]
     for name in names:
         if name not in there:
             hint = closest(name, there) or f"properties of {spec.name}: {', '.join(there) or 'none'}"
@@ -294,6 +315,11 @@ def saved(request: Request) -> str | None:
     return request.checkpoint or (request.resume if isinstance(request.resume, str) else None)
 
 
+def unsaved(request: Request) -> Request:
+    """The request for a further search, which must keep out of the folder of the first."""
+    return replace(request, checkpoint=None, resume=None)
+
+
 def bounds(spec: core.Spec, model: core.Model, flaw_name: str | None) -> core.Model:
     """The model with the overrides that the named flaw declares."""
     flaw = next((f for f in spec.flaws if f.name == flaw_name), None)
@@ -306,19 +332,23 @@ def execute_on(
     progress: ProgressLine | None,
     together: Together | None = None,
     done: CheckResult | None = None,
+    expects: Sequence[core.Expect] = (),
 ) -> CheckResult:
     """Runs the search. If a lemma, a refinement or an expected violation ends it, checks the other properties."""
-    from pyspec.check.beyond import go_on
+    from pyspec.check.beyond import finish_after_expected, go_on, only_expected
 
     result = done or execute(request, instance, progress, together)
-    if request.keep_going or saved(request):
+    if request.keep_going:
         return result
     left = None if request.max_seconds is None else max(request.max_seconds - result.seconds, 0.001)
 
     def again(names: tuple[str, ...], states: int) -> CheckResult:
-        return execute(replace(request, only=names, max_states=states, max_seconds=left), instance, None)
+        return execute(replace(unsaved(request), only=names, max_states=states, max_seconds=left), instance, None)
 
-    return go_on(instance, result, again, request.max_states)
+    expected = {expect.name for expect in expects if expect.kind == "violated"}
+    if only_expected(result, expected):
+        return finish_after_expected(result, expected, again, request.max_states)
+    return result if saved(request) else go_on(instance, result, again, request.max_states)
 
 
 def execute(

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from pyspec.base.program import identity
 from pyspec.run.reports.paths import renamed, shown
 from pyspec.run.reports.report import Report
 from pyspec.run.search.sources import resolve
@@ -31,9 +32,12 @@ class Shard:
         return _in_order(paths)[self.number - 1 :: self.of]
 
     def label(self, paths: Sequence[str], asked: object) -> dict[str, object]:
-        """The label by which `pyspec merge` recognises the shards of one command: a digest of options and sources."""
+        """The label by which `pyspec merge` recognises the shards of one command: a digest of options and sources.
+
+        Like the key of a cached verdict, it differs between versions of pyspec, which may not check the same.
+        """
         texts = [resolve(path).fingerprint for path in _in_order(paths)]
-        job = hashlib.sha256(repr((texts, asked)).encode()).hexdigest()[:16]
+        job = hashlib.sha256(repr((identity(), texts, asked)).encode()).hexdigest()[:16]
         return {"form": FORM, "number": self.number, "of": self.of, "job": job}
 
     def to_json(self, command: str, paths: Sequence[str], asked: object, **found: object) -> Report:

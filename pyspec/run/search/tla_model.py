@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from pyspec.check.ask import Asker
+from pyspec.check.claims import scope_of_search, scope_of_walks
 from pyspec.check.statemodel import Choice, Engine, StateModel
 from pyspec.lang import core
 from pyspec.model.data.state import State
@@ -52,13 +53,17 @@ class TlaStateModel(StateModel):
         if only := options.get("only"):
             options["only"] = origin.generated(only, [one.name for one in self.instance.spec.properties])
         result = self._searched(lambda instance: StateModel(instance, self._native).check(engine=engine, **options))
-        return origin.in_original_terms(result, with_omissions=not only)
+        result = origin.in_original_terms(result, with_omissions=not only)
+        scope = scope_of_search(self.instance, result)
+        passed = result.verdict == "holds" and all(omission.excused for omission in scope.skipped)
+        return replace(result, assess=partial(Assessment, passed, (), scope))
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks. The result is `ok` if none finds a violation, and everything was translated."""
         origin, result = _origin(self.instance.spec), super().simulate(runs, depth, seed)
-        passed = partial(Assessment, result.ok and not origin.omissions)
-        return replace(origin.in_original_terms(result), assess=passed)
+        written = origin.in_original_terms(result)
+        scope = scope_of_walks(self.instance, written, runs, seed)
+        return replace(written, assess=partial(Assessment, result.ok and not origin.omissions, (), scope))
 
     def _searched(self, search: Callable[[Instance], CheckResult]) -> CheckResult:
         spec = self._imported.spec("tight")

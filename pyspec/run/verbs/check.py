@@ -8,11 +8,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import join_reports, write_scope
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import discovery, tla
+from pyspec.run.search import discovery, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.files import searched
 from pyspec.run.search.runner import Request
@@ -135,12 +138,18 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     known_properties(() if shard or plan.changed else tuple(plan.budgets.items()), reports)
     drift = snapshot_drift(snapshot, reports, flawed, update=plan.update)
     compared = outcomes.of_snapshot(snapshot, drift, update=plan.update)
-    result = RunResult((*outcomes.of_check(reports, flawed, strict=strict), *compared))
+    checks = (*outcomes.of_check(reports, flawed, strict=strict), *compared)
+    of_run = VerdictScope(skipped=(*_list_unchecked_files(names, paths, plan), *_list_uncompared(reports, snapshot)))
+    result = RunResult((*checks, *outcomes.of_skipped(of_run.to_json(), "check", checks)))
     summary.show_table(out, reports, flawed, result, strict)
+    write_scope(out, of_run)
     if snapshot:
         summary.write_drift(out, snapshot, drift, reports, update=plan.update)
     single = len(paths) == 1 and not shard and not plan.changed and not Path(names[0]).is_dir()
     report = to_json(reports, flawed, result, strict, single=single)
+    scope = VerdictScope.from_json(report)
+    scope = replace(scope, skipped=(*scope.skipped, *of_run.skipped))
+    report |= scope.to_json()
     if shard:
         label = shard.label(paths, (plan.base.decides(), plan.with_flaws, strict, bool(snapshot), plan.update))
         label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": plan.update}
@@ -150,10 +159,31 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
         text=out.text,
         outcomes=result.outcomes,
         _json=report,
+        scope=scope,
         searches=tuple(map(Search.of, reports)),
         flaws=tuple(one for group in flawed for one in FlawVerdict.all_in(group)),
         reports=tuple(reports),
     )
+
+
+def _list_unchecked_files(names: Sequence[str], paths: Sequence[str], plan: _Plan) -> list[SkippedClaim]:
+    """The modules in the named folders that no checked protocol imports. A folder stands for its protocols."""
+    folders = [name for name in names if os.path.isdir(name)]
+    if plan.changed or not folders:
+        return []
+    read = {os.path.realpath(file) for path in paths for file in sources.resolve(path).files}
+    unread = [file for folder in folders for file in discovery.files_in(folder) if os.path.realpath(file) not in read]
+    return [SkippedClaim(shown(file), "a module that no protocol imports", excused=True) for file in unread]
+
+
+def _list_uncompared(reports: Sequence[Report], path: str | None) -> list[SkippedClaim]:
+    """The models whose searches ended too early for the snapshot."""
+    if path is None:
+        return []
+    from pyspec.run.reports.snapshot import left_out
+
+    reason = "the search ended too early to compare"
+    return [SkippedClaim(f"snapshot of {title}", reason) for title in left_out(reports)]
 
 
 def gathered(
@@ -219,4 +249,4 @@ def to_json(
     ]
     if single and len(plain) == 1 and not flawed:
         return {**plain[0], **result.to_json()}
-    return {"results": plain, "flaws": list(flawed), **result.to_json()}
+    return {"results": plain, "flaws": list(flawed), **join_reports(reports, flawed).to_json(), **result.to_json()}

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.scope import join_reports
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.runner import Request
@@ -65,9 +66,13 @@ def flaws(
     groups = [run_flaws(path, base, not progress) for path in (shard.share(paths) if shard else paths)]
     result, out = RunResult(tuple(outcomes.of_check((), groups))), Transcript(on_line)
     summary.show_flaws(out, groups, trace)
+    scope = join_reports((), groups)
+    common = {**scope.to_json(), **result.to_json()}
     if shard:
-        report = shard.to_json("flaws", paths, base.decides(), results=groups, **result.to_json())
+        report = shard.to_json("flaws", paths, base.decides(), results=groups, **common)
     else:
-        report = {**(groups[0] if len(groups) == 1 else {"results": groups}), **result.to_json()}
+        report = {**(groups[0] if len(groups) == 1 else {"results": groups}), **common}
     found = tuple(one for group in groups for one in FlawVerdict.all_in(group))
-    return FlawsRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=report, flaws=found)
+    return FlawsRun(
+        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=report, scope=scope, flaws=found
+    )

@@ -56,6 +56,7 @@ def simulate(
     on_line: OnLine | None = None,
 ) -> SimulateRun:
     """Checks the properties along random walks, as `pyspec simulate` does. It passes if none finds a violation."""
+    from pyspec.check.claims import scope_of_walks
     from pyspec.model.instances.instance import describe_constants, instantiate
 
     known_engine(engine)
@@ -70,10 +71,19 @@ def simulate(
             walked = walk(instance)
     report = {**of_result(walked, path), "constants": describe_constants(instance), "seed": seed, "runs": runs}
     report["each"] = True
+    scope = scope_of_walks(instance, walked, runs, seed)
+    report |= scope.to_json()
     story.write(out, report)
     result = RunResult(tuple(outcomes.of_simulation(report)))
-    report["exit_code"] = code = result.exit_code
-    return SimulateRun(exit_code=code, text=out.text, outcomes=result.outcomes, _json=report, search=Search.of(report))
+    report |= result.to_json()
+    return SimulateRun(
+        exit_code=result.exit_code,
+        text=out.text,
+        outcomes=result.outcomes,
+        _json=report,
+        scope=scope,
+        search=Search.of(report),
+    )
 
 
 def _walked(instance: Instance, engine: str, threads: int | None, **asked: Any) -> CheckResult:

@@ -1,0 +1,142 @@
+"""The claims of a specification, and which of them a search or a series of random walks checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.check.beyond import SAFETY
+from pyspec.check.graph import LIVENESS
+from pyspec.lang import core
+from pyspec.lang.desugar.fairness import fairness_of
+from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.traces.result import CheckResult, PropertyResult
+
+#: Kinds of declarations that are no claims: they restrict constants, excuse deadlocks or help the prover.
+NOT_CLAIMS = frozenset({"assume", "hint", "terminal"})
+#: The claim that every search makes: no assertion fails, and every expression has a value.
+EVALUATION = "evaluation"
+NOT_TRANSLATED = "E0024"
+BUDGETS = {
+    "time": "the time budget ran out",
+    "states": "the state budget ran out",
+    "memory": "the memory budget ran out",
+    "interrupt": "the search was interrupted",
+    "disk": "the disk is full",
+}
+NOT_NAMED = "not named with --property"
+
+
+def claims_of(spec: core.Spec, only: tuple[str, ...] | None = None) -> list[core.Property]:
+    """The properties that a search decides; with `only`, those among these names."""
+    return [p for p in spec.properties if p.kind not in NOT_CLAIMS and (only is None or p.name in only)]
+
+
+def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
+    """What a search checked, assumed and skipped. The names in `result` are those that the user wrote."""
+    evidence, extent = _coverage(instance, result)
+    checked = []
+    skipped = []
+    for prop in result.properties:
+        if prop.verdict in ("holds", "violated") or prop.evidence == "sampled":
+            checked.append(_checked(prop, instance, evidence, extent))
+        if prop.verdict not in ("holds", "violated"):
+            skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
+    if result.distinct:
+        checked.append(CheckedClaim(EVALUATION, evidence, extent))
+    searched = {prop.name for prop in result.properties}
+    unnamed = [name for name in _written_names(instance) if name not in searched]
+    skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
+    return VerdictScope(tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(result)))
+
+
+def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int) -> VerdictScope:
+    """What random walks checked and skipped. They never cover liveness, and cannot show that a goal is out of reach."""
+    amount = "some" if result.stopped_by or result.error else f"{runs:,}"
+    extent = _with_sizes(f"{amount} runs of at most {result.depth:,} steps, seed {seed}", instance)
+    checked = []
+    skipped = []
+    for prop in result.properties:
+        if prop.kind in LIVENESS:
+            skipped.append(SkippedClaim(prop.name, "liveness needs `pyspec check`", excused=True))
+        elif prop.kind == "reachable" and prop.verdict != "holds":
+            skipped.append(SkippedClaim(prop.name, "no run reached it; `pyspec check` decides it", excused=True))
+        else:
+            checked.append(_checked(prop, instance, "sampled", extent))
+    checked.append(CheckedClaim(EVALUATION, "sampled", extent))
+    if instance.model.expects:
+        skipped.append(SkippedClaim("the expect lines", "they are about `pyspec check`", excused=True))
+    if result.stopped_by:
+        skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
+    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(result)))
+
+
+def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
+    """How much of the model a search saw. It is exhaustive only if no reachable state can have been missed."""
+    seen = max(result.distinct, result.beyond)
+    states = f"{seen:,} state{'s' * (seen != 1)}"
+    if any(prop.evidence == "sampled" for prop in result.properties):
+        return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
+    bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]
+    ended_early = _may_have_ended_early(result)
+    extent = f"the first {states}" if ended_early else states
+    if bounds:
+        extent += f" within {' and '.join(bounds)}"
+    return "bounded" if ended_early or bounds else "exhaustive", _with_sizes(extent, instance)
+
+
+def _may_have_ended_early(result: CheckResult) -> bool:
+    if any(p.evidence.startswith("exhaustive") and p.kind != "law" for p in result.properties):
+        return False
+    ended_at_violation = any(p.verdict == "violated" and p.kind in SAFETY for p in result.properties)
+    return bool(result.stopped_by or result.partial or result.error or ended_at_violation)
+
+
+def _with_sizes(extent: str, instance: Instance) -> str:
+    sizes = describe_constants(instance)
+    return f"{extent}, with {sizes}" if sizes else extent
+
+
+def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, extent: str) -> CheckedClaim:
+    if prop.kind != "law":
+        return CheckedClaim(prop.name, evidence, extent)
+    if prop.evidence.startswith("sampled: "):
+        return CheckedClaim(prop.name, "sampled", prop.evidence.removeprefix("sampled: "))
+    return CheckedClaim(prop.name, "exhaustive", _with_sizes("all values of the parameters", instance))
+
+
+def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
+    if prop.evidence == "sampled":
+        return "a bit-state search may miss states"
+    if prop.verdict == "unknown":
+        return prop.evidence
+    if result.stopped_by:
+        return BUDGETS[result.stopped_by]
+    return "the search ended at an error" if result.error else "the search ended at a violation"
+
+
+def _written_names(instance: Instance) -> list[str]:
+    origin = instance.spec.origin
+    return list(dict.fromkeys(origin.name(p.name) if origin else p.name for p in claims_of(instance.spec)))
+
+
+def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
+    """Fairness and temporal assumptions, if liveness was asked for. Those about constants are evaluated instead."""
+    spec = instance.spec
+    written = spec.origin.name if spec.origin else str
+    liveness = [p for p in spec.properties if p.kind in LIVENESS and written(p.name) in searched]
+    if not liveness:
+        return
+    for strong, word in ((False, "weak"), (True, "strong")):
+        conditions = [condition for condition in fairness_of(spec) if condition.strong == strong]
+        actions = dict.fromkeys(written(member.action) for condition in conditions for member in condition.members)
+        if actions:
+            yield f"{word} fairness of {', '.join(actions)}"
+    for name in dict.fromkeys(name for prop in liveness for name in prop.premises or ()):
+        users = dict.fromkeys(written(prop.name) for prop in liveness if name in (prop.premises or ()))
+        yield f"assumption {written(name)}, in {', '.join(users)}"
+
+
+def _omissions(result: CheckResult) -> list[SkippedClaim]:
+    omitted = [warning for warning in result.warnings if warning.code == NOT_TRANSLATED]
+    return [SkippedClaim(str(warning.span), warning.message) for warning in omitted]

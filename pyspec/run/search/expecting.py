@@ -1,0 +1,36 @@
+"""Compares a search with the `expect` lines of its model, and says which of them do not apply."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from pyspec.base.scope import SkippedClaim
+from pyspec.run.reports.report import Report, needs_symmetry
+from pyspec.run.search.request import Request
+
+if TYPE_CHECKING:
+    from pyspec.lang.core import Expect
+
+
+def list_uncompared(expects: Sequence[Expect], report: Report, request: Request) -> list[SkippedClaim]:
+    """The `expect` lines that a report has no comparison for. Each is excused by an option that the user gave."""
+    compared = {expectation["what"] for expectation in report["expectations"]}
+    skipped = []
+    for expect in expects:
+        what = f"violated {expect.name}" if expect.kind == "violated" else expect.kind
+        if what not in compared:
+            excuse = _find_excuse(expect, request)
+            claim = f"expect {what}" if expect.kind == "violated" else f"expect {expect.number:,} {what}"
+            skipped.append(SkippedClaim(claim, excuse or "the search did not get to it", excused=bool(excuse)))
+    return skipped
+
+
+def _find_excuse(expect: Expect, request: Request) -> str | None:
+    if request.consts or request.flaws or request.bounds_of or request.unpinned:
+        return "the model is changed"
+    if request.only:
+        return "--property searches for less"
+    if request.partial_order or request.bitstate:
+        return "the reduction changes the counts"
+    return "--no-symmetry changes the count" if needs_symmetry(expect) and not request.symmetry else None

@@ -1,0 +1,159 @@
+"""`check`, `flaws` and `simulate` say what they checked, assumed and skipped, and pass only if that was everything."""
+
+from __future__ import annotations
+
+from dataclasses import fields, replace
+
+import pytest
+
+import pyspec
+from pyspec import run
+from pyspec.check import beyond
+from pyspec.run.search.request import NEUTRAL, Request
+
+LADDER = """protocol ladder
+const TOP: 1..100000 = 20
+var rung: 0..TOP = 0
+fair action climb:
+    when rung < TOP
+    rung += 1
+invariant low: rung < 2
+invariant on_ladder: rung <= TOP
+"""
+SAFE = LADDER.replace("invariant low: rung < 2\n", "")
+
+
+@pytest.fixture
+def write(tmp_path):
+    def save(text, name="spec.pspec"):
+        (tmp_path / name).write_text(text)
+        return tmp_path / name
+
+    return save
+
+
+def check(path, **options):
+    return run.check(path, **{"engine": "python", **options})
+
+
+def claims(entries):
+    return [entry.claim for entry in entries]
+
+
+def test_a_clean_pass_lists_its_claims_in_the_type_the_json_and_one_line(write):
+    result = check(write(SAFE))
+    assert result.ok and not result.assumed and not result.skipped
+    assert result.to_json()["checked"] == [
+        {"claim": name, "evidence": "exhaustive", "extent": "21 states, with TOP = 20"}
+        for name in ("on_ladder", "evaluation")
+    ]
+    assert "  checked: on_ladder, evaluation (exhaustive: 21 states, with TOP = 20)" in result.text.splitlines()
+    assert pyspec.load(write(SAFE)).check(engine="python").checked == result.checked
+    assert check(write(SAFE)).scope == result.scope  # from the cache
+
+
+def test_a_limit_makes_the_evidence_bounded(write):
+    result = check(write(SAFE + "model ci: limit rung < 5\n"))
+    assert {(claim.evidence, claim.extent) for claim in result.checked} == {
+        ("bounded", "5 states within the limit, with TOP = 20")
+    }
+
+
+def test_liveness_lists_fairness_and_the_assumptions_that_it_uses(write):
+    text = SAFE + "assume moves: always eventually rung > 0\nliveness arrives: eventually rung == TOP\n"
+    assert check(write(text)).assumed == ("weak fairness of climb", "assumption moves, in arrives")
+    assert check(write(text), only="on_ladder").assumed == ()
+
+
+def test_what_the_user_leaves_out_is_listed_and_passes(write):
+    result = check(write(LADDER + "model ci: expect 3 states\n"), only="on_ladder")
+    assert result.ok
+    assert [(omission.claim, omission.excused) for omission in result.skipped] == [
+        ("low", True),
+        ("expect 3 states", True),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("claim", "code"),
+    [
+        ("invariant far: rung < 15", 1),
+        ("liveness far: always eventually rung == 0", 1),
+        ("reachable far: rung > TOP", 1),
+        ("invariant far: 1 // (15 - rung) < 9", 1),
+        ("liveness far: eventually rung == TOP", 0),
+    ],
+)
+def test_an_expected_violation_does_not_excuse_the_other_properties(write, claim, code):
+    path = write(f"{LADDER}{claim}\nmodel ci: expect violated low\n")
+    assert check(path).exit_code == check(path, keep_going=True).exit_code == code
+    assert pyspec.load(path).check(engine="python").ok == (code == 0)
+
+
+def test_every_expected_violation_is_searched_for(write):
+    text = LADDER + "invariant far: rung < 15\nmodel ci:\n    expect violated low\n    expect violated far\n"
+    assert check(write(text)).ok
+    assert check(write(text), budgets={"far": 600}).ok
+
+
+def test_properties_left_open_beyond_an_expected_violation_are_no_pass(write, monkeypatch):
+    monkeypatch.setattr(beyond, "BEYOND_EXPECTED", 10)
+    result = check(write(LADDER + "model ci: expect violated low\n"), cache=False)
+    assert (result.exit_code, claims(result.skipped)) == (3, ["on_ladder"])
+    assert "--keep-going" in result.text
+
+
+def test_an_expected_violation_that_is_not_decided_is_no_failure(write):
+    path = write(SAFE + "invariant far: rung < 99\nmodel ci: expect violated far\n")
+    assert check(path).exit_code == 1
+    assert run.check(path, bitstate=True, memory=1 << 20).exit_code == 3
+
+
+def test_counts_without_symmetry_are_compared_in_a_saved_search_too(write, tmp_path):
+    text = "protocol pair\nsort P\nvar up: set[P] = {}\naction rise(p: P): up += {p}\n"
+    path = write(text + "model ci:\n    P = 2\n    expect 3 symmetric\n    expect 99 states\n")
+    assert run.check(path, checkpoint=tmp_path / "saved").exit_code == 1
+
+
+def test_a_snapshot_that_cannot_be_compared_is_no_pass(write, tmp_path):
+    path = write(SAFE + "reachable off_ground: rung == 1\n")
+    assert check(path, snapshot=tmp_path / "counts.txt", update_snapshot=True).ok
+    assert check(path, snapshot=tmp_path / "counts.txt", only="off_ground").exit_code == 3
+
+
+def test_a_folder_lists_the_modules_that_nothing_imports(write, tmp_path):
+    write(SAFE)
+    write("module spare\ndef double(n: int) -> int: 2 * n\n", "spare.pspec")
+    (omission,) = check(tmp_path).skipped
+    assert omission.claim.endswith("spare.pspec") and omission.excused
+
+
+def test_random_walks_list_what_they_cannot_decide(write):
+    text = SAFE + "liveness arrives: eventually rung == TOP\nreachable top: rung == TOP\n"
+    result = run.simulate(write(text), runs=3, steps=4)
+    assert result.ok and result.to_json()["ok"]
+    assert [(claim.claim, claim.evidence) for claim in result.checked] == [
+        ("on_ladder", "sampled"),
+        ("evaluation", "sampled"),
+    ]
+    assert claims(result.skipped) == ["arrives", "top"]
+
+
+def test_flaws_list_the_properties_that_the_control_leaves_out(write):
+    text = SAFE + "flaw slips violates kept\ninvariant kept: not slips\n"
+    assert not run.flaws(write(text), engine="python").skipped
+    result = run.flaws(write(text), engine="python", named_only=True)
+    assert result.ok
+    assert (claims(result.checked), claims(result.skipped)) == (["flaw slips"], ["on_ladder without a flaw"])
+
+
+@pytest.mark.parametrize(("values", "code"), [((1, 5), 1), ((5, 1), 0)])
+def test_the_last_value_of_a_constant_decides_whatever_is_cached(write, values, code):
+    path = write(LADDER)
+    check(path, consts=[("TOP", value) for value in reversed(values)])
+    assert check(path, consts=[("TOP", value) for value in values]).exit_code == code
+
+
+@pytest.mark.parametrize("name", sorted({field.name for field in fields(Request)} - NEUTRAL - {"consts", "flaws"}))
+def test_every_option_that_is_not_known_to_be_neutral_is_in_the_key(name):
+    assert replace(Request(""), **{name: "other"}).decides() != Request("").decides()
