@@ -87,7 +87,8 @@ def cli() -> None:
 
     \b
     Exit codes: 0 every expectation met, 1 a property failed, 2 the specification
-    or the command line is invalid, 3 a budget ran out, 4 an internal error.
+    or the command line is invalid, 3 something was not checked (as when a budget
+    ran out), 4 an internal error.
     """
     try:
         size_limit()
