@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -71,6 +71,10 @@ class Origin(ABC):
     @abstractmethod
     def show_variable(self, variable: str, value: object) -> str:
         """The value of a variable, in the original notation."""
+
+    @abstractmethod
+    def comparable(self, variable: str, value: object) -> Hashable:
+        """The value of a variable, as data that is equal in all translations if the original values are equal."""
 
     @abstractmethod
     def changes(self, variable: str, old: object, new: object) -> list[str]:

@@ -7,11 +7,14 @@ shared variables, and the two versions need not allow the same reductions.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Hashable, Iterator, Sequence
-from dataclasses import dataclass
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
+from pyspec.check.definitions import name_fairness
+from pyspec.check.fair import Fair, Label
 from pyspec.check.inclusion import Inclusion, unmatched_run
-from pyspec.check.projection import Projection
+from pyspec.check.projection import Projection, Side
 from pyspec.check.search import Budget
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -37,6 +40,10 @@ class Behaviour:
     added: ExtraRun
     removed: ExtraRun
     limited: bool = False  # whether a `limit` of a model cut off some run
+    states: tuple[int, int] = (0, 0)  # that were visited, of the old and the new version
+    is_still: bool = False  # whether no step of either version changes what is compared
+    #: For each version, the steps of its fairness conditions by name. Known only if both have the same state graph.
+    fair_steps: tuple[Mapping[str, Hashable], Mapping[str, Hashable]] = field(default_factory=lambda: ({}, {}))
 
 
 def compare(
@@ -45,17 +52,26 @@ def compare(
     projection: Projection,
     max_states: int | None = None,
     max_seconds: float | None = None,
+    *,
+    with_fairness: bool = False,
 ) -> Behaviour:
     """Searches for a run that only `new` has, and for one that only `old` has. Each search has the given limits."""
-    if not projection.shared:
+    if not projection.has_state:
         return _not_compared("the versions share no variable")
     try:
         before, after = _Version("old", old, projection), _Version("new", new, projection)
     except EvaluationError as problem:
         return _not_compared(f"the initial states cannot be evaluated: {problem}")
+    if not before.initial() and not after.initial():
+        return _not_compared("neither version has an initial state")
     added = _extra_run(after, before, Budget(max_states, max_seconds))
     removed = _extra_run(before, after, Budget(max_states, max_seconds))
-    return Behaviour(added, removed, before.limited or after.limited)
+    are_equal = added.verdict == removed.verdict == "none"
+    behaviour = Behaviour(added, removed, before.limited or after.limited, (len(before), len(after)))
+    behaviour = replace(behaviour, is_still=are_equal and before.has_one_label())
+    if with_fairness and are_equal and not projection.omitted:  # a label then is a whole state
+        return replace(behaviour, fair_steps=(before.list_fair_steps(), after.list_fair_steps()))
+    return behaviour
 
 
 def _not_compared(reason: str) -> Behaviour:
@@ -88,8 +104,9 @@ class _Version:
     As in a search, a state beyond a limit is reached but not expanded.
     """
 
-    def __init__(self, name: str, instance: Instance, projection: Projection) -> None:
-        self.name, self.limited = name, False
+    def __init__(self, name: Side, instance: Instance, projection: Projection) -> None:
+        self.name: Side = name
+        self.limited = False
         self.error: EvaluationError | None = None
         self._machine, self._projection = Machine(instance, only=()), projection
         self._states: list[State] = []
@@ -98,6 +115,33 @@ class _Version:
         self._successors: dict[int, tuple[int, ...]] = {}
         self._cut_off: set[int] = set()
         self._initial = [self._number(state) for state in self._machine.initial()]
+
+    def __len__(self) -> int:
+        return len(self._states)
+
+    def has_one_label(self) -> bool:
+        """Whether no visited step changes what is compared."""
+        return all(
+            self.label(state) == self.label(after) for state in self._successors for after in self.successors(state)
+        )
+
+    def list_fair_steps(self) -> dict[str, Hashable]:
+        """For each fairness condition, its strength and the set of its steps for each value of its variables."""
+        spec = self._machine.instance.spec
+        fair = Fair(spec)
+        steps: dict[Label, set[Hashable]] = defaultdict(set)
+        for number in list(self._successors):
+            state = self._states[number]
+            for runner, args, after in self._steps(number):
+                if after != state:
+                    ends = (self.label(number), self._projection.label(self.name, after))
+                    for label, _ in fair.labels(self._machine.instance.action(runner.name), args):
+                        steps[label].add((ends, fair.applies(label, self._machine, state)))
+        named: dict[str, set[Hashable]] = defaultdict(set)
+        for (index, _), covered in steps.items():
+            fairness = fair.declared[index]
+            named[name_fairness(fairness, spec)].add((fairness.strong, frozenset(covered)))
+        return {name: frozenset(conditions) for name, conditions in named.items()}
 
     def initial(self) -> Sequence[int]:
         return self._initial
@@ -125,7 +169,7 @@ class _Version:
         number = self._numbers.setdefault(state, len(self._states))
         if number == len(self._states):
             self._states.append(state)
-            self._labels.append(self._projection.label(state))
+            self._labels.append(self._projection.label(self.name, state))
         return number
 
     def _steps(self, number: int) -> Iterator[tuple[Runner, Args, State]]:

@@ -1,96 +1,243 @@
-"""Finds the variables that two versions of a specification share, and makes their values comparable."""
+"""Finds the variables that two versions of a specification share, and makes their values comparable.
+
+The two types of a variable give a pair of functions that turn its values into plain data. That data has the names of
+members, cases and fields, but not their positions, and only the fields that both types have.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
-from typing import Any
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Literal
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import describe
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
+from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
+
+Side = Literal["old", "new"]
+#: Turns a value of one version into data that can be compared with that of the other.
+_Convert = Callable[[Any], Hashable]
+_Pair = tuple[_Convert, _Convert]
+
+
+@dataclass(frozen=True)
+class LeftOut:
+    """A variable or field that is not compared. If it is `in_both` versions, it may hide a difference."""
+
+    name: str
+    reason: str
+    in_both: bool
 
 
 class Projection:
-    """Projects the states of both versions onto the variables `shared`. `left_out` has the reason for each other."""
+    """Projects the states of both versions onto the variables `shared`. `omitted` has what is not compared."""
 
     def __init__(self, old: Instance, new: Instance) -> None:
-        before, after = ({var.name: var for var in one.spec.vars} for one in (old, new))
-        reasons = {name: _why_left_out(before.get(name), after.get(name)) for name in after | before}
-        self.shared = tuple(name for name, reason in reasons.items() if reason is None)
-        self.left_out = {name: reason for name, reason in reasons.items() if reason is not None}
+        self.omitted: list[LeftOut] = []
+        self._instances = (old, new)
+        self._columns: dict[Side, list[tuple[str, _Convert, dict[Value, int]]]] = {"old": [], "new": []}
         self._numbers: dict[Hashable, int] = {}
-        self._known: dict[str, dict[Value, int]] = {name: {} for name in self.shared}
+        before = _variables(old.spec)
+        after = _variables(new.spec)
+        self.shared = tuple(name for name in after | before if self._share(name, before.get(name), after.get(name)))
+        #: Whether a shared variable is the protocol's own, and not one that counts or marks its faults.
+        self.has_state = any(after[name].kind not in ("budget", "up", "byzantine") for name in self.shared)
+        #: Whether each version has variables that the other lacks, as it has after a variable was renamed.
+        self.replaced = bool(before.keys() - after.keys() and after.keys() - before.keys())
+        self.omitted += _moved_messages(old.spec, new.spec)
 
-    def label(self, state: State) -> tuple[int, ...]:
-        """A key that is equal for two states, of either version, exactly if they agree on the shared variables."""
+    @property
+    def left_out(self) -> dict[str, str]:
+        """The reason for each variable or field that is not compared."""
+        return {omission.name: omission.reason for omission in self.omitted}
+
+    def label(self, side: Side, state: State) -> tuple[int, ...]:
+        """A key that is equal for two states, of either version, exactly if they agree on what is compared."""
         values = state.values()
-        return tuple(self._number(name, values[name]) for name in self.shared)
+        label = []
+        for name, convert, known in self._columns[side]:
+            value = values[name]
+            if value not in known:
+                known[value] = self._numbers.setdefault(convert(value), len(self._numbers))
+            label.append(known[value])
+        return tuple(label)
 
-    def _number(self, name: str, value: Value) -> int:
-        known = self._known[name]
-        if value not in known:
-            known[value] = self._numbers.setdefault(_by_name(value), len(self._numbers))
-        return known[value]
+    def _share(self, name: str, old: core.Var | None, new: core.Var | None) -> bool:
+        """Adds a variable to those that are compared, or else to those that are left out."""
+        if old is None or new is None:
+            self.omitted.append(_in_one_version(name, is_new=old is None))
+            return False
+        if old.kind == "budget" and old.type != new.type:
+            # The initial states would differ, and hide what the budget allows.
+            self.omitted.append(LeftOut(name, "the budget changed", in_both=True))
+            return False
+        first, second = (instance.spec.origin for instance in self._instances)
+        pairing = _Pairing(*(instance.spec.sorts for instance in self._instances))
+        if first is not None and second is not None:  # generated types say little about the original values
+            pair: _Pair | None = (partial(first.comparable, old.name), partial(second.comparable, new.name))
+        else:
+            pair = pairing.pair(old.type, new.type, name)
+        if pair is None:
+            self.omitted.append(_of_other_type(name, old.type, new.type))
+            return False
+        self.omitted += dict.fromkeys(pairing.omitted)
+        self._columns["old"].append((old.name, pair[0], {}))
+        self._columns["new"].append((new.name, pair[1], {}))
+        return True
 
 
-def _why_left_out(old: core.Var | None, new: core.Var | None) -> str | None:
-    if old is None or new is None:
-        return f"only in the {'new' if old is None else 'old'} version"
-    if old.kind == "budget" and old.type != new.type:
-        return "the budget changed"  # the initial states would differ, and hide what the budget allows
-    if _comparable(old.type, new.type):
+def _variables(spec: core.Spec) -> dict[str, core.Var]:
+    return {var.name if spec.origin is None else spec.origin.name(var.name): var for var in spec.vars}
+
+
+def _in_one_version(name: str, *, is_new: bool) -> LeftOut:
+    return LeftOut(name, f"only in the {'new' if is_new else 'old'} version", in_both=False)
+
+
+def _of_other_type(name: str, old: ty.Type, new: ty.Type) -> LeftOut:
+    before = describe(old)
+    after = describe(new)
+    reason = f"its type {after} is defined differently" if before == after else f"its type was {before} and is {after}"
+    return LeftOut(name, reason, in_both=True)
+
+
+def _moved_messages(old: core.Spec, new: core.Spec) -> Iterator[LeftOut]:
+    """The messages of both versions that another kind of network carries, in a variable of another name."""
+    before = {message.type.name: message for message in old.messages}
+    for message in new.messages:
+        earlier = before.get(message.type.name, message)
+        if earlier.var != message.var:
+            reason = f"it was kept in {earlier.var} and is kept in {message.var}"
+            yield LeftOut(f"message {message.type.name}", reason, in_both=True)
+
+
+class _Pairing:
+    """Matches the two types of one variable. `omitted` collects the fields that are not compared."""
+
+    def __init__(self, old_sorts: tuple[str, ...], new_sorts: tuple[str, ...]) -> None:
+        self.omitted: list[LeftOut] = []
+        self._common_sorts = set(old_sorts) & set(new_sorts)
+
+    def pair(self, old: ty.Type, new: ty.Type, path: str) -> _Pair | None:
+        """The conversions for two types of the same structure. Ranges, capacities, members and cases may differ."""
+        if isinstance(old, ty.Option) or isinstance(new, ty.Option):
+            before, after = (of.item if isinstance(of, ty.Option) else of for of in (old, new))
+            return _around(_optional, self.pair(before, after, path))
+        if isinstance(old, ty.Int | ty.Range):
+            return (int, int) if isinstance(new, ty.Int | ty.Range) else None
+        return _RULES[type(old)](self, old, new, path) if type(old) is type(new) else None
+
+    def _enums(self, old: ty.Enum, new: ty.Enum, path: str) -> _Pair | None:
+        return (_name, _name) if old.name == new.name or set(old.members) & set(new.members) else None
+
+    def _sorts(self, old: ty.Sort, new: ty.Sort, path: str) -> _Pair | None:
+        if old.name == new.name or set(old.elements or ()) & set(new.elements or ()):
+            return _name, _name
+        is_renamed = self._common_sorts.isdisjoint((old.name, new.name))
+        return (_position, _position) if is_renamed else None
+
+    def _records(self, old: ty.Record, new: ty.Record, path: str) -> _Pair | None:
+        before = dict(old.fields)
+        after = dict(new.fields)
+        lost = [name for name in before if name not in after]
+        gained = [name for name in after if name not in before]
+        if lost and gained:
+            reason = f"they may be the fields {', '.join(gained)} of the new version"
+            self.omitted.append(LeftOut(f"{path}.{'/'.join(lost)}", reason, in_both=True))
+        else:
+            self.omitted += [_in_one_version(f"{path}.{name}", is_new=bool(gained)) for name in lost + gained]
+        pairs: dict[str, _Pair] = {}
+        for name in sorted(before.keys() & after.keys()):
+            if pair := self.pair(before[name], after[name], f"{path}.{name}"):
+                pairs[name] = pair
+            else:
+                self.omitted.append(_of_other_type(f"{path}.{name}", before[name], after[name]))
+        return _around(_fields, _split(pairs))
+
+    def _unions(self, old: ty.Union, new: ty.Union, path: str) -> _Pair | None:
+        after = {case.name: case for case in new.cases}
+        common = [case for case in old.cases if case.name in after]
+        pairs = {case.name: self._records(case, after[case.name], f"{path}.{case.name}") for case in common}
+        return _around(_case, _split(pairs)) if common or old.name == new.name else None
+
+    def _tuples(self, old: ty.Tuple, new: ty.Tuple, path: str) -> _Pair | None:
+        if len(old.items) != len(new.items):
+            return None
+        pairs = {index: self.pair(before, new.items[index], path) for index, before in enumerate(old.items)}
+        return _around(_fields, _split(pairs))
+
+    def _maps(self, old: ty.Map, new: ty.Map, path: str) -> _Pair | None:
+        pairs = {"key": self.pair(old.key, new.key, path), "value": self.pair(old.value, new.value, path)}
+        return _around(_entries, _split(pairs))
+
+
+def _split(pairs: dict[Any, Any]) -> tuple[dict[Any, _Convert], dict[Any, _Convert]] | None:
+    """The conversions of the parts for each version; None if a part has none."""
+    if None in pairs.values():
         return None
-    before, after = describe(old.type), describe(new.type)
-    return f"its type {after} is defined differently" if before == after else f"its type was {before} and is {after}"
+    return {part: pair[0] for part, pair in pairs.items()}, {part: pair[1] for part, pair in pairs.items()}
 
 
-def _comparable(old: ty.Type, new: ty.Type) -> bool:
-    """Whether two types have the same structure. Ranges, capacities, members and cases may differ."""
-    old, new = (one.item if isinstance(one, ty.Option) else one for one in (old, new))
-    if isinstance(old, ty.Int | ty.Range):
-        return isinstance(new, ty.Int | ty.Range)
-    return type(old) is type(new) and _COMPARABLE[type(old)](old, new)
+def _around(convert: Callable[[Any, Any], Hashable], inner: tuple[Any, Any] | None) -> _Pair | None:
+    return None if inner is None else (partial(convert, inner[0]), partial(convert, inner[1]))
 
 
-def _comparable_records(old: ty.Record, new: ty.Record) -> bool:
-    before, after = dict(old.fields), dict(new.fields)
-    same_names = old.name == new.name and before.keys() == after.keys()
-    return same_names and all(_comparable(before[name], after[name]) for name in before)
+def _name(atom: Any) -> Hashable:
+    return str(atom.name)
 
 
-def _comparable_unions(old: ty.Union, new: ty.Union) -> bool:
-    pairs = [(before, after) for before in old.cases for after in new.cases if before.name == after.name]
-    return (old.name == new.name or bool(pairs)) and all(_comparable_records(*pair) for pair in pairs)
+def _position(atom: Any) -> Hashable:
+    return int(atom.index)
 
 
-_COMPARABLE: dict[type, Callable[[Any, Any], bool]] = {
-    ty.Bool: lambda old, new: True,
-    ty.Enum: lambda old, new: old.name == new.name or bool(set(old.members) & set(new.members)),
-    ty.Sort: lambda old, new: old.name == new.name or bool(set(old.elements) & set(new.elements)),
-    ty.Record: _comparable_records,
-    ty.Union: _comparable_unions,
-    ty.Tuple: lambda old, new: len(old.items) == len(new.items) and all(map(_comparable, old.items, new.items)),
-    ty.Set: lambda old, new: _comparable(old.item, new.item),
-    ty.Bag: lambda old, new: _comparable(old.item, new.item),
-    ty.Seq: lambda old, new: _comparable(old.item, new.item),
-    ty.Map: lambda old, new: _comparable(old.key, new.key) and _comparable(old.value, new.value),
-}
+def _optional(convert: _Convert, value: Any) -> Hashable:
+    return None if value is None else convert(value)
 
 
-def _by_name(value: Value) -> Hashable:
-    """A value without the positions of members, cases and fields, which an edit of a declaration may shift."""
-    convert = _BY_NAME.get(type(value))
-    return value if convert is None else convert(value)
+def _fields(converts: dict[Any, _Convert], value: Any) -> Hashable:
+    return tuple(convert(value[part]) for part, convert in converts.items())
 
 
-_BY_NAME: dict[type, Callable[[Any], Hashable]] = {
-    Atom: lambda value: value.name,
-    Rec: lambda value: (value._name, frozenset(zip(value._names, map(_by_name, value._values), strict=True))),
-    tuple: lambda value: tuple(map(_by_name, value)),
-    frozenset: lambda value: frozenset(map(_by_name, value)),
-    Bag: lambda value: frozenset((_by_name(item), count) for item, count in value.counts()),
-    Map: lambda value: frozenset((_by_name(key), _by_name(item)) for key, item in value.items()),
+def _case(converts: dict[str, _Convert], value: Any) -> Hashable:
+    """A case that the other version lacks differs by its name alone."""
+    return value._name, converts[value._name](value) if value._name in converts else None
+
+
+def _entries(converts: dict[str, _Convert], value: Any) -> Hashable:
+    """A key whose value is `none` is missing, so the range of the keys may differ."""
+    key, item = converts.values()
+    return frozenset((key(place), item(content)) for place, content in value.items() if content is not None)
+
+
+def _set(convert: _Convert, value: Any) -> Hashable:
+    return frozenset(map(convert, value))
+
+
+def _bag(convert: _Convert, value: Any) -> Hashable:
+    counts: Counter[Hashable] = Counter()
+    for item, count in value.counts():
+        counts[convert(item)] += count
+    return frozenset(counts.items())
+
+
+def _sequence(convert: _Convert, value: Any) -> Hashable:
+    return tuple(map(convert, value))
+
+
+_RULES: dict[type, Callable[[_Pairing, Any, Any, str], _Pair | None]] = {
+    ty.Bool: lambda pairing, old, new, path: (bool, bool),
+    ty.Enum: _Pairing._enums,
+    ty.Sort: _Pairing._sorts,
+    ty.Record: _Pairing._records,
+    ty.Union: _Pairing._unions,
+    ty.Tuple: _Pairing._tuples,
+    ty.Set: lambda pairing, old, new, path: _around(_set, pairing.pair(old.item, new.item, path)),
+    ty.Bag: lambda pairing, old, new, path: _around(_bag, pairing.pair(old.item, new.item, path)),
+    ty.Seq: lambda pairing, old, new, path: _around(_sequence, pairing.pair(old.item, new.item, path)),
+    ty.Map: _Pairing._maps,
 }

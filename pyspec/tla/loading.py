@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property, lru_cache
@@ -24,6 +24,7 @@ from pyspec.tla.translate.result import Bounds, Translation
 
 if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
+    from pyspec.tla.premises import ModulePremise
     from pyspec.tla.translate.translator import Translator
 
 #: Above this many characters, optimizing takes too long to do it on a guess.
@@ -70,6 +71,13 @@ class Imported:
 
         with self._translating():
             return Translator(Path(self.files), self.config, self.files.search_path(), for_proofs=True).write(Bounds())
+
+    def list_premises(self, hidden: Container[str]) -> list[ModulePremise]:
+        """The ASSUMEs and fairness conditions, without what they say about the next values of `hidden` variables."""
+        from pyspec.tla.premises import list_premises
+
+        with self._translating():
+            return list(list_premises(self._translator.behaviour.resolver, self.config, hidden))
 
     @contextmanager
     def _translating(self) -> Iterator[None]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -80,6 +80,11 @@ class Notation(Origin):
         """The value of a variable, as TLC prints it."""
         form = self.translation.variables.get(variable)
         return show(value) if form is None else values.text(values.read(value, form))
+
+    def comparable(self, variable: str, value: object) -> Hashable:
+        """The TLA+ value of a variable, whatever types the translation gave it."""
+        form = self.translation.variables.get(variable)
+        return show(value) if form is None else values.without_order(values.read(value, form))
 
     def changes(self, variable: str, old: object, new: object) -> list[str]:
         """One line for each part of a variable that a step changes."""

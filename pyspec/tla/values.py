@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -72,6 +72,15 @@ def _pairs(value: Any, form: f.Form) -> Iterator[tuple[TlaValue, TlaValue]]:
             yield from ((f'"{name}"', read(value[field], item)) for field, (name, item) in fields.items())
         case f.UnionForm(cases):
             yield from _pairs(value, cases[value._name])
+
+
+def without_order(value: TlaValue) -> Hashable:
+    """A value without the order of its elements and keys, which depends on the types of a translation."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, Set):
+        return "set", frozenset(map(without_order, value.items))
+    return "function", frozenset((without_order(key), without_order(item)) for key, item in value.pairs)
 
 
 def text(value: TlaValue) -> str:

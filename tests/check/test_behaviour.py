@@ -166,6 +166,8 @@ def test_symmetry_and_views_hide_no_difference() -> None:
     [
         ("enum E: a, b\nvar v: set[E] = {b}", "enum F: c, b, a\nvar v: set[F] = {b}"),
         ("var v: 0..1 = 1", "var v: (0..5)? = 1"),
+        ("record R(a: bool)\nvar v: R = R(true)", "record S(b: bool, a: bool)\nvar v: S = S(false, true)"),
+        ("var v: map[0..1, bool?] = {1: true}", "var v: map[0..3, bool?] = {1: true}"),
         ("record R(a: bool, b: 0..1)\nvar v: R = R(true, 0)", "record R(b: 0..2, a: bool)\nvar v: R = R(0, true)"),
         ("union U: A | B(n: bool)\nvar v: U = B(true)", "union U: C | B(n: bool) | A\nvar v: U = B(true)"),
         (
@@ -183,7 +185,6 @@ def test_values_are_compared_by_name(old: str, new: str) -> None:
     [
         ("var v: bool = true", "var v: 0..1 = 1"),
         ("var v: set[bool] = {}", "var v: seq[bool] = []"),
-        ("record R(a: bool)\nvar v: R = R(true)", "record R(a: bool, b: bool)\nvar v: R = R(true, true)"),
     ],
 )
 def test_a_variable_of_another_structure_is_left_out(old: str, new: str) -> None:

@@ -7,11 +7,14 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.base.scope import VerdictScope
 from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, fenced, inline
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs.diff_report import CONCLUSIONS, introduction, sections
 
 
@@ -27,8 +30,9 @@ from pyspec.run.verbs.diff_report import CONCLUSIONS, introduction, sections
 def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
     """Show how the behaviour of a specification changed: `diff OLD NEW`, or `diff SPEC --base REV`.
 
-    It prints the shortest run that is newly possible, the shortest that is no longer possible, and the properties and
-    flaws whose verdict changed. Runs are compared over the variables that both versions share.
+    It prints the shortest run that is newly possible, the shortest that is no longer possible, and the properties,
+    assumptions, fairness conditions and flaws whose definition or verdict changed. Runs are compared over the
+    variables that both versions share.
 
     The exit code is 0 for the same behaviour, 1 for a difference, and 3 if the comparison did not finish.
     """
@@ -48,7 +52,9 @@ def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
 def markdown(report: Report) -> str:
     """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
     heading = f"## {inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
-    text = "\n".join([heading, "", *(f"- {inline(line)}" for line in introduction(report))]) + "\n"
+    write_scope(scope := Transcript(None), VerdictScope.from_json(report))
+    lines = [*introduction(report), *map(str.strip, scope.text.splitlines())]
+    text = "\n".join([heading, "", *(f"- {inline(line)}" for line in lines)]) + "\n"
     charts = 0
     for line, trace in sections(report):
         part = f"\n**{inline(line)}**\n"

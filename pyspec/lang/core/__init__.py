@@ -299,6 +299,8 @@ class Spec:
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     origin: Origin | None = field(default=None, compare=False, repr=False, kw_only=True)  # of a translation
+    #: The temporal assumptions by name, as they are written. Engines read them in the properties that use them.
+    assumptions: tuple[tuple[str, Expr], ...] = field(default=(), compare=False, repr=False, kw_only=True)
 
 
 __all__ = [

@@ -141,7 +141,7 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     note_actions(out)
     for name in functions:
         out.attempt(partial(lower_function, name, out))
-    assumptions: dict[str, c.Expr] = {}
+    assumptions = out.assumptions
     temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
     for one in temporal:
         out.attempt(partial(lower_assumption, one, decls, out, assumptions))
@@ -227,4 +227,5 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         refines=tuple(out.refines),
         files=linked.files,
         origin=linked.origin,
+        assumptions=tuple(out.assumptions.items()),
     )

@@ -1,30 +1,32 @@
-"""`pyspec.run.diff`: compare the behaviour and the verdicts of two versions of a specification."""
+"""`pyspec.run.diff`: compare the behaviour, the definitions and the verdicts of two versions of a specification."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import exits
-from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.outcomes import RunResult, of_skipped
 from pyspec.run.reports.report import Report, of_trace
 from pyspec.run.reports.text import OnLine, Transcript, plural
 from pyspec.run.search import runner, sources
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.request import Request
-from pyspec.run.verbs import diff_report
+from pyspec.run.verbs import diff_report, diff_scope
 from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_constants, known_engine, positive
+from pyspec.run.verbs.diff_scope import UNDECIDED, Verdicts
 from pyspec.run.verbs.results import Result, failing_as
 from pyspec.run.verbs.revision import at_revision
 
 if TYPE_CHECKING:
     from pyspec.check.behaviour import ExtraRun
+    from pyspec.check.definitions import DefinitionChange
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
 
-_UNDECIDED = ("incomplete", "unknown")
 _VERDICTS = {exits.OK: "same", exits.FAILED: "different", exits.BUDGET: "unknown"}
 
 
@@ -48,6 +50,7 @@ class DiffRun(Result):
     newly_possible: str | None = None  # the shortest such run as text, if one was found
     no_longer_possible: str | None = None
     changed: tuple[VerdictChange, ...] = ()
+    definitions: tuple[DefinitionChange, ...] = ()  # what is claimed or assumed differently, whatever the verdicts
 
 
 @failing_as(DiffRun)
@@ -111,16 +114,24 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
     from pyspec.check.behaviour import Behaviour, ExtraRun, compare
     from pyspec.check.projection import Projection
     from pyspec.model.instances.instance import instantiate
+    from pyspec.run.verbs.diff_definitions import DefinitionComparison
 
     old, new = old.beside(new), new.beside(old)
     before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
-    projection, notes = Projection(before, after), list(_changed_sorts(before, after))
+    projection = Projection(before, after)
+    notes = list(_changed_sorts(before, after))
+    definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
     if unchanged:
-        behaviour, verdicts = Behaviour(ExtraRun("none"), ExtraRun("none")), _changes({}, {})
+        behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
+        verdicts: tuple[Verdicts, Verdicts] = ({}, {})
         notes.append("the specification and its imports are unchanged, so nothing was searched")
+        scope = diff_scope.of_unchanged(new.request.path)
     else:
-        verdicts = _changes(_verdicts(old), _verdicts(new))
-        behaviour = compare(before, after, projection, new.request.max_states, new.request.max_seconds)
+        verdicts = (_verdicts(old), _verdicts(new))
+        limits = (new.request.max_states, new.request.max_seconds)
+        behaviour = compare(before, after, projection, *limits, with_fairness=definitions.differ_in_fairness)
+        scope = diff_scope.of_comparison(projection, behaviour, definitions, *verdicts)
+    changes = _changes(*verdicts)
     if behaviour.limited:
         notes.append("runs were compared up to the `limit` of the model")
     return {
@@ -131,7 +142,9 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
         "notes": notes,
         "newly_possible": _of_run(behaviour.added),
         "no_longer_possible": _of_run(behaviour.removed),
-        **verdicts,
+        **changes,
+        "definitions": [_of_definition(change) for change in definitions.list_changes(behaviour, changes["changed"])],
+        **scope.to_json(),
     }
 
 
@@ -151,15 +164,15 @@ def _of_version(version: _Version, instance: Instance) -> Report:
     return {"file": version.name, "protocol": version.spec.name, "model": instance.model.name, "constants": constants}
 
 
+def _of_definition(change: DefinitionChange) -> Report:
+    return {**asdict(change), "through": list(change.through)}
+
+
 def _of_run(found: ExtraRun) -> Report:
     return {"verdict": found.verdict, "reason": found.reason or None, "trace": of_trace(found.trace)}
 
 
-#: The kind, verdict and trace of everything that has a verdict, by its group and its name.
-_Verdicts = dict[tuple[str, str], Report]
-
-
-def _verdicts(version: _Version) -> _Verdicts:
+def _verdicts(version: _Version) -> Verdicts:
     """Decides every property and flaw of a version, and whether its evaluation fails."""
     search = runner.found(replace(version.request, keep_going=True, unpinned=True), None, version.spec)
     flaws = []
@@ -175,13 +188,13 @@ def _verdicts(version: _Version) -> _Verdicts:
     }
 
 
-def _changes(old: _Verdicts, new: _Verdicts) -> Report:
+def _changes(old: Verdicts, new: Verdicts) -> Report:
     """The verdicts that changed, and those that cannot be compared because a search did not finish."""
     changed, undecided = [], []
     for key, entry in (old | new).items():
         before, after = (side[key]["verdict"] if key in side else None for side in (old, new))
         change = {"kind": entry["kind"], "name": key[1], "old": before, "new": after, "trace": None}
-        if before and after and (before in _UNDECIDED or after in _UNDECIDED):
+        if before and after and (before in UNDECIDED or after in UNDECIDED):
             undecided.append(change)
         elif before != after:
             changed.append({**change, "trace": entry["trace"] if after in ("violated", "found") else None})
@@ -189,7 +202,11 @@ def _changes(old: _Verdicts, new: _Verdicts) -> Report:
 
 
 def _result(report: Report, out: Transcript) -> DiffRun:
-    result = RunResult(tuple(diff_report.outcomes_of(report)))
+    from pyspec.check.definitions import DefinitionChange
+
+    findings = list(diff_report.outcomes_of(report))
+    place = {**report, "file": report["new"]["file"]}
+    result = RunResult((*findings, *of_skipped(place, f"{report['new']['protocol']}.diff", findings)))
     report = {"verdict": _VERDICTS[result.exit_code], **report, **result.to_json()}
     diff_report.write(out, report)
     runs = {
@@ -206,4 +223,8 @@ def _result(report: Report, out: Transcript) -> DiffRun:
         newly_possible=runs.get("newly_possible"),
         no_longer_possible=runs.get("no_longer_possible"),
         changed=tuple(VerdictChange(one["kind"], one["name"], one["old"], one["new"]) for one in report["changed"]),
+        definitions=tuple(
+            DefinitionChange(**{**change, "through": tuple(change["through"])}) for change in report["definitions"]
+        ),
+        scope=VerdictScope.from_json(report),
     )

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain, plural
 
 DIRECTIONS = {"newly_possible": "Newly possible", "no_longer_possible": "No longer possible"}
@@ -47,12 +49,21 @@ def verdict_line(change: Report) -> str:
     return f"{change['kind']} {change['name']}: {what}"
 
 
+def definition_line(change: Report) -> str:
+    """A definition that was added, removed or changed."""
+    what = f"{change['detail']} changed" if change["change"] == "changed" else change["change"]
+    through = f", through {', '.join(change['through'])}" if change["through"] else ""
+    return f"{change['kind']} {change['name']}".rstrip() + f": {what}{through}"
+
+
 def sections(report: Report) -> Iterator[tuple[str, Report | None]]:
     """Each finding as one line, with its trace if it has one."""
     for direction in DIRECTIONS:
         yield run_line(direction, report[direction]), report[direction]["trace"]
     for change in report["changed"]:
         yield f"Changed: {verdict_line(change)}", change["trace"]
+    for change in report["definitions"]:
+        yield f"Changed: {definition_line(change)}", None
     for change in report["undecided"]:
         yield f"Undecided: {verdict_line(change)}", None
 
@@ -66,11 +77,12 @@ def write(out: Printer, report: Report) -> None:
         out.print(Line(plain(line), "bold"))
         if trace:
             out.print(trace["text"] + "\n")
+    write_scope(out, VerdictScope.from_json(report))
     out.print(Line(CONCLUSIONS[report["verdict"]], "green" if report["verdict"] == "same" else "bold"))
 
 
 def outcomes_of(report: Report) -> Iterator[Outcome]:
-    """One outcome for each direction, and one for each verdict that changed or is undecided."""
+    """One outcome for each direction, each changed definition, and each verdict that changed or is undecided."""
 
     def outcome(name: str, problem: str, trace: Report | None, severity: int) -> Outcome:
         story, chart = (trace["text"], trace["mermaid"]) if trace else ("", "")
@@ -81,6 +93,8 @@ def outcomes_of(report: Report) -> Iterator[Outcome]:
         found = report[direction]
         problem = "" if found["verdict"] == "none" else run_line(direction, found)
         yield outcome(direction, problem, found["trace"], exits.FAILED if found["verdict"] == "found" else exits.BUDGET)
+    for change in report["definitions"]:
+        yield outcome(change["name"] or change["kind"], definition_line(change), None, exits.FAILED)
     for group, severity in (("changed", exits.FAILED), ("undecided", exits.BUDGET)):
         for change in report[group]:
             yield outcome(change["name"], verdict_line(change), change["trace"], severity)

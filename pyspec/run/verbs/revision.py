@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.run.search import tla
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.arguments import UsageError
 
@@ -40,13 +41,22 @@ def at_revision(path: str, revision: str) -> Iterator[tuple[str, str, Spec]]:
         if not (root / inside).is_file():
             raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
         try:
-            spec = load(str(root / inside))
+            copy = _same_kind(path, root / inside)
+            spec = load(copy)
             for file in spec.files:  # the linker also looks in the folders above the copy
                 if not Path(file).resolve().is_relative_to(root):
                     raise error("E0004", f"there is no module {Path(file).stem} in the revision {revision}")
-            yield f"{revision}:{inside.as_posix()}", str(root / inside), spec
+            yield f"{revision}:{inside.as_posix()}", copy, spec
         except SpecError as wrong:
             raise SpecError([_renamed(one, f"{root}{os.sep}", f"{revision}:") for one in wrong.diagnostics]) from None
+
+
+def _same_kind(path: str, copy: Path) -> str:
+    """The path of a copy. That of a TLA+ model has the configuration of the same name."""
+    if not tla.is_tla(path):
+        return str(copy)
+    config = tla.model(path).config
+    return tla.model(copy, config and copy.with_name(Path(config).name))
 
 
 def _renamed(found: Diagnostic, old: str, new: str) -> Diagnostic:
@@ -65,13 +75,13 @@ def _commit(top: Path, revision: str) -> str:
 
 
 def _extract(top: Path, commit: str, main: Path, root: Path) -> None:
-    """Writes `main`, every .pspec file and every symbolic link of a commit below `root`."""
+    """Writes `main`, every specification and every symbolic link of a commit below `root`."""
     entries = []
     for line in filter(None, _git(top, "ls-tree", "-r", "-z", commit).split(b"\0")):
         about, _, name = line.partition(b"\t")
         mode, kind, blob = about.split()
         path = Path(os.fsdecode(name))
-        wanted = kind == b"blob" and (mode == _LINK or path.suffix == ".pspec" or path == main)
+        wanted = kind == b"blob" and (mode == _LINK or path.suffix in (".pspec", *tla.SUFFIXES) or path == main)
         if wanted and not path.is_absolute() and ".." not in path.parts:
             entries.append((mode == _LINK, root / path, blob))
             (root / path).parent.mkdir(parents=True, exist_ok=True)

@@ -1,0 +1,256 @@
+"""Finds what two versions of a specification claim or assume differently, whatever their runs and verdicts are.
+
+Each property, assumption, fairness condition, assertion, flaw and restriction of the model becomes a `Definition`, made
+of normal forms. Definitions with equal forms cancel out, and those that are left are reported.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
+from pyspec.lang import core
+from pyspec.lang.core.calls import call_graph, callees, declared_name, reachable
+from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.temporal import ASSUMING, OR_STUTTER, operands
+from pyspec.lang.desugar.fairness import Fairness, fairness_of
+from pyspec.model.instances.instance import Instance
+
+#: The temporal operators around the body of each fixed form of liveness, innermost first.
+_CHAINS = {
+    "eventually": ("eventually",),
+    "always_eventually": ("eventually", "always"),
+    "eventually_always": ("always", "eventually"),
+    "eventually_always_steps": (OR_STUTTER, "always", "eventually"),
+}
+#: Groups in which a name is only a label: nothing gets a verdict under it.
+_NAMELESS = ("assume", "terminal", "fairness", "assert", "limit", "view")
+
+
+@dataclass(frozen=True)
+class DefinitionChange:
+    """A property, assumption, fairness condition, assertion, flaw or setting that the versions define differently."""
+
+    kind: str
+    name: str
+    change: Literal["added", "removed", "changed"]
+    detail: str = ""  # for "changed": which parts differ
+    through: tuple[str, ...] = ()  # the functions and constants that it uses and that differ
+
+
+@dataclass(frozen=True)
+class Definition:
+    """What a version says under one name. `aspects` has a normal form for each part that a report tells apart."""
+
+    group: str  # names are unique within it
+    kind: str
+    name: str
+    aspects: Mapping[str, Hashable]
+    nodes: object = ()  # the expressions and actions that it consists of
+
+
+class Definitions:
+    """The definitions of one version in one model. The arguments after `instance` are those of `NormalForms`."""
+
+    def __init__(
+        self,
+        spec: core.Spec,
+        instance: Instance,
+        other: core.Spec,
+        given: Container[str],
+        numbers: dict[Hashable, int],
+    ) -> None:
+        self.spec = spec
+        self.instance = instance
+        self.forms = NormalForms(spec, instance.model, other, given, numbers)
+        self._other = other
+
+    def all(self) -> list[Definition]:
+        """Every definition."""
+        return [*self.properties(), *self._fairness(), *self._assertions(), *self._flaws(), *self._of_model()]
+
+    def used_by(self, definition: Definition) -> dict[str, int]:
+        """The normal forms of the declared functions and constants that a definition uses, directly or not."""
+        called = reachable(callees(definition.nodes), call_graph(self.spec.functions))
+        functions = [function for function in self.spec.functions if function.name in called]
+        roots = (definition.nodes, *(function.body for function in functions))
+        used = {node.name: self.forms.of_constant(node.name) for node in walk(roots) if isinstance(node, core.Const)}
+        declared = [function.name for function in functions if not function.name.startswith(TAKEN)]
+        return used | {self._original(declared_name(name)): self.forms.of_function(name) for name in declared}
+
+    def properties(self) -> Iterator[Definition]:
+        """The properties and assumptions. Hints are left out: they only guide the search for lemmas."""
+        parts: dict[tuple[str, str], list[core.Property]] = defaultdict(list)  # a TLA+ property may have several
+        for prop in self.spec.properties:
+            if prop.kind != "hint":
+                parts[prop.kind if prop.kind in _NAMELESS else "property", self._original(prop.name)].append(prop)
+        for (group, name), props in parts.items():
+            kinds = sorted({"liveness" if prop.kind in core.LIVENESS else prop.kind for prop in props})
+            aspects: dict[str, Hashable] = {
+                "its kind": tuple(kinds),
+                "its formula": frozenset(map(self._formula, props)),
+                "what it assumes": frozenset(self.forms.of(item) for prop in props for item in _assumed(prop)),
+            }
+            yield Definition(group, kinds[0] if len(kinds) == 1 else "property", name, aspects, tuple(props))
+        for name, formula in self.spec.assumptions:
+            yield Definition("assume", "assume", name, {"its formula": self.forms.of(formula)}, formula)
+
+    def _original(self, name: str) -> str:
+        return name if self.spec.origin is None else self.spec.origin.name(name)
+
+    def _formula(self, prop: core.Property) -> int:
+        inside = self.forms.bind(Binders(), (name for name, _ in prop.params))
+        domains = self.forms.of(tuple(of for _, of in prop.params))
+        at_start = prop.second if prop.kind == "refines" else None
+        return self.forms.number("property", domains, self.forms.of((_whole_formula(prop), at_start), inside))
+
+    def _fairness(self) -> Iterator[Definition]:
+        actions = {action.name: action for action in self.spec.actions}
+        named: dict[str, list[Fairness]] = defaultdict(list)
+        for fairness in fairness_of(self.spec):
+            named[name_fairness(fairness, self.spec)].append(fairness)
+        for name, conditions in named.items():
+            aspects: dict[str, Hashable] = {
+                "its strength": frozenset(fairness.strong for fairness in conditions),
+                "the steps that it covers": frozenset(map(self._fair_steps, conditions)),
+            }
+            members = tuple(actions[member.action] for fairness in conditions for member in fairness.members)
+            yield Definition("fairness", "fairness of", name, aspects, members)
+
+    def _fair_steps(self, fairness: Fairness) -> Hashable:
+        forms = self.forms
+        members = frozenset(
+            (forms.of_action(member.action), forms.of(member.values, forms.inside_action(member.action)))
+            for member in fairness.members
+        )
+        return fairness.strong, members, fairness.condition and forms.of_function(fairness.condition)
+
+    def _assertions(self) -> Iterator[Definition]:
+        for action in self.spec.actions:
+            binders = Binders()
+            for number, param in enumerate(action.params):
+                binders = binders.define(param.name, self.forms.number("parameter", number))
+            if conditions := frozenset(self._asserted(action.body, binders, ())):
+                asserts = tuple(node for node in walk(action.body) if isinstance(node, core.Assert))
+                name = self._original(action.name)
+                yield Definition("assert", "assertions of", name, {"what they assert": conditions}, asserts)
+
+    def _asserted(self, block: core.Block, binders: Binders, path: tuple[Hashable, ...]) -> Iterator[Hashable]:
+        """Each assertion of a block, with the branches that lead to it and the assignments before it."""
+        forms = self.forms
+        if not any(isinstance(node, core.Assert) for node in walk(block)):
+            return
+        for statement in block:
+            if isinstance(statement, core.Assert):
+                condition = forms.of(statement.cond, binders)
+                used = self._variables_in(statement.cond)
+                yield condition, tuple(step for step in path if not isinstance(step, str) or step in used)
+            elif isinstance(statement, core.Let):
+                binders = binders.define(statement.name, forms.of(statement.value, binders))
+            elif isinstance(statement, core.Any):
+                binders = binders.define(statement.var, forms.number("any", forms.of(statement.domain, binders)))
+            elif isinstance(statement, core.Assign):
+                path = (*path, statement.var)
+            elif isinstance(statement, core.For):
+                each = forms.number("each", forms.of(statement.domain, binders), len(path))
+                yield from self._asserted(statement.body, binders.define(statement.var, each), (*path, each))
+            elif isinstance(statement, core.If):
+                condition = forms.of(statement.cond, binders)
+                yield from self._asserted(statement.then, binders, (*path, (condition, True)))
+                yield from self._asserted(statement.other, binders, (*path, (condition, False)))
+            elif isinstance(statement, core.Either):
+                for branch in statement.branches:
+                    yield from self._asserted(branch, binders, path)
+
+    def _variables_in(self, expr: core.Expr) -> set[str]:
+        called = reachable(callees(expr), call_graph(self.spec.functions))
+        roots = (expr, *(function.body for function in self.spec.functions if function.name in called))
+        return {node.name for node in walk(roots) if isinstance(node, core.StateVar)}
+
+    def _flaws(self) -> Iterator[Definition]:
+        for flaw in self.spec.flaws:
+            aspects: dict[str, Hashable] = {
+                "what it violates": frozenset(flaw.violates),
+                "its model": (flaw.model, frozenset(map(self.forms.of, flaw.overrides))),
+            }
+            yield Definition("flaw", "flaw", flaw.name, aspects)
+
+    def _of_model(self) -> Iterator[Definition]:
+        """What decides how much of the behaviour is searched, or which violations pass."""
+        model = self.instance.model
+        for kind in ("limit", "view"):
+            if values := tuple(setting.value for setting in model.settings if setting.kind == kind):
+                yield Definition(kind, kind, "", {"its formula": frozenset(map(self.forms.of, values))}, values)
+        for expect in model.expects:
+            if expect.kind == "violated":
+                yield Definition("expect", "expect violated", expect.name, {})
+        for name, value in self.instance.constants.items():
+            if name.startswith("budget.") and isinstance(value, int) and value > 0:
+                yield Definition("budget", "budget", name.removeprefix("budget."), {"its size": value})
+        for name in self.spec.sorts:
+            if name in self._other.sorts:
+                yield Definition("sort", "sort", name, {"its size": len(self.instance.sort(name).elements or ())})
+
+
+def name_fairness(fairness: Fairness, spec: core.Spec) -> str:
+    """The name of a fairness condition: those of its actions."""
+    names = {member.action if spec.origin is None else spec.origin.name(member.action) for member in fairness.members}
+    return ", ".join(sorted(names))
+
+
+def _assumed(prop: core.Property) -> tuple[core.Expr, ...]:
+    if prop.kind != "temporal" or prop.second is None:
+        return ()
+    return operands(prop.second, ASSUMING) or (prop.second,)
+
+
+def _whole_formula(prop: core.Property) -> core.Expr:
+    """The body of a property. Liveness gets its operators back, since an assumption turns every form into a formula."""
+
+    def apply(operator: str, *arguments: core.Expr) -> core.Expr:
+        return core.Op(prop.body.type, operator, arguments)
+
+    if prop.kind == "leads_to" and prop.second is not None:
+        return apply("always", apply("implies", prop.body, apply("eventually", prop.second)))
+    formula = prop.body
+    for operator in _CHAINS.get(prop.kind, ()):
+        formula = apply(operator, formula)
+    return formula
+
+
+def find_unmatched(old: Sequence[Definition], new: Sequence[Definition]) -> tuple[list[Definition], list[Definition]]:
+    """The definitions of each version that have no equal in the other."""
+
+    def identify(definition: Definition) -> Hashable:
+        name = None if definition.group in _NAMELESS else definition.name
+        return definition.group, name, frozenset(definition.aspects.items())
+
+    common = set(map(identify, old)) & set(map(identify, new))
+    return [item for item in old if identify(item) not in common], [
+        item for item in new if identify(item) not in common
+    ]
+
+
+def describe_changes(
+    old: Definitions, new: Definitions, removed: Iterable[Definition], added: Iterable[Definition]
+) -> Iterator[DefinitionChange]:
+    """The changes that turn the `removed` definitions into the `added` ones. Those of one name are one change."""
+    after = {(definition.group, definition.name): definition for definition in added}
+    for before in removed:
+        now = after.pop((before.group, before.name), None)
+        if now is None:
+            yield DefinitionChange(before.kind, before.name, "removed")
+            continue
+        aspects = [
+            name for name in {**before.aspects, **now.aspects} if before.aspects.get(name) != now.aspects.get(name)
+        ]
+        if "its strength" in aspects:  # which is a part of the form of the steps
+            aspects = ["its strength"]
+        used_before = old.used_by(before)
+        through = sorted(name for name, form in new.used_by(now).items() if used_before.get(name, form) != form)
+        yield DefinitionChange(now.kind, now.name, "changed", " and ".join(aspects), tuple(through))
+    for definition in after.values():
+        yield DefinitionChange(definition.kind, definition.name, "added")

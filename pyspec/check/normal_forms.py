@@ -1,0 +1,302 @@
+"""Numbers the formulas and actions of two versions of a specification, so that equal numbers mean equal meaning.
+
+A normal form has no names of bound variables or functions: calls and `let` are replaced by what they stand for, and a
+bound variable is the depth of its binder. The operands of `and` and `or` are a set, since their order decides only
+which evaluation errors occur. Constants keep their definitions and are not evaluated: a weakened formula must get
+another number even if the model at hand cannot tell the two apart. Different numbers prove nothing.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.calls import recursive
+from pyspec.model.instances.walk import type_parts
+
+TAKEN = "taken "  # the prefix of the functions that stand for `taken(action)`
+_UNORDERED = ("and", "or", "eq", "ne", "set.union", "set.inter", "add", "mul")
+_MIRRORED = {"gt": "lt", "ge": "le"}
+#: Operators whose result depends on the order in which the members of an enum are declared.
+_BY_POSITION = ("lt", "le", "succ", "pred", "index_of", "set.min", "set.max", "set.at")
+
+
+@dataclass(frozen=True)
+class Binders:
+    """The normal form of each local name, and the number of binders around a place."""
+
+    locals: Mapping[str, int] = field(default_factory=dict)
+    depth: int = 0
+    primed: bool = False
+    open_calls: tuple[str, ...] = ()  # the recursive functions whose bodies are being read
+
+    def define(self, name: str, form: int) -> Binders:
+        """Returns these binders with a name for a normal form."""
+        return replace(self, locals={**self.locals, name: form})
+
+
+class NormalForms:
+    """The normal forms of one version. `numbers` is shared with the `other` version, and `given` are set for both."""
+
+    def __init__(
+        self, spec: core.Spec, model: core.Model, other: core.Spec, given: Container[str], numbers: dict[Hashable, int]
+    ) -> None:
+        self._spec = spec
+        self._given = given
+        self._numbers = numbers
+        self._functions = {function.name: function for function in spec.functions}
+        self._recursive = recursive(spec.functions)
+        self._actions = {action.name: action for action in spec.actions}
+        self._consts = {const.name: const for const in spec.consts}
+        self._settings = {(setting.kind, setting.name): setting for setting in model.settings}
+        self._common = {*other.sorts, *(declared.name for declared in (*other.consts, *other.flaws))}
+        self._own_variables = {var.name for var in spec.vars} - {var.name for var in other.vars}
+        self._known: dict[Hashable, int] = {}
+        self._true = self.number("literal", "bool", True)
+        self._false = self.number("literal", "bool", False)
+
+    def number(self, *parts: Hashable) -> int:
+        """The number of the normal form that has these parts."""
+        return self._numbers.setdefault(parts, len(self._numbers))
+
+    def bind(self, binders: Binders, names: Iterable[str]) -> Binders:
+        """Returns the binders inside a construct that binds these names."""
+        for name in names:
+            binders = replace(binders.define(name, self.number("bound", binders.depth)), depth=binders.depth + 1)
+        return binders
+
+    def of(self, node: object, binders: Binders | None = None) -> int:
+        """The normal form of an expression, a type, a setting, a tuple of them, or plain data."""
+        binders = binders or Binders()
+        if rule := _RULES.get(type(node)):
+            return rule(self, node, binders)
+        if isinstance(node, tuple):
+            return self.number("tuple", *(self.of(item, binders) for item in node))
+        if not dataclasses.is_dataclass(node):
+            return self.number("literal", type(node).__name__, node)
+        names = [part.name for part in dataclasses.fields(node) if part.compare and part.name != "type"]
+        return self.number(type(node).__name__, *(self.of(getattr(node, name), binders) for name in names))
+
+    def of_function(self, name: str) -> int:
+        """The normal form of a function, for any arguments."""
+        function = self._functions[name]
+        inside = self.bind(Binders(open_calls=(name,)), (param for param, _ in function.params))
+        return self.of(function.body, inside)
+
+    def of_action(self, name: str) -> int:
+        """The normal form of an action, without its assignments to variables that the other version lacks."""
+        action = self._actions[name]
+        domains, inside = self._ranges(((param.name, param.domain) for param in action.params), Binders())
+        return self.number("action", domains, *self._statements(action.body, inside))
+
+    def inside_action(self, name: str) -> Binders:
+        """The binders of the parameters of an action."""
+        return self.bind(Binders(), (param.name for param in self._actions[name].params))
+
+    def of_constant(self, name: str) -> int:
+        """The normal form of a constant: its declaration and the model's setting, but not its type."""
+        if name not in self._known:
+            # The name tells two constants with equal values apart. One that a single version has may be renamed.
+            label = name if name in self._common else None
+            const = self._consts.get(name)
+            if const is None or name in self._given or name.startswith("budget."):
+                self._known[name] = self.number("given", label)
+            else:
+                setting = self._settings.get(("const", name))
+                definition = self.of((const.default, const.quorum, setting and setting.value))
+                self._known[name] = self.number("const", label, self._sort_label(const.quorum_of), definition)
+        return self._known[name]
+
+    # ------------------------------------------------------------------------------------------------ expressions
+
+    def _literal(self, node: core.Lit, binders: Binders) -> int:
+        return self.of(node.value)
+
+    def _variable(self, node: core.StateVar, binders: Binders) -> int:
+        name = node.name if self._spec.origin is None else self._spec.origin.name(node.name)
+        return self.number("variable", name, binders.primed)
+
+    def _let(self, node: core.LetExpr, binders: Binders) -> int:
+        return self.of(node.body, binders.define(node.name, self.of(node.value, binders)))
+
+    def _operator(self, node: core.Op, binders: Binders) -> int:
+        if node.op.startswith(TAKEN):
+            return self._taken(node.op, node.args, binders)
+        if node.op in ("and", "or"):
+            neutral = self._true if node.op == "and" else self._false
+            items = {self.of(item, binders) for item in _flatten(node, node.op)} - {neutral} or {neutral}
+            return items.pop() if len(items) == 1 else self.number(node.op, frozenset(items))
+        operands = [self.of(item, binders) for item in node.args]
+        if node.op in ("eq", "ne") and self._is_frame(operands):
+            return self._true if node.op == "eq" else self._false
+        if node.op in _MIRRORED:
+            operands.reverse()
+        name = _MIRRORED.get(node.op, node.op)
+        order = _members_in(node.args[0].type) if name in _BY_POSITION else ()
+        return self.number(name, order, *(sorted(operands) if name in _UNORDERED else operands))
+
+    def _is_frame(self, operands: list[int]) -> bool:
+        """Whether the operands are `v` and `v'`, for a TLA+ variable that the other version lacks.
+
+        TLA+ makes each action and each subscript of fairness name every variable, even one that nothing uses.
+        """
+        origin = self._spec.origin
+        return origin is not None and any(
+            set(operands) == {self.number("variable", origin.name(name), primed) for primed in (False, True)}
+            for name in self._own_variables
+        )
+
+    def _call(self, node: core.Call, binders: Binders) -> int:
+        if node.name.startswith(TAKEN):  # its last arguments are the next values of all variables
+            return self._taken(node.name, node.args[: len(node.args) - len(self._spec.vars)], binders)
+        arguments = tuple(self.of(item, binders) for item in node.args)
+        if node.name in binders.open_calls:
+            return self.number("recur", binders.open_calls.index(node.name), binders.primed, arguments)
+        key = (node.name, arguments, binders.depth, binders.primed, binders.open_calls)
+        if key not in self._known:
+            function = self._functions[node.name]
+            names = [name for name, _ in function.params]
+            if node.name in self._recursive:
+                inside = self.bind(replace(binders, open_calls=(*binders.open_calls, node.name)), names)
+                self._known[key] = self.number("recursion", self.of(function.body, inside), arguments)
+            else:
+                inside = replace(binders, locals=dict(zip(names, arguments, strict=True)))
+                self._known[key] = self.of(function.body, inside)
+        return self._known[key]
+
+    def _taken(self, name: str, arguments: tuple[core.Expr, ...], binders: Binders) -> int:
+        """`taken(action)` by its action, because the generated function changes with every new variable."""
+        function = self._functions[name]
+        given = [param for param, _ in function.params[: len(arguments)]]
+        following = {param: self.number("next", param) for param, _ in function.params[len(arguments) :]}
+        inside = self.bind(Binders(following), given)
+        frames = {
+            self.of(core.Op(ty.Bool(), "eq", (core.StateVar(ty.Bool(), var), core.Local(ty.Bool(), after))), inside)
+            for var in self._own_variables
+            if (after := f"{var}..next") in following
+        }
+        conjuncts = {self.of(item, inside) for item in _flatten(function.body, "and")}
+        return self.number("taken", frozenset(conjuncts - frames), self.of(arguments, binders))
+
+    def _ranges(self, ranges: Iterable[tuple[str, core.Expr]], binders: Binders) -> tuple[tuple[int, ...], Binders]:
+        """The domains of some variables, each of which may use the earlier ones, and the binders after them."""
+        domains = []
+        for name, domain in ranges:
+            domains.append(self.of(domain, binders))
+            binders = self.bind(binders, [name])
+        return tuple(domains), binders
+
+    def _binding(self, kind: Hashable, gens: Iterable[core.Gen], inner: object, binders: Binders) -> int:
+        domains, inside = self._ranges(((gen.var, gen.domain) for gen in gens), binders)
+        return self.number("binding", kind, domains, self.of(inner, inside))
+
+    def _quantifier(self, node: core.Quant, binders: Binders) -> int:
+        return self._binding(node.kind, [core.Gen(node.var, node.domain)], node.body, binders)
+
+    def _choice(self, node: core.Choose, binders: Binders) -> int:
+        return self._binding(("choose", _members_in(node.type)), [core.Gen(node.var, node.domain)], node.cond, binders)
+
+    def _map(self, node: core.MapComp, binders: Binders) -> int:
+        assert isinstance(node.type, ty.Map)
+        return self.number("map", self.of(node.type.key), self.of(node.body, self.bind(binders, [node.var])))
+
+    def _fold(self, node: core.Fold, binders: Binders) -> int:
+        body = self.of(node.body, self.bind(binders, [node.acc, node.var]))
+        return self.number("fold", _members_in(node.domain.type), self.of((node.init, node.domain), binders), body)
+
+    def _record(self, node: core.RecordExpr, binders: Binders) -> int:
+        assert isinstance(node.type, ty.Record)
+        return self._named("record", zip((name for name, _ in node.type.fields), node.fields, strict=True), binders)
+
+    def _case(self, node: core.CaseExpr, binders: Binders) -> int:
+        assert isinstance(node.type, ty.Union)
+        case = next(case for case in node.type.cases if case.name == node.case)
+        return self._named(("case", node.case), zip(dict(case.fields), node.fields, strict=True), binders)
+
+    def _named(self, kind: Hashable, parts: Iterable[tuple[str, object]], binders: Binders) -> int:
+        return self.number("named", kind, frozenset((name, self.of(part, binders)) for name, part in parts))
+
+    def _collection(self, node: core.SetLit | core.BagLit | core.MapLit, binders: Binders) -> int:
+        return self.number(type(node).__name__, *sorted(self.of(item, binders) for item in node.items))
+
+    # ------------------------------------------------------------------------------------------------------ types
+
+    def _sort_label(self, name: str | None) -> str | None:
+        return name if name in self._common else None
+
+    def _integers(self, node: ty.Int, binders: Binders) -> int:
+        """`int` has the range that the model gives it. That of a translation is no part of the original."""
+        return self.number("int", self.of(self._settings.get(("int", "int")) if self._spec.origin is None else None))
+
+    # ------------------------------------------------------------------------------------------------- statements
+
+    def _statements(self, block: core.Block, binders: Binders) -> Iterator[int]:
+        for statement in block:
+            if isinstance(statement, core.Let):  # not replaced by its value, which a later assignment may change
+                yield self.number("let", self.of(statement.value, binders))
+                binders = self.bind(binders, [statement.name])
+            elif isinstance(statement, core.Any):
+                yield self._binding("any", [core.Gen(statement.var, statement.domain)], statement.cond, binders)
+                binders = self.bind(binders, [statement.var])
+            elif not (isinstance(statement, core.Assign) and statement.var in self._own_variables):
+                yield self._statement(statement, binders)
+
+    def _statement(self, statement: core.Stmt, binders: Binders) -> int:
+        if isinstance(statement, core.If):
+            blocks = (tuple(self._statements(block, binders)) for block in (statement.then, statement.other))
+            return self.number("if", self.of(statement.cond, binders), *blocks)
+        if isinstance(statement, core.Either):
+            return self.number("either", frozenset(tuple(self._statements(b, binders)) for b in statement.branches))
+        if isinstance(statement, core.For):
+            body = self._statements(statement.body, self.bind(binders, [statement.var]))
+            return self.number("for", _members_in(statement.domain.type), self.of(statement.domain, binders), *body)
+        return self.of(statement, binders)
+
+
+def _flatten(node: core.Expr, operator: str) -> Iterator[core.Expr]:
+    if isinstance(node, core.Op) and node.op == operator:
+        for item in node.args:
+            yield from _flatten(item, operator)
+    else:
+        yield node
+
+
+def _members_in(of: ty.Type) -> tuple[Hashable, ...]:
+    """The members, cases and fields that decide the order of the values of a type."""
+    if isinstance(of, ty.Enum):
+        return of.members
+    names = [case.name for case in of.cases] if isinstance(of, ty.Union) else []
+    names += [name for name, _ in of.fields] if isinstance(of, ty.Record) else []
+    return (*names, *(member for part in type_parts(of) for member in _members_in(part)))
+
+
+_RULES: dict[type, Callable[[NormalForms, Any, Binders], int]] = {
+    core.Lit: NormalForms._literal,
+    core.Const: lambda forms, node, binders: forms.of_constant(node.name),
+    core.StateVar: NormalForms._variable,
+    core.Local: lambda forms, node, binders: binders.locals[node.name],
+    core.Prime: lambda forms, node, binders: forms.of(node.item, replace(binders, primed=True)),
+    core.LetExpr: NormalForms._let,
+    core.Op: NormalForms._operator,
+    core.Call: NormalForms._call,
+    core.Quant: NormalForms._quantifier,
+    core.Choose: NormalForms._choice,
+    core.SetComp: lambda forms, node, binders: forms._binding("set", node.gens, (node.cond, node.body), binders),
+    core.SeqComp: lambda forms, node, binders: forms._binding("seq", [node.gen], (node.cond, node.body), binders),
+    core.MapComp: NormalForms._map,
+    core.Fold: NormalForms._fold,
+    core.RecordExpr: NormalForms._record,
+    core.CaseExpr: NormalForms._case,
+    core.SetLit: NormalForms._collection,
+    core.BagLit: NormalForms._collection,
+    core.MapLit: NormalForms._collection,
+    ty.Int: NormalForms._integers,
+    ty.Enum: lambda forms, node, binders: forms.number("enum", frozenset(node.members)),
+    ty.Sort: lambda forms, node, binders: forms.number("sort", forms._sort_label(node.name)),
+    ty.Record: lambda forms, node, binders: forms._named("record type", node.fields, binders),
+    ty.Union: lambda forms, node, binders: forms._named("union", ((case.name, case) for case in node.cases), binders),
+}

@@ -1,0 +1,83 @@
+"""Compares the definitions of two versions for `pyspec.run.diff`, whether they are specifications or TLA+ models."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+
+from pyspec.check.behaviour import Behaviour
+from pyspec.check.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
+from pyspec.check.normal_forms import NormalForms
+from pyspec.lang import core
+from pyspec.model.instances.instance import Instance
+from pyspec.run.reports.report import Report
+from pyspec.run.search import tla
+from pyspec.run.search.request import Request
+
+#: A specification as it is written, its instance, and how that was asked for.
+LoadedVersion = tuple[core.Spec, Instance, Request]
+
+
+class DefinitionComparison:
+    """The definitions that only one of two versions has."""
+
+    def __init__(self, old: LoadedVersion, new: LoadedVersion) -> None:
+        self.paths = (old[2].path, new[2].path)
+        self._numbers: dict[Hashable, int] = {}
+        self._given = {name for version in (old, new) for name, _ in version[2].consts}
+        self.old = Definitions(old[0], old[1], new[0], self._given, self._numbers)
+        self.new = Definitions(new[0], new[1], old[0], self._given, self._numbers)
+        before = self.old.all()
+        self.of_new = self.new.all()
+        if old[0].origin is not None and new[0].origin is not None:
+            before = _with_premises(before, self.paths[0], old[0], new[0])
+            self.of_new = _with_premises(self.of_new, self.paths[1], new[0], old[0])
+        self._removed, self._added = find_unmatched(before, self.of_new)
+
+    @property
+    def differ_in_fairness(self) -> bool:
+        """Whether both versions have a fairness condition that the other does not write in the same way."""
+        return all(any(item.group == "fairness" for item in side) for side in (self._removed, self._added))
+
+    def list_changes(self, behaviour: Behaviour, verdict_changes: Sequence[Report]) -> list[DefinitionChange]:
+        """The changes, without the added and removed properties and flaws that `verdict_changes` has."""
+        old_steps, new_steps = behaviour.fair_steps
+        # A fair action that was rewritten, and has the same steps as before, is no change.
+        common = set(old_steps.values()) & set(new_steps.values())
+        removed = [item for item in self._removed if item.group != "fairness" or old_steps.get(item.name) not in common]
+        added = [item for item in self._added if item.group != "fairness" or new_steps.get(item.name) not in common]
+        reported = {(item["kind"], item["name"]) for item in verdict_changes if None in (item["old"], item["new"])}
+        reported |= {("liveness", name) for kind, name in reported if kind in core.LIVENESS}
+        changes = describe_changes(self.old, self.new, removed, added)
+        return [item for item in changes if item.change == "changed" or (item.kind, item.name) not in reported]
+
+    def list_other_models(self) -> list[str]:
+        """The models that differ between the versions, besides those that were compared."""
+        before = dict(self._other_models(self.old, self.new))
+        after = dict(self._other_models(self.new, self.old))
+        return [name for name in after | before if before.get(name) != after.get(name)]
+
+    def _other_models(self, version: Definitions, other: Definitions) -> Iterator[tuple[str, Hashable]]:
+        for model in version.spec.models:
+            if model.name != version.instance.model.name:
+                forms = NormalForms(version.spec, model, other.spec, self._given, self._numbers)
+                yield model.name, frozenset(map(forms.of, (*model.settings, *model.expects)))
+
+
+def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, other: core.Spec) -> list[Definition]:
+    """Adds the ASSUMEs of a TLA+ model, and its fairness unless both translations have that."""
+    has_fairness = all(any(prop.kind in core.LIVENESS for prop in one.properties) for one in (spec, other))
+    digests: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for premise in tla.imported(path).list_premises(_variables(spec) - _variables(other)):
+        if premise.kind == "assume" or not has_fairness:
+            digests[premise.kind, premise.name].add(premise.digest)
+    kept = [item for item in definitions if has_fairness or item.group not in ("fairness", "assume")]
+    return kept + [
+        Definition(kind, "ASSUME" if kind == "assume" else "fairness of", name, {"its formula": frozenset(formulas)})
+        for (kind, name), formulas in digests.items()
+    ]
+
+
+def _variables(spec: core.Spec) -> set[str]:
+    assert spec.origin is not None
+    return {spec.origin.name(name) for name in spec.origin.variables}

@@ -1,0 +1,84 @@
+"""What `pyspec.run.diff` checked, assumed and skipped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.run.reports.report import Report
+from pyspec.run.reports.text import count, plural
+from pyspec.run.search import tla
+
+if TYPE_CHECKING:
+    from pyspec.check.behaviour import Behaviour
+    from pyspec.check.projection import Projection
+    from pyspec.run.verbs.diff_definitions import DefinitionComparison
+
+#: The kind, verdict and trace of everything that has a verdict, by its group and its name.
+Verdicts = Mapping[tuple[str, str], Report]
+UNDECIDED = ("incomplete", "unknown")
+
+
+def of_unchanged(path: str) -> VerdictScope:
+    """The lists for versions with the same files."""
+    checked = CheckedClaim("the same text", "exhaustive", "the specification and all that it imports")
+    return VerdictScope((checked,), (), tuple(_list_untranslated(path, "either")))
+
+
+def of_comparison(
+    projection: Projection, behaviour: Behaviour, definitions: DefinitionComparison, old: Verdicts, new: Verdicts
+) -> VerdictScope:
+    """The lists for versions whose runs, definitions and verdicts were compared."""
+    limited = ", up to the limit" if behaviour.limited else ""
+    extent = f"{count(behaviour.states[0])} old and {plural(behaviour.states[1], 'new state')}{limited}"
+    skipped = [SkippedClaim(item.name, item.reason, excused=not item.in_both) for item in projection.omitted]
+    claims = []
+    for claim, run in (("new runs", behaviour.added), ("lost runs", behaviour.removed)):
+        if run.verdict == "unknown":
+            skipped.append(SkippedClaim(claim, run.reason))
+        else:
+            claims.append(claim)
+    if behaviour.is_still and projection.replaced:
+        skipped.append(SkippedClaim("the steps", "none changes a variable that the versions share"))
+    undecided = list(_list_undecided(old, new))
+    if not undecided:
+        claims.append("verdicts")
+    skipped += undecided
+    for side, path in zip(("the old", "the new"), definitions.paths, strict=True):
+        skipped += _list_untranslated(path, side)
+    skipped += _list_uncovered(definitions)
+    checked = [
+        CheckedClaim(claim, "exhaustive", extent if behaviour.states != (0, 0) else "one model") for claim in claims
+    ]
+    checked.append(CheckedClaim("definitions", "exhaustive", "properties, assumptions, fairness and the model"))
+    assumed = [f"{item.kind} {item.name}" for item in definitions.of_new if item.group == "assume"]
+    return VerdictScope(tuple(checked), tuple(assumed), tuple(skipped))
+
+
+def _list_undecided(old: Verdicts, new: Verdicts) -> Iterator[SkippedClaim]:
+    """The verdicts that both versions should have, and that say nothing in one of them."""
+    for key, after in new.items():
+        verdicts = {after["verdict"], old[key]["verdict"]} if key in old else set()
+        claim = "evaluation errors" if key[0] == "evaluation" else f"the verdict of {key[1]}"
+        if verdicts & set(UNDECIDED):
+            yield SkippedClaim(claim, "a search left it undecided")
+        elif verdicts in ({"found"}, {"error"}):  # two errors need not be the same one, and each ended its search
+            yield SkippedClaim(claim, "evaluation fails in both versions")
+
+
+def _list_untranslated(path: str, side: str) -> Iterator[SkippedClaim]:
+    for omission in tla.omissions(path):
+        yield SkippedClaim(f"a part of {side} version", omission.message)
+
+
+def _list_uncovered(definitions: DefinitionComparison) -> Iterator[SkippedClaim]:
+    """What differs between the versions, and is never a part of a comparison."""
+    for name in definitions.list_other_models():
+        yield SkippedClaim(f"model {name}", "it differs, but one model is compared: choose it with -m", excused=True)
+    before, after = (
+        {expect for expect in version.instance.model.expects if expect.kind != "violated"}
+        for version in (definitions.old, definitions.new)
+    )
+    if before != after:
+        yield SkippedClaim("the expected counts", "they differ, but only `pyspec check` tests them", excused=True)

@@ -1,0 +1,96 @@
+"""The ASSUMEs and fairness conditions of a TLA+ model, in a form that two versions of it can be compared by.
+
+A translation does not show them all: it evaluates each ASSUME, and has fairness only if a property needs it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Container, Iterator
+from dataclasses import dataclass
+from typing import Literal
+
+from pyspec.tla.config import Config
+from pyspec.tla.translate.behaviour import closed, conjuncts
+from pyspec.tla.translate.resolve import Resolver
+from pyspec.tla.translate.terms import Symbol, Term, meaning
+from pyspec.tla.translate.values import Table
+
+
+@dataclass(frozen=True)
+class ModulePremise:
+    """An ASSUME or a temporal conjunct of the specification. Equal digests mean equal formulas."""
+
+    kind: Literal["assume", "fairness"]
+    name: str
+    digest: str
+
+
+def list_premises(used: Resolver, config: Config, hidden: Container[str]) -> Iterator[ModulePremise]:
+    """The premises of a model, without what they say about the next values of the `hidden` variables."""
+    resolver = Resolver(used.scopes, used.evaluator, True, {})  # that of the translation may skip fairness
+    for assumption, scope in resolver.scopes.assumptions:
+        term = resolver.term(assumption.body, scope)
+        yield ModulePremise("assume", assumption.name or "without a name", _digest(term, {}, 0, hidden))
+    if config.specification and not (config.init and config.next):
+        for bindings, term in conjuncts(resolver.named(config.specification)):
+            is_next = term.kind == "always" and meaning(term.args[0]).value == "box"
+            if term.temporal and not is_next:
+                yield ModulePremise("fairness", _name_of(term), _digest(closed(bindings, term), {}, 0, hidden))
+
+
+def _name_of(term: Term) -> str:
+    """The name of the action in `WF_v(Action)`."""
+    step = term.args[0].args[0] if term.kind in ("WF", "SF") and term.args else term
+    return str(step.value.name) if step.kind == "call" else "the specification"
+
+
+def _hash(*parts: object) -> str:
+    return hashlib.sha256(repr(parts).encode()).hexdigest()
+
+
+def _digest(term: Term, known: dict[object, str], depth: int, hidden: Container[str]) -> str:
+    """A digest without the names of definitions and bound symbols. `known` has those of the free symbols."""
+    if term.kind == "name":
+        return known.get(term.value) or _hash(term.value.role, term.value.name)
+    if term.kind in ("call", "let"):
+        return _digest_of_body(term, known, depth, hidden)
+    if term.kind in ("WF", "SF") and term.args:  # the second argument is ENABLED of the first
+        return _hash(term.kind, _digest(term.args[0], known, depth, hidden))
+    inner = known | {symbol: _hash("bound", depth, index) for index, symbol in enumerate(term.symbols)}
+    arguments = [arg for arg in term.args if not (term.kind == "and" and _assigns(arg, hidden))]
+    parts = [
+        _digest(arg, inner, depth + 1, hidden)
+        if term.symbols and arg is term.args[-1]
+        else _digest(arg, known, depth, hidden)
+        for arg in arguments
+    ]
+    if term.kind in ("and", "or"):
+        parts = sorted(set(parts) - {_hash(term.kind, [])})
+        return parts[0] if len(parts) == 1 else _hash(term.kind, parts)
+    return _hash(term.kind, _text(term.value), parts)
+
+
+def _digest_of_body(term: Term, known: dict[object, str], depth: int, hidden: Container[str]) -> str:
+    """The digest of a call or LET: that of its body, for its arguments."""
+    symbols = term.symbols or (term.value.parameters if term.kind == "call" else ())
+    given = [_digest(arg, known, depth, hidden) for arg in term.args[: len(symbols)]]
+    if term.kind == "let" or not term.value.recursive:
+        return _digest(term.parts()[-1], known | dict(zip(symbols, given, strict=False)), depth, hidden)
+    if term.value in known:
+        return _hash(known[term.value], given)
+    inner = known | {item: _hash("bound", depth, index) for index, item in enumerate((term.value, *symbols))}
+    return _hash("recursion", given, _digest(term.value.body, inner, depth + 1, hidden))
+
+
+def _assigns(term: Term, variables: Container[str]) -> bool:
+    """Whether a term is `v' = ...` for one of the variables."""
+    target = term.args[0].value if term.kind == "eq" and term.args[0].kind == "name" else None
+    return isinstance(target, Symbol) and target.role == "next" and target.name.removesuffix("'") in variables
+
+
+def _text(value: object) -> str:
+    """A value, in an order that does not depend on hashing."""
+    if isinstance(value, Table):
+        return f"[{sorted((_text(key), _text(item)) for key, item in value.items())}]"
+    return f"{{{sorted(map(_text, value))}}}" if isinstance(value, frozenset) else repr(value)
