@@ -5,12 +5,12 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
 from pyspec.histories.transactions.clients import real_time, session_order
-from pyspec.histories.transactions.cycles import named_cycles
+from pyspec.histories.transactions.cycles import as_information_flow, named_cycles
 from pyspec.histories.transactions.dependencies import Anomaly, Dependency, Findings, Observed
 from pyspec.histories.transactions.history import Transaction, Transactions, bad, show
 from pyspec.histories.transactions.inferred import inferred_cycle
@@ -55,6 +55,11 @@ class Checker:
         """The dependencies and anomalies that the reads show."""
         return self._observe(dirty_reads=False)
 
+    @cached_property
+    def _among_committed(self) -> Observed:
+        """What the reads show if they may be dirty."""
+        return self._observe(dirty_reads=True)
+
     def check(self, level: str, max_seconds: float = 60.0) -> Verdict:
         """Whether the history satisfies a level or session guarantee."""
         if level not in NAMES:
@@ -62,7 +67,7 @@ class Checker:
         if level not in LEVELS:
             return self._session(level, max_seconds)
         rules = LEVELS[level]
-        observed = self.observed if rules.inferring else self._observe(dirty_reads=True)
+        observed = self.observed if rules.inferring else self._among_committed
         dependencies = [*observed.dependencies, *self._clients(rules)]
         seen = [one for name in sorted(rules.forbidden) for one in observed.anomalies.get(name, ())]
         counts = {name: number for name, number in observed.counts.items() if name in rules.forbidden}
@@ -74,7 +79,7 @@ class Checker:
             cycles = named_cycles(rules, len(self.history.all), dependencies)
             seen = [*(cycles or self._inferred(rules, dependencies, decision.forced, max_seconds)), *seen]
         if seen:
-            return Verdict(level, "violated", seen, counts)
+            return Verdict(level, "violated", self._renamed(seen) if rules.inferring else seen, counts)
         return Verdict(level, "holds" if decision.holds else "unknown", why=decision.why)
 
     def strongest(self, below: str, max_seconds: float = 60.0) -> list[str]:
@@ -92,6 +97,26 @@ class Checker:
             else:
                 todo += WEAKER[level]
         return [one for one in found if not any(one in _all_weaker(other) for other in found)]
+
+    def _renamed(self, anomalies: list[Anomaly]) -> list[Anomaly]:
+        """Keeps a name that read-uncommitted forbids only for what violates that level.
+
+        The stronger levels know more about the order of versions, because they trust every read.
+        """
+        names = {anomaly.name for anomaly in anomalies}
+        if "G0" in names:
+            dependencies = self._among_committed.dependencies
+            write_cycles = named_cycles(LEVELS["read-uncommitted"], len(self.history.all), dependencies)
+            cycle = next(anomaly for anomaly in anomalies if anomaly.name == "G0")
+            flows = [] if write_cycles or "G1c" in names else [as_information_flow(cycle)]
+            anomalies = [*write_cycles, *flows, *(anomaly for anomaly in anomalies if anomaly.name != "G0")]
+        if "incompatible-order" in names and "incompatible-order" not in self._among_committed.anomalies:
+            remark = "\nthis involves elements that are not known to be committed, which read-uncommitted allows"
+            anomalies = [
+                replace(anomaly, message=anomaly.message + remark) if anomaly.name == "incompatible-order" else anomaly
+                for anomaly in anomalies
+            ]
+        return anomalies
 
     def _observe(self, dirty_reads: bool) -> Observed:
         found = Observed()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
+from dataclasses import replace
 from itertools import pairwise
 from typing import Final
 
@@ -57,6 +58,14 @@ def named_cycles(level: Level, transactions: int, dependencies: Iterable[Depende
                 name = name_of(cycle)
                 found.setdefault(name, Anomaly(name, "", tuple(one.before for one in cycle), cycle))
     return list(found.values())
+
+
+def as_information_flow(anomaly: Anomaly) -> Anomaly:
+    """A cycle of overwrites as G1c. Where the order of two versions follows from a read, it shows that read."""
+    cycle = tuple(
+        replace(edge, kind="wr", new=edge.old, inferred=False) if edge.inferred else edge for edge in anomaly.cycle
+    )
+    return replace(anomaly, name="G1c", cycle=cycle)
 
 
 def shortest(points: Points, dependencies: list[Dependency]) -> tuple[Dependency, ...]:

@@ -45,6 +45,8 @@ CASES = [
     ("dirty-update", "1 fail: a x 1\n2: a x 2\n3: r x [1 2]", ["read-uncommitted"]),
     ("incompatible-order", "1: a x 1, a x 2\n2: r x [2]", []),
     ("G0", "1: a x 1, a x 2\n2: a x 3\n3: r x [1 3 2]", []),
+    ("G1c", "1: w k 5, r j 6, w j 7\n2: w j 6, r k 5, w k 8", ["read-uncommitted"]),
+    ("G1c", "1 info: a x 1, a y 1\n2: a x 2, a y 2\n3: r x [1 2], r y [2 1]", ["read-uncommitted"]),
     ("G1a", "1 fail: a x 1\n2: r x [], r x [1]", ["read-uncommitted"]),
     ("G1a", "1 fail: w x 1\n2: r x nil, r x 1", ["read-uncommitted"]),
     ("G1b", "1: w x 1, w x 2\n2: r x nil, r x 1", ["read-uncommitted"]),
@@ -64,6 +66,7 @@ def test_anomaly(name: str, text: str, allowed: list[str]) -> None:
     assert verdict.verdict == "violated"
     assert name in {one.name for one in verdict.anomalies}
     assert checker.strongest("serializable") == allowed
+    assert not allowed or "G0" not in {anomaly.name for anomaly in verdict.anomalies}
 
 
 def test_a_serial_history_satisfies_every_level() -> None:

@@ -20,7 +20,7 @@ COUNT = int(os.environ.get("PYSPEC_RANDOM_TRANSACTIONS", os.environ.get("PYSPEC_
 _SNAPSHOTS = ("snapshot-isolation", "strong-session-snapshot-isolation", "strong-snapshot-isolation")
 _SERIAL = ("serializable", "strong-session-serializable", "strict-serializable")
 FORBIDDEN_BY = {
-    "G0": ("read-committed", *_SNAPSHOTS[1:]),
+    "G0": ("read-uncommitted", *_SNAPSHOTS[1:]),
     "G1c": ("read-committed", *_SNAPSHOTS[1:]),
     "G-single": _SNAPSHOTS,
     "G-nonadjacent": _SNAPSHOTS,
@@ -47,6 +47,8 @@ def compare(seed: int, most: int = 5) -> dict[str, bool]:
 def assert_names_agree(checker: Checker, verdict: Verdict, expected: dict[str, bool], where: str) -> None:
     """No level that holds forbids a reported anomaly, and the explanation has the edge that the name mentions."""
     for anomaly in verdict.anomalies:
+        forbidding = [level for level in LEVELS.values() if anomaly.name in level.forbidden and expected[level.name]]
+        assert not forbidding or "read-uncommitted allows" in "".join(story(checker.history, verdict)), where
         for place, (suffix, edge) in enumerate(SUFFIXES.items()):
             base = anomaly.name.removesuffix(suffix)
             if anomaly.name.endswith(suffix) and base in FORBIDDEN_BY:
