@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.check.definitions import name_fairness
 from pyspec.check.fair import Fair, Label
 from pyspec.check.inclusion import Inclusion, unmatched_run
@@ -22,6 +23,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Trace
+
+_OUT_OF_TIME = "the search reached --max-seconds"
 
 
 @dataclass(frozen=True)
@@ -59,7 +62,10 @@ def compare(
     if not projection.has_state:
         return _not_compared("the versions share no variable")
     try:
-        before, after = _Version("old", old, projection), _Version("new", new, projection)
+        with time_limit(max_seconds):
+            before, after = _Version("old", old, projection), _Version("new", new, projection)
+    except OutOfTime:
+        return _not_compared(_OUT_OF_TIME)
     except EvaluationError as problem:
         return _not_compared(f"the initial states cannot be evaluated: {problem}")
     if not before.initial() and not after.initial():
@@ -70,7 +76,11 @@ def compare(
     behaviour = Behaviour(added, removed, before.limited or after.limited, (len(before), len(after)))
     behaviour = replace(behaviour, is_still=are_equal and before.has_one_label())
     if with_fairness and are_equal and not projection.omitted:  # a label then is a whole state
-        return replace(behaviour, fair_steps=(before.list_fair_steps(), after.list_fair_steps()))
+        try:
+            with time_limit(max_seconds):
+                return replace(behaviour, fair_steps=(before.list_fair_steps(), after.list_fair_steps()))
+        except (OutOfTime, EvaluationError):
+            pass  # the conditions count as changed, since they are written differently
     return behaviour
 
 
@@ -79,7 +89,14 @@ def _not_compared(reason: str) -> Behaviour:
 
 
 def _extra_run(version: _Version, other: _Version, budget: Budget) -> ExtraRun:
-    found = unmatched_run(version, other, budget)
+    if version.is_torn or other.is_torn:
+        return ExtraRun("unknown", reason=_OUT_OF_TIME)
+    try:
+        with time_limit(budget.max_seconds):  # the search looks at the clock only between states
+            found = unmatched_run(version, other, budget)
+    except OutOfTime:
+        version.is_torn = other.is_torn = True
+        return ExtraRun("unknown", reason=_OUT_OF_TIME)
     trace = None if found.path is None else version.trace(found.path)
     if found.certain:
         return ExtraRun("found", trace)
@@ -107,6 +124,7 @@ class _Version:
     def __init__(self, name: Side, instance: Instance, projection: Projection) -> None:
         self.name: Side = name
         self.limited = False
+        self.is_torn = False  # whether a time limit interrupted it, perhaps in the middle of adding a state
         self.error: EvaluationError | None = None
         self._machine, self._projection = Machine(instance, only=()), projection
         self._states: list[State] = []

@@ -123,6 +123,16 @@ def test_imports_are_read_from_the_revision(pyspec_command: Any) -> None:
 
 
 @needs_git
+def test_a_tla_model_is_read_from_the_revision(pyspec_command: Any) -> None:
+    module = "---- MODULE M ----\nVARIABLE b\nInit == b = TRUE\nNext == b' = ~b\nTyped == b \\in BOOLEAN\n====\n"
+    commit({"specs/M.tla": module, "specs/M.cfg": "INIT Init\nNEXT Next\nINVARIANT Typed\n"})
+    line = "diff specs/M.tla --base HEAD --engine python --json"
+    assert pyspec_command(line).code == 0
+    Path("specs/M.cfg").write_text("INIT Init\nNEXT Next\n")
+    assert changes(pyspec_command(line)) == [("Typed", "holds", None)]
+
+
+@needs_git
 def test_errors_name_the_revision(pyspec_command: Any) -> None:
     Path("count.pspec").write_text(f"module count\n{BODY}")  # never committed
     commit({"specs/bad.pspec": OLD + "invariant i: gone\n", "specs/p.pspec": "protocol p\nimport count\n"})

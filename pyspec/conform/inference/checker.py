@@ -92,6 +92,15 @@ class Checker:
         return frozenset(allowed)
 
     @property
+    def evaluated(self) -> list[str]:
+        """The invariants, step properties and initial conditions that the runs so far were checked against."""
+        unevaluated = self.unevaluated
+        predicates = self._models.monitor({}).predicates
+        return [
+            predicate.name for predicate in predicates if not predicate.is_goal and predicate.name not in unevaluated
+        ]
+
+    @property
     def unevaluated(self) -> dict[str, str]:
         """The properties that the runs so far were not checked against, each with the reason."""
         monitor = self._models.monitor({})

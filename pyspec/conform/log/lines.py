@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
@@ -234,8 +235,19 @@ class Memory:
             self._last[node] = own
 
 
-def lines_of(path: str, form: LogForm) -> Iterator[Line]:
-    """Yields the lines of a file that `only` selects.
+@dataclass
+class LineTally:
+    """How many lines of a trace were not validated, by the reason."""
+
+    unmatched: Counter[str] = field(default_factory=Counter)  # by file: not in the format
+    unselected: Counter[str] = field(default_factory=Counter)  # by file: excluded by `only`
+    blank: Counter[str] = field(default_factory=Counter)  # by file: in a log of states, without any state
+    ignored: Counter[str] = field(default_factory=Counter)  # by event
+    understood: set[str] = field(default_factory=set)  # the files that have a line in the format
+
+
+def lines_of(path: str, form: LogForm, tally: LineTally | None = None) -> Iterator[Line]:
+    """Yields the lines of a file that `only` selects, and counts the others in `tally`.
 
     Raises SpecError at a line that cannot be read. Every record also has the fields `@file` (the file's name without
     folder and ending), `@line`, and, if the mapping looks at it, `@previous`.
@@ -243,6 +255,8 @@ def lines_of(path: str, form: LogForm) -> Iterator[Line]:
     stem = Path(path).stem
     parse, wanted, memory = reader(form), tester(form.only), Memory(form)
     skip = form.unmatched == "skip"
+    tally = tally or LineTally()
+    is_understood = False
     for number, text in enumerate(_texts(path, form), 1):
         if text.isspace():
             continue
@@ -256,8 +270,10 @@ def lines_of(path: str, form: LogForm) -> Iterator[Line]:
             record = None
         if record is None:
             if skip and not (form.format == "json" and _breaks_off(text)):
+                tally.unmatched[path] += 1
                 continue
             raise _undecoded(path, number, text, form) or _unreadable(path, number, text, form)
+        is_understood = True
         if wanted is None or wanted(record):
             if not text.isascii() and (wrong := _undecoded(path, number, text, form)) is not None:
                 raise wrong
@@ -266,6 +282,10 @@ def lines_of(path: str, form: LogForm) -> Iterator[Line]:
             if form.looks_back:
                 memory.note(record)
             yield Line(record, path, number)
+        else:
+            tally.unselected[path] += 1
+    if is_understood:
+        tally.understood.add(path)
 
 
 def _texts(path: str, form: LogForm) -> Iterator[str]:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import VerdictScope
 from pyspec.conform.verdict.explain import Rejection
 
 
@@ -28,6 +29,7 @@ class TraceResult:
     silent_steps: int = 0
     reordered: int = 0
     fired: Mapping[str, int] = field(default_factory=dict)
+    scope: VerdictScope = field(default_factory=VerdictScope)  # what was checked and skipped
 
     @property
     def accepted(self) -> bool:

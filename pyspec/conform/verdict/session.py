@@ -24,7 +24,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.deadline import OutOfTime, limited
+from pyspec.base.deadline import OutOfTime, limited, time_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.library import find
 from pyspec.base.source import Span
@@ -35,11 +35,12 @@ from pyspec.conform.following.pools import Covering, growing
 from pyspec.conform.following.search import Event, Limits, Search
 from pyspec.conform.log.decode import Naming
 from pyspec.conform.log.feed import Feed, feed
-from pyspec.conform.log.lines import ABSENT, Line, Memory, Record, getter, lines_of, tester
+from pyspec.conform.log.lines import ABSENT, Line, LineTally, Memory, Record, getter, lines_of, tester
 from pyspec.conform.log.mapping import LogForm, MappingText, parse_mapping, read_mapping
 from pyspec.conform.rules.possible import possible, there
 from pyspec.conform.rules.sizes import Scanner, Seen, Sizes, sized
 from pyspec.conform.rules.typed import TypedMapping, TypedRule, type_mapping
+from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.coverage import Coverage
 from pyspec.conform.verdict.explain import Rejection, explain, make_rejection
 from pyspec.conform.verdict.result import TraceResult as TraceResult
@@ -140,7 +141,11 @@ class TraceMapping:
             raise error("E0835", "time ran out while the log was read: no verdict", Span(names[0])) from None
         if not seen.records:
             raise error("E0828", "the trace is empty: there is nothing to validate", Span(", ".join(names)))
-        session = self.session(sizes, seen, limits, model, flaws)
+        try:
+            with time_limit(None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))):
+                session = self.session(sizes, seen, limits, model, flaws)
+        except OutOfTime:
+            raise error("E0835", "time ran out while the model was prepared: no verdict", Span(names[0])) from None
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
         inferred = None if coverage else self._inferred(names, seen, (sizes or {}, model, flaws), left)
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
@@ -154,7 +159,7 @@ class TraceMapping:
         if form is None or self.session(sizes, seen, SHORT_SEARCH, model, flaws).reach(files, seconds) is not None:
             return None
         try:
-            result = validate_states(*form, files, setting, seconds)
+            result = validate_states(*form, files, setting, seconds, self.known.spec)
         except SpecError:
             return None  # the full search reads more kinds of mappings, and reports the errors of the others
         note = "the steps were inferred from the states: any number of the listed actions, in any order"
@@ -203,6 +208,7 @@ class Session:
         self._files: list[str] = []
         self._last: dict[str, Line] = {}
         self._fed = 0
+        self._tally = LineTally()
         self._started = time.monotonic()
         self._unseen = {plan.typed.rule.number: set(range(len(plan.readings))) for plan in self.plans}
 
@@ -258,7 +264,19 @@ class Session:
         """Validates the files of a trace."""
         self._files = files
         with few_collections():
-            return self._run(self._open(feed(files, self.text.log)), max_seconds, coverage)
+            chains = [lines_of(file, self.text.log, self._tally) for file in files]
+            if self.text.log.ignore:
+                chains = [map(self._count_ignored, chain) for chain in chains]
+            return self._run(self._open(feed(files, self.text.log, chains)), max_seconds, coverage)
+
+    def _count_ignored(self, line: Line) -> Line:
+        """Counts a line if it is ignored. `event_of` cannot, because backtracking calls it again for the same line."""
+        name = self.kind_of(line)
+        if name in self.text.log.ignore or "*" in self.text.log.ignore:
+            plans = self._by_name.get(name) or self._by_name.get("*", ())
+            if all(plan.match(line) is None for plan in plans):
+                self._tally.ignored[name] += 1
+        return line
 
     def reach(self, files: list[str], max_seconds: float | None = None) -> Reached | None:
         """Returns how far a trace is explained, without explaining a rejection; None if there is no verdict."""
@@ -316,10 +334,12 @@ class Session:
         line = record if isinstance(record, Line) else Line(dict(record), "<events>", self._fed)
         if self._wanted is None or self._wanted(line.record):
             self._memory.note(line.record)
-            self._queue.append(line)
+            self._queue.append(self._count_ignored(line))
             assert self._search is not None
             if self._search.step() is False:
                 self._reject(self._search)
+        else:
+            self._tally.unselected[line.file] += 1
         return self._rejection
 
     def _queued(self) -> Iterator[Line]:
@@ -357,6 +377,10 @@ class Session:
             self._constrained()
             warnings = self._unused()
             self._ended(search)
+            used = [(plan.typed, self._unseen[plan.typed.rule.number]) for plan in self.plans if plan.matched]
+            scope = extent.of_events(self.mapping.typed, used, events, self._tally)
+        else:
+            scope = extent.of_rejection(self._rejection, events)
         return TraceResult(
             "accepted" if self._rejection is None else "rejected" if self._rejection.conclusive else "unknown",
             tuple(self._files),
@@ -368,6 +392,7 @@ class Session:
             search.widest if search is not None else 1,
             search.silent_steps if search is not None else 0,
             search.reordered if search is not None else 0,
+            scope=scope,
         )
 
     # ----------------------------------------------------------------------------------- what the trace showed

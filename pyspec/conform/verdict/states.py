@@ -13,10 +13,11 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.conform.inference import Checker, Observation, Outcome
 from pyspec.conform.log.feed import feed
-from pyspec.conform.log.lines import ABSENT, Line, Record, getter
+from pyspec.conform.log.lines import ABSENT, Line, LineTally, Record, getter, lines_of
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
+from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.conform.verdict.result import TraceResult
 from pyspec.lang import core
@@ -50,9 +51,17 @@ def as_states(typed: TypedMapping) -> tuple[MappingText, core.Spec] | None:
 
 
 def validate_states(
-    text: MappingText, spec: core.Spec, files: list[str], setting: Setting, seconds: float | None
+    text: MappingText,
+    spec: core.Spec,
+    files: list[str],
+    setting: Setting,
+    seconds: float | None,
+    declared: core.Spec | None = None,
 ) -> TraceResult:
-    """Validate the files of one trace with the `[state]` of a mapping. Raises SpecError."""
+    """Validate the files of one trace with the `[state]` of a mapping. Raises SpecError.
+
+    `declared` is the whole specification, if `spec` is only a part of it.
+    """
     start = time.monotonic()
     try:
         with limited(seconds):
@@ -63,7 +72,14 @@ def validate_states(
     verdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
     skipped = [f"not evaluated: {name} ({why})" for name, why in log.checker.unevaluated.items()]
     notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
-    return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start)
+    if rejection is None:
+        checker = log.checker
+        properties = (checker.evaluated, checker.unevaluated)
+        shown = events - log.tally.blank.total()
+        scope = extent.of_states(declared or spec, *properties, checker.hidden, shown, log.tally, text.log)
+    else:
+        scope = extent.of_rejection(rejection, events)
+    return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
 
 
 class _StateLog:
@@ -79,7 +95,8 @@ class _StateLog:
         flaws: tuple[str, ...],
     ) -> None:
         self._text, self._role = text, _role(text, spec)
-        self.lines = list(_lines(text, files))
+        self.tally = LineTally()
+        self.lines = list(_lines(text, files, self.tally))
         if not self.lines:
             raise error("E0828", "the trace is empty: there is nothing to validate", text.place("state"))
         self._node, self._kind = getter(text.log.node or ""), getter(text.log.event)
@@ -152,6 +169,8 @@ class _StateLog:
             unseen -= {left for left, (_, value) in values.items() if value is not ABSENT}
             if self._text.log.restart is not None and str(self._kind(line.record)) == self._text.log.restart:
                 yield line, Observation(node, None, "crash", None)
+            elif not shown:
+                self.tally.blank[line.file] += 1
             yield line, Observation(node, view or None, "step", None)
         for left, path in self._text.state:
             if left in unseen and not str(path).endswith("?"):
@@ -189,8 +208,9 @@ def _role(text: MappingText, spec: core.Spec) -> core.RoleInfo:
     return roles[0]
 
 
-def _lines(text: MappingText, files: list[str]) -> Iterator[Line]:
-    source, kind = feed(files, text.log), getter(text.log.event)
+def _lines(text: MappingText, files: list[str], tally: LineTally) -> Iterator[Line]:
+    source = feed(files, text.log, [lines_of(file, text.log, tally) for file in files])
+    kind = getter(text.log.event)
     for position in range(MOST_LINES + 1):
         line = source.line(0, position)
         if line is None:
@@ -200,6 +220,8 @@ def _lines(text: MappingText, files: list[str]) -> Iterator[Line]:
         name = str(kind(line.record))
         if name == text.log.restart or not text.log.ignores(name):
             yield line
+        else:
+            tally.ignored[name] += 1
 
 
 def _of_length(value: object) -> list[object]:

@@ -95,7 +95,7 @@ def of_result(result: CheckResult, file: str) -> Report:
 def of_errors(found: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> Report:
     """The report of a run that could not be carried out: its errors. Running out of time is exit code 3."""
     errors = [diagnostics.to_json(d) for d in found]
-    code = exits.BUDGET if any(problem["code"] == OUT_OF_TIME for problem in errors) else code
+    code = exits.BUDGET if any(problem["code"] in (OUT_OF_TIME, "E0835") for problem in errors) else code
     shown = errors[:MOST_ERRORS]
     report = {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
     return {**report, **RunResult(tuple(of_search(report))).to_json()}

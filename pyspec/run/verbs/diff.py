@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import phase, refusing_after
 from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult, of_skipped
@@ -78,12 +79,12 @@ def diff(
     request = Request("", model, as_constants(consts), engine=engine, use_cache=cache, symmetry=symmetry)
     request = replace(request, threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
     path = locate(spec if new is None else new, folders=False)
-    after = _Version(path, runner.load(path), replace(request, path=path))
+    after = _load(replace(request, path=path))
     if base is None:
         old = locate(spec, folders=False)
-        report = _compare(_Version(old, runner.load(old), replace(request, path=old)), after, unchanged=False)
+        report = _compare(_load(replace(request, path=old)), after, unchanged=False)
     else:
-        with at_revision(path, base) as (name, copy, loaded):
+        with at_revision(path, base, max_seconds) as (name, copy, loaded):
             # A cached report would name the temporary files.
             before = _Version(name, loaded, replace(request, path=copy, use_cache=False))
             unchanged = sources.resolve(copy).fingerprint == sources.resolve(path).fingerprint
@@ -104,6 +105,11 @@ class _Version:
         return replace(self, request=replace(self.request, consts=consts))
 
 
+def _load(request: Request) -> _Version:
+    with refusing_after(request.max_seconds):
+        return _Version(request.path, runner.load(request.path), request)
+
+
 def _settable(spec: Spec) -> set[str]:
     consts = {const.name for const in spec.consts}
     return {*spec.sorts, *consts, *(name.removeprefix("budget.") for name in consts)}
@@ -117,10 +123,12 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
     from pyspec.run.verbs.diff_definitions import DefinitionComparison
 
     old, new = old.beside(new), new.beside(old)
-    before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
+    with refusing_after(new.request.max_seconds):
+        before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
+        with phase("comparing the definitions"):
+            definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
     projection = Projection(before, after)
     notes = list(_changed_sorts(before, after))
-    definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
     if unchanged:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.run.search import tla
 from pyspec.run.search.runner import load
@@ -26,7 +27,7 @@ _LOCATIONS = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE")
 
 
 @contextmanager
-def at_revision(path: str, revision: str) -> Iterator[tuple[str, str, Spec]]:
+def at_revision(path: str, revision: str, max_seconds: float | None = None) -> Iterator[tuple[str, str, Spec]]:
     """Yields the name `REVISION:PATH`, the path of a temporary copy, and the specification as that revision has it.
 
     Diagnostics that are raised in the block name the revision instead of the copy.
@@ -42,7 +43,8 @@ def at_revision(path: str, revision: str) -> Iterator[tuple[str, str, Spec]]:
             raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
         try:
             copy = _same_kind(path, root / inside)
-            spec = load(copy)
+            with refusing_after(max_seconds):
+                spec = load(copy)
             for file in spec.files:  # the linker also looks in the folders above the copy
                 if not Path(file).resolve().is_relative_to(root):
                     raise error("E0004", f"there is no module {Path(file).stem} in the revision {revision}")

@@ -8,13 +8,16 @@ import tempfile
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from pyspec.base.deadline import refusing_after
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration, plain, plural
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
@@ -72,7 +75,8 @@ def validate(
     path, logs, out = locate(spec, folders=False), as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
-    loaded = conform.load_mapping(path, os.fspath(mapping))
+    with refusing_after(max_seconds):
+        loaded = conform.load_mapping(path, os.fspath(mapping))
     sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
     setting = (sizes, conform.Limits(width, window, tries), model, as_names(flaws), max_seconds)
     covered = Coverage() if coverage else None
@@ -82,6 +86,8 @@ def validate(
         for files in _inputs(_kept(logs, folders), loaded.text.log.order):
             results.append(result := loaded.validate(files, *setting, covered))
             _write(out, story(result))
+            if result.accepted:  # a rejection says by itself how far the trace is explained
+                write_scope(out, result.scope)
             wanted = diagnose and result.rejection is not None
             diagnoses.append(known := conform.diagnose(loaded, files, result, *setting) if wanted else None)
             _write(out, () if known is None else known.lines())
@@ -93,10 +99,27 @@ def validate(
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
     found += tla.report_omissions(out, path)
+    scope = _join_scopes(results, path)
+    whole |= scope.to_json()
+    found += tuple(outcomes.of_skipped({**whole, "file": path}, "traces", found))
     whole["exit_code"] = code = RunResult(found).exit_code
     return ValidateRun(
-        exit_code=code, text=out.text, outcomes=found, _json=whole, traces=tuple(results), diagnoses=tuple(diagnoses)
+        scope=scope,
+        exit_code=code,
+        text=out.text,
+        outcomes=found,
+        _json=whole,
+        traces=tuple(results),
+        diagnoses=tuple(diagnoses),
     )
+
+
+def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
+    """The lists of all traces, and the parts of a TLA+ model that are not translated."""
+    named = [(result.files[0], result.scope) for result in results]
+    scope = results[0].scope if len(results) == 1 else VerdictScope.join(named)
+    omitted = [SkippedClaim("a part of the model", omission.message) for omission in tla.omissions(spec)]
+    return replace(scope, skipped=(*scope.skipped, *omitted))
 
 
 def _write(out: Printer, lines: Iterable[str]) -> None:
@@ -159,7 +182,8 @@ def story(result: TraceResult) -> list[str]:
     more += [f"{plural(result.reordered, 'event')} out of the order of the files"] if result.reordered else []
     about = f"{plural(result.events, 'event')} explained in {duration(result.seconds)}{rate}"
     lines = [f"{name}: {result.verdict}", f"  {'; '.join([about, *more])}"]
-    lines += [f"  {note}" for note in result.notes]
+    # What an accepted trace was not checked against is among what it skipped.
+    lines += [f"  {note}" for note in result.notes if not (result.accepted and note.startswith("not evaluated: "))]
     lines += [f"  warning: {one.message} ({one.span if one.span.line else one.span.file})" for one in result.warnings]
     return [*lines, *(result.rejection.lines() if result.rejection is not None else ())]
 
@@ -187,4 +211,5 @@ def _one(result: TraceResult) -> dict[str, Any]:
         "sizes": list(result.notes),
         "rejection": None if result.rejection is None else result.rejection.to_json(),
         "warnings": [diagnostics.to_json(one) for one in result.warnings],
+        **result.scope.to_json(),
     }
