@@ -13,6 +13,7 @@ from typing import Literal
 
 from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import call_graph, callees, declared_name, reachable
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.temporal import ASSUMING, OR_STUTTER, operands
@@ -70,7 +71,14 @@ class Definitions:
 
     def all(self) -> list[Definition]:
         """Every definition."""
-        return [*self.properties(), *self._fairness(), *self._assertions(), *self._flaws(), *self._of_model()]
+        return [
+            *self.properties(),
+            *self._fairness(),
+            *self._assertions(),
+            *self._flaws(),
+            *self._of_model(),
+            *self._constants(),
+        ]
 
     def used_by(self, definition: Definition) -> dict[str, int]:
         """The normal forms of the declared functions and constants that a definition uses, directly or not."""
@@ -177,6 +185,17 @@ class Definitions:
                 "its model": (flaw.model, frozenset(map(self.forms.of, flaw.overrides))),
             }
             yield Definition("flaw", "flaw", flaw.name, aspects)
+
+    def _constants(self) -> Iterator[Definition]:
+        """The types of the constants of both versions: a proof assumes them. Those of a translation are guessed."""
+        common = {const.name for const in self._other.consts}
+        if self.spec.origin is None and self._other.origin is None:
+            for const in self.spec.consts:
+                if const.name in common and not const.name.startswith("budget."):
+                    form = (
+                        "int" if isinstance(const.type, ty.Int) else self.forms.of(const.type)
+                    )  # not the model's range
+                    yield Definition("const", "const", const.name, {"its type": form})
 
     def _of_model(self) -> Iterator[Definition]:
         """What decides how much of the behaviour is searched, or which violations pass."""

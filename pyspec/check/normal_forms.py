@@ -162,7 +162,7 @@ class NormalForms:
             names = [name for name, _ in function.params]
             if node.name in self._recursive:
                 inside = self.bind(replace(binders, open_calls=(*binders.open_calls, node.name)), names)
-                self._known[key] = self.number("recursion", self.of(function.body, inside), arguments)
+                self._known[key] = self.number("recursion", binders.depth, self.of(function.body, inside), arguments)
             else:
                 inside = replace(binders, locals=dict(zip(names, arguments, strict=True)))
                 self._known[key] = self.of(function.body, inside)
@@ -192,7 +192,8 @@ class NormalForms:
 
     def _binding(self, kind: Hashable, gens: Iterable[core.Gen], inner: object, binders: Binders) -> int:
         domains, inside = self._ranges(((gen.var, gen.domain) for gen in gens), binders)
-        return self.number("binding", kind, domains, self.of(inner, inside))
+        # With its depth, a binder that is put under another one for a call or `let` is not confused with that one.
+        return self.number("binding", kind, binders.depth, domains, self.of(inner, inside))
 
     def _quantifier(self, node: core.Quant, binders: Binders) -> int:
         return self._binding(node.kind, [core.Gen(node.var, node.domain)], node.body, binders)
@@ -202,11 +203,15 @@ class NormalForms:
 
     def _map(self, node: core.MapComp, binders: Binders) -> int:
         assert isinstance(node.type, ty.Map)
-        return self.number("map", self.of(node.type.key), self.of(node.body, self.bind(binders, [node.var])))
+        return self.number(
+            "map", binders.depth, self.of(node.type.key), self.of(node.body, self.bind(binders, [node.var]))
+        )
 
     def _fold(self, node: core.Fold, binders: Binders) -> int:
         body = self.of(node.body, self.bind(binders, [node.acc, node.var]))
-        return self.number("fold", _members_in(node.domain.type), self.of((node.init, node.domain), binders), body)
+        return self.number(
+            "fold", binders.depth, _members_in(node.domain.type), self.of((node.init, node.domain), binders), body
+        )
 
     def _record(self, node: core.RecordExpr, binders: Binders) -> int:
         assert isinstance(node.type, ty.Record)

@@ -73,7 +73,7 @@ class Imported:
             return Translator(Path(self.files), self.config, self.files.search_path(), for_proofs=True).write(Bounds())
 
     def list_premises(self, hidden: Container[str]) -> list[ModulePremise]:
-        """The ASSUMEs and fairness conditions, without what they say about the next values of `hidden` variables."""
+        """The ASSUMEs, fairness and properties, without what they say about the next values of `hidden` variables."""
         from pyspec.tla.premises import list_premises
 
         with self._translating():

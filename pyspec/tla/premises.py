@@ -1,6 +1,7 @@
-"""The ASSUMEs and fairness conditions of a TLA+ model, in a form that two versions of it can be compared by.
+"""The ASSUMEs, fairness conditions and properties of a TLA+ model, in a form in which two versions can be compared.
 
-A translation does not show them all: it evaluates each ASSUME, and has fairness only if a property needs it.
+A translation does not show them as they are written: it evaluates each ASSUME, has fairness only if a property needs
+it, and drops the parts of a property that its types make true.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Container, Iterator
 from dataclasses import dataclass
 from typing import Literal
 
+from pyspec.base.program import digest
 from pyspec.tla.config import Config
 from pyspec.tla.translate.behaviour import closed, conjuncts
 from pyspec.tla.translate.resolve import Resolver
@@ -19,9 +21,9 @@ from pyspec.tla.translate.values import Table
 
 @dataclass(frozen=True)
 class ModulePremise:
-    """An ASSUME or a temporal conjunct of the specification. Equal digests mean equal formulas."""
+    """An ASSUME, a temporal conjunct of the specification, or a property. Equal digests mean equal formulas."""
 
-    kind: Literal["assume", "fairness"]
+    kind: Literal["assume", "fairness", "property"]
     name: str
     digest: str
 
@@ -32,6 +34,8 @@ def list_premises(used: Resolver, config: Config, hidden: Container[str]) -> Ite
     for assumption, scope in resolver.scopes.assumptions:
         term = resolver.term(assumption.body, scope)
         yield ModulePremise("assume", assumption.name or "without a name", _digest(term, {}, 0, hidden))
+    for name in (*config.invariants, *config.properties):
+        yield ModulePremise("property", name.text, _digest(resolver.named(name), {}, 0, hidden))
     if config.specification and not (config.init and config.next):
         for bindings, term in conjuncts(resolver.named(config.specification)):
             is_next = term.kind == "always" and meaning(term.args[0]).value == "box"
@@ -53,6 +57,8 @@ def _digest(term: Term, known: dict[object, str], depth: int, hidden: Container[
     """A digest without the names of definitions and bound symbols. `known` has those of the free symbols."""
     if term.kind == "name":
         return known.get(term.value) or _hash(term.value.role, term.value.name)
+    if term.kind == "unsupported":  # nothing is known about it, so every edit of its module may change it
+        return _hash(term.value, digest(term.span.file))
     if term.kind in ("call", "let"):
         return _digest_of_body(term, known, depth, hidden)
     if term.kind in ("WF", "SF") and term.args:  # the second argument is ENABLED of the first
@@ -68,7 +74,7 @@ def _digest(term: Term, known: dict[object, str], depth: int, hidden: Container[
     if term.kind in ("and", "or"):
         parts = sorted(set(parts) - {_hash(term.kind, [])})
         return parts[0] if len(parts) == 1 else _hash(term.kind, parts)
-    return _hash(term.kind, _text(term.value), parts)
+    return _hash(term.kind, _text(term.value), depth if term.symbols else None, parts)
 
 
 def _digest_of_body(term: Term, known: dict[object, str], depth: int, hidden: Container[str]) -> str:
@@ -80,7 +86,7 @@ def _digest_of_body(term: Term, known: dict[object, str], depth: int, hidden: Co
     if term.value in known:
         return _hash(known[term.value], given)
     inner = known | {item: _hash("bound", depth, index) for index, item in enumerate((term.value, *symbols))}
-    return _hash("recursion", given, _digest(term.value.body, inner, depth + 1, hidden))
+    return _hash("recursion", depth, given, _digest(term.value.body, inner, depth + 1, hidden))
 
 
 def _assigns(term: Term, variables: Container[str]) -> bool:

@@ -76,6 +76,7 @@ def edit(text: str, *replacements: str) -> str:
         (("taken(up)", "taken(also_up) and false"), "step grows: its formula changed"),
         (("invariant small", "reachable small"), "reachable small: its kind changed"),
         (("eventually n", "always eventually n"), "liveness full: its formula changed"),
+        (("TOP: int", "TOP: 1..2"), "const TOP: its type changed"),
         (("ROOM > 1", "ROOM > 4"), "assume roomy: its formula changed"),
         (("assume roomy: ROOM > 1\n", ""), "assume roomy: removed"),
         (("terminal", "assume luck: eventually n > 0\nterminal"), "liveness full: what it assumes changed"),
@@ -119,7 +120,7 @@ def test_a_pass_lists_what_it_rests_on(tmp_path: Path) -> None:
         tmp_path, SPEC, edit(SPEC, "Seat = 3", "Seat = 4", "n < 9\nmodel", "n < 9\n    expect 1 states\nmodel")
     )
     assert [claim.claim for claim in result.checked] == ["new runs", "lost runs", "verdicts", "definitions"]
-    assert (result.exit_code, result.assumed) == (0, ("assume roomy",))
+    assert (result.exit_code, result.assumed) == (0, ("roomy",))
     assert [(item["claim"], item["excused"]) for item in result.to_json()["skipped"]] == [
         ("model big", True),
         ("the expected counts", True),
@@ -135,6 +136,12 @@ def test_an_assumption_that_no_property_uses(tmp_path: Path) -> None:
     assert [(change.kind, change.name, change.change) for change in result.definitions] == [
         ("assume", "luck", "changed")
     ]
+
+
+def test_an_argument_is_not_captured_by_a_quantifier(tmp_path: Path) -> None:
+    head = f"protocol p\n{COUNTER}def always_true(p: bool) -> bool: all a in 0..2: p\ninvariant i: "
+    old, new = "always_true(exists b in 0..2: b < 5)\n", "all a in 0..2: exists b in 0..2: a < 5\n"
+    assert compare_texts(tmp_path, head + old, head + new).exit_code == 1
 
 
 def test_a_change_in_an_imported_function(tmp_path: Path) -> None:
@@ -200,7 +207,7 @@ def test_an_empty_comparison_is_no_pass(tmp_path: Path, old: str, new: str) -> N
 
 
 MODULE = r"""---- MODULE M ----
-EXTENDS Naturals
+EXTENDS Integers
 CONSTANT N
 VARIABLES x, r
 ASSUME Positive == N > 0
@@ -210,7 +217,7 @@ Mark == r' = [k |-> 1] /\ UNCHANGED x
 Next == Up \/ Mark
 Spec == Init /\ [][Next]_<<x, r>> /\ WF_<<x, r>>(Up) /\ SF_r(Mark)
 Top == N + 1
-Small == x <= Top
+Small == x <= Top /\ x \in Int
 Ends == <>(x = N)
 ====
 """
@@ -238,6 +245,7 @@ SPARE = (
         (SPARE, "The behaviour is the same."),
         ((*OTHER_TYPE, "k |-> 1", "k |-> 2"), "Newly possible: a run of 1 step"),
         (("N + 1", "N + 2"), "Changed: invariant Small: its formula changed"),
+        ((r" /\ x \in Int", ""), "Changed: invariant Small: its formula changed"),
         (("N > 0", "N > 1"), "Changed: ASSUME Positive: its formula changed"),
         (("WF_", "SF_"), "Changed: fairness of Up"),
         ((r" /\ SF_r(Mark)", ""), ": removed"),

@@ -92,13 +92,15 @@ class Checker:
         return frozenset(allowed)
 
     @property
-    def evaluated(self) -> list[str]:
-        """The invariants, step properties and initial conditions that the runs so far were checked against."""
+    def evaluated(self) -> dict[str, str]:
+        """The properties that the runs so far were checked against, each with where it was evaluated."""
         unevaluated = self.unevaluated
-        predicates = self._models.monitor({}).predicates
-        return [
-            predicate.name for predicate in predicates if not predicate.is_goal and predicate.name not in unevaluated
-        ]
+        monitor = self._models.monitor({})
+        return {
+            predicate.name: "the end of the inferred run" if predicate in monitor.at_end else "the inferred run"
+            for predicate in monitor.predicates
+            if not predicate.is_goal and predicate.name not in unevaluated
+        }
 
     @property
     def unevaluated(self) -> dict[str, str]:

@@ -112,9 +112,9 @@ class Monitor:
         # Sets of messages are large and only grow, so what reads them is evaluated once, at the end.
         self._at_start = [one for one in self.predicates if one.kind == "initially"]
         later = [one for one in self.predicates if one not in self._at_start]
-        self._at_end = [one for one in later if one.reads & network.variables]
+        self.at_end = [one for one in later if one.reads & network.variables]
         self._on_steps = [one for one in self.predicates if one.kind == "step"]
-        self._on_states = [one for one in later if one not in self._at_end and one.kind != "step"]
+        self._on_states = [one for one in later if one not in self.at_end and one.kind != "step"]
         self._emptied = [self._model.attributes[name] for name in inexact]
         self._writes = {a.name: analysis.of_action(a, own=False).writes for a in instance.spec.actions}
 
@@ -146,7 +146,7 @@ class Monitor:
             for one in [one for one in left if not number or not one.reads.isdisjoint(changed)]:
                 if self._decided(one, state, step, found):
                     left.remove(one)
-        for one in self._at_end if witness.steps else ():
+        for one in self.at_end if witness.steps else ():
             if goals or not one.is_goal:
                 self._decided(one, state, witness.steps[-1], found)
         return found

@@ -63,6 +63,7 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
             spec, [var.name for var in spec.vars if var.kind in ("var", "field") and not var.ghost], compared
         ),
         *_list_unmade(typed, used, {condition.text for _, condition in made}),
+        *_list_idle_rules(used),
         *_list_assignments(used),
         *_list_lines(tally, typed.text.log),
     ]
@@ -71,7 +72,7 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
 
 def of_states(
     spec: core.Spec,
-    evaluated: Sequence[str],
+    evaluated: Mapping[str, str],
     unevaluated: Mapping[str, str],
     hidden: Sequence[str],
     events: int,
@@ -79,8 +80,8 @@ def of_states(
     form: LogForm,
 ) -> VerdictScope:
     """The lists of an accepted log of states. No line shows the `hidden` variables."""
-    names = list(dict.fromkeys(_original(spec, name) for name in evaluated))
-    checked = [_explained(events), *(CheckedClaim(name, "sampled", "the inferred run") for name in names)]
+    names = {_original(spec, name): where for name, where in evaluated.items()}
+    checked = [_explained(events), *(CheckedClaim(name, "sampled", where) for name, where in names.items())]
     skipped = [
         *_list_properties(spec, unevaluated, set(names)),
         *_list_variables(spec, hidden, set()),
@@ -154,6 +155,14 @@ def _list_unmade(typed: TypedMapping, used: Sequence[UsedRule], made: set[str]) 
         if unmade:
             claim = f"{_shorten(f'`{text}`' for text in unmade)} at {rule.rule.names[0]}"
             yield SkippedClaim(claim, "no line has the field to compare", excused=True)
+
+
+def _list_idle_rules(used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:
+    for rule, _ in used:
+        if not any(way.steps or way.before or way.after or way.puts or way.posts for way in rule.ways):
+            yield SkippedClaim(
+                f"event {_shorten(rule.rule.names)}", "its rule has no step and no comparison", excused=True
+            )
 
 
 def _list_assignments(used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:

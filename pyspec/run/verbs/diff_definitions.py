@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
 
 from pyspec.check.behaviour import Behaviour
 from pyspec.check.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
@@ -65,16 +66,22 @@ class DefinitionComparison:
 
 
 def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, other: core.Spec) -> list[Definition]:
-    """Adds the ASSUMEs of a TLA+ model, and its fairness unless both translations have that."""
+    """Takes ASSUMEs and properties from a TLA+ model itself, and fairness unless both translations have that."""
     has_fairness = all(any(prop.kind in core.LIVENESS for prop in one.properties) for one in (spec, other))
     digests: dict[tuple[str, str], set[str]] = defaultdict(set)
     for premise in tla.imported(path).list_premises(_variables(spec) - _variables(other)):
-        if premise.kind == "assume" or not has_fairness:
+        if premise.kind != "fairness" or not has_fairness:
             digests[premise.kind, premise.name].add(premise.digest)
-    kept = [item for item in definitions if has_fairness or item.group not in ("fairness", "assume")]
+    kept = []
+    for definition in definitions:
+        if definition.group == "property" and (formulas := digests.get(("property", definition.name))):
+            kept.append(replace(definition, aspects={"its formula": frozenset(formulas)}))
+        elif has_fairness or definition.group not in ("fairness", "assume"):
+            kept.append(definition)
     return kept + [
         Definition(kind, "ASSUME" if kind == "assume" else "fairness of", name, {"its formula": frozenset(formulas)})
         for (kind, name), formulas in digests.items()
+        if kind != "property"
     ]
 
 

@@ -31,7 +31,9 @@ def of_comparison(
 ) -> VerdictScope:
     """The lists for versions whose runs, definitions and verdicts were compared."""
     limited = ", up to the limit" if behaviour.limited else ""
-    extent = f"{count(behaviour.states[0])} old and {plural(behaviour.states[1], 'new state')}{limited}"
+    extent = f"model {definitions.new.instance.model.name}"
+    if any(behaviour.states):
+        extent += f", {count(behaviour.states[0])} old and {plural(behaviour.states[1], 'new state')}{limited}"
     skipped = [SkippedClaim(item.name, item.reason, excused=not item.in_both) for item in projection.omitted]
     claims = []
     for claim, run in (("new runs", behaviour.added), ("lost runs", behaviour.removed)):
@@ -48,11 +50,9 @@ def of_comparison(
     for side, path in zip(("the old", "the new"), definitions.paths, strict=True):
         skipped += _list_untranslated(path, side)
     skipped += _list_uncovered(definitions)
-    checked = [
-        CheckedClaim(claim, "exhaustive", extent if behaviour.states != (0, 0) else "one model") for claim in claims
-    ]
+    checked = [CheckedClaim(claim, "exhaustive", extent) for claim in claims]
     checked.append(CheckedClaim("definitions", "exhaustive", "properties, assumptions, fairness and the model"))
-    assumed = [f"{item.kind} {item.name}" for item in definitions.of_new if item.group == "assume"]
+    assumed = [item.name for item in definitions.of_new if item.group == "assume"]
     return VerdictScope(tuple(checked), tuple(assumed), tuple(skipped))
 
 
