@@ -13,6 +13,7 @@ from collections.abc import Callable, Container, Hashable, Iterable, Iterator, M
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from pyspec.check.projection import match_variables
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
@@ -53,8 +54,12 @@ class NormalForms:
         self._actions = {action.name: action for action in spec.actions}
         self._consts = {const.name: const for const in spec.consts}
         self._settings = {(setting.kind, setting.name): setting for setting in model.settings}
-        self._common = {*other.sorts, *(declared.name for declared in (*other.consts, *other.flaws))}
-        self._own_variables = {var.name for var in spec.vars} - {var.name for var in other.vars}
+        self._common = {*other.sorts, *(const.name for const in other.consts), *(flaw.name for flaw in other.flaws)}
+        # Each match is named after both of its variables, so that it has one name from either side.
+        names, other_names = match_variables(spec, other)
+        self._own_variables = {name for name, common in names.items() if common not in other_names.values()}
+        reverse = match_variables(other, spec)[1]
+        self._variables = {name: frozenset((common, reverse[name])) for name, common in names.items()}
         self._known: dict[Hashable, int] = {}
         self._true = self.number("literal", "bool", True)
         self._false = self.number("literal", "bool", False)
@@ -117,8 +122,7 @@ class NormalForms:
         return self.of(node.value)
 
     def _variable(self, node: core.StateVar, binders: Binders) -> int:
-        name = node.name if self._spec.origin is None else self._spec.origin.name(node.name)
-        return self.number("variable", name, binders.primed)
+        return self.number("variable", self._variables[node.name], binders.primed)
 
     def _let(self, node: core.LetExpr, binders: Binders) -> int:
         return self.of(node.body, binders.define(node.name, self.of(node.value, binders)))
@@ -144,9 +148,8 @@ class NormalForms:
 
         TLA+ makes each action and each subscript of fairness name every variable, even one that nothing uses.
         """
-        origin = self._spec.origin
-        return origin is not None and any(
-            set(operands) == {self.number("variable", origin.name(name), primed) for primed in (False, True)}
+        return self._spec.origin is not None and any(
+            set(operands) == {self.number("variable", self._variables[name], primed) for primed in (False, True)}
             for name in self._own_variables
         )
 
@@ -172,7 +175,8 @@ class NormalForms:
         """`taken(action)` by its action, because the generated function changes with every new variable."""
         function = self._functions[name]
         given = [param for param, _ in function.params[: len(arguments)]]
-        following = {param: self.number("next", param) for param, _ in function.params[len(arguments) :]}
+        nexts = zip(function.params[len(arguments) :], self._spec.vars, strict=True)
+        following = {param: self.number("next", self._variables[var.name]) for (param, _), var in nexts}
         inside = self.bind(Binders(following), given)
         frames = {
             self.of(core.Op(ty.Bool(), "eq", (core.StateVar(ty.Bool(), var), core.Local(ty.Bool(), after))), inside)
@@ -259,6 +263,10 @@ class NormalForms:
         if isinstance(statement, core.For):
             body = self._statements(statement.body, self.bind(binders, [statement.var]))
             return self.number("for", _members_in(statement.domain.type), self.of(statement.domain, binders), *body)
+        if isinstance(statement, core.Assign):
+            return self.number(
+                "assign", self._variables[statement.var], self.of((statement.path, statement.value), binders)
+            )
         return self.of(statement, binders)
 
 

@@ -42,8 +42,9 @@ class Projection:
         self._instances = (old, new)
         self._columns: dict[Side, list[tuple[str, _Convert, dict[Value, int]]]] = {"old": [], "new": []}
         self._numbers: dict[Hashable, int] = {}
-        before = _variables(old.spec)
-        after = _variables(new.spec)
+        old_names, new_names = match_variables(old.spec, new.spec)
+        before = {old_names[var.name]: var for var in old.spec.vars}
+        after = {new_names[var.name]: var for var in new.spec.vars}
         self.shared = tuple(name for name in after | before if self._share(name, before.get(name), after.get(name)))
         #: Whether a shared variable is the protocol's own, and not one that counts or marks its faults.
         self.has_state = any(after[name].kind not in ("budget", "up", "byzantine") for name in self.shared)
@@ -91,8 +92,26 @@ class Projection:
         return True
 
 
-def _variables(spec: core.Spec) -> dict[str, core.Var]:
-    return {var.name if spec.origin is None else spec.origin.name(var.name): var for var in spec.vars}
+def match_variables(old: core.Spec, new: core.Spec) -> tuple[dict[str, str], dict[str, str]]:
+    """For each variable of each version, the name under which it is compared.
+
+    A variable whose role was renamed, or that moved into a module, has the name that the new version gives it.
+    """
+    before, after = (
+        {var.name: var.name if spec.origin is None else spec.origin.name(var.name) for var in spec.vars}
+        for spec in (old, new)
+    )
+    lost = _by_last_name(set(before.values()) - set(after.values()))
+    gained = _by_last_name(set(after.values()) - set(before.values()))
+    moved = {name: gained[last] for last, name in lost.items() if last in gained}
+    return {name: moved.get(original, original) for name, original in before.items()}, after
+
+
+def _by_last_name(names: set[str]) -> dict[str, str]:
+    """The names by their part after the last dot, where that is unique. Budgets are no variables of the protocol."""
+    last = {name: name.rpartition(".")[2] for name in names if not name.startswith("budget.")}
+    counts = Counter(last.values())
+    return {part: name for name, part in last.items() if counts[part] == 1}
 
 
 def _in_one_version(name: str, *, is_new: bool) -> LeftOut:

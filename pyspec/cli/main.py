@@ -139,17 +139,17 @@ def guarded(arguments: list[str]) -> int:
 
 def report_errors(found: list[Diagnostic], as_json: bool, code: int = exits.WRONG) -> int:
     """Prints the errors in a specification or a request."""
-    if as_json:
-        from pyspec.run.reports.report import of_errors
+    from pyspec.run.reports.report import of_errors
 
-        file = next((d.span.file for d in found if d.span.file != "<none>"), None)
-        print(json.dumps(of_errors(found, file, code)))
+    report = of_errors(found, next((d.span.file for d in found if d.span.file != "<none>"), None), code)
+    if as_json:
+        print(json.dumps(report))
     else:
         from pyspec.cli.output.console import make_console
         from pyspec.run.reports import diagnostics
 
         diagnostics.show(make_console(stderr=True), found)
-    return code
+    return int(report["exit_code"])  # 3 if time ran out
 
 
 def report_problem(message: str, code: int, as_json: bool, error: str = "E0000") -> int:

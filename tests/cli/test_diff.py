@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
 
 BODY = "const MAX: int = 2\nvar n: 0..9 = 0\naction up:\n    when n < MAX\n    n += 1\n"
 OLD = f"protocol p\n{BODY}invariant small: n <= 2\n"
@@ -83,6 +84,15 @@ def test_a_sort_of_another_size(diff: Any) -> None:
     done = diff(text + "2\n", text + "3\n", "")
     assert done.code == 1 and "an initial state" in done.out and "-c N=3" in done.out
     assert diff(text + "2\n", text + "3\n", "-c N=3").code == 0
+
+
+def test_running_out_of_time_before_a_search_is_undecided(diff: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(*arguments: object) -> None:
+        raise OutOfTime
+
+    monkeypatch.setattr("pyspec.model.instances.instance.instantiate", interrupt)
+    done = diff(OLD, OLD, "--max-seconds 100")
+    assert done.code == 3 and "E0912" in done.err
 
 
 def test_markdown(diff: Any) -> None:

@@ -178,6 +178,8 @@ model ci: Node = 2
     [
         (("v: bool", "v: bool, k: 0..1", "Ping(true)", "Ping(true, 1)"), 0),
         (("v: bool", "v: bool, k: 0..1", "Ping(true)", "Ping(false, 1)"), 1),
+        (("Node", "Peer"), 0),
+        (("Node", "Peer", "sent = true", "sent = false"), 1),
         (("v: bool", "w: bool", "Ping(true)", "Ping(false)"), 3),
         (("v: bool", "v: 0..1", "Ping(true)", "Ping(0)"), 3),
         (("message", "network fifo\nmessage", "Ping(true)", "Ping(false)"), 3),
@@ -255,6 +257,11 @@ def test_tla_models(tmp_path: Path, liveness: str, replacements: tuple[str, ...]
     old, new = ({"M.tla": text, "M.cfg": CONFIG + liveness} for text in (MODULE, edit(MODULE, *replacements)))
     result = compare(tmp_path, old, new)
     assert line in result.text and result.exit_code == (0 if "same" in line else 1), result.text
+
+
+def test_an_invariant_that_becomes_a_tla_property_holds_only_at_the_start(tmp_path: Path) -> None:
+    old, new = ({"M.tla": MODULE, "M.cfg": text} for text in (CONFIG, edit(CONFIG, "INVARIANT", "PROPERTY")))
+    assert "Small: its kind changed" in compare(tmp_path, old, new).text
 
 
 def test_an_untranslated_part_is_no_pass(tmp_path: Path) -> None:

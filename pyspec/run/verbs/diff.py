@@ -199,7 +199,7 @@ def _verdicts(version: _Version) -> Verdicts:
 def _changes(old: Verdicts, new: Verdicts) -> Report:
     """The verdicts that changed, and those that cannot be compared because a search did not finish."""
     changed, undecided = [], []
-    for key, entry in (old | new).items():
+    for key, entry in {**old, **new}.items():
         before, after = (side[key]["verdict"] if key in side else None for side in (old, new))
         change = {"kind": entry["kind"], "name": key[1], "old": before, "new": after, "trace": None}
         if before and after and (before in UNDECIDED or after in UNDECIDED):

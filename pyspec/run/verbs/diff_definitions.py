@@ -75,7 +75,8 @@ def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, ot
     kept = []
     for definition in definitions:
         if definition.group == "property" and (formulas := digests.get(("property", definition.name))):
-            kept.append(replace(definition, aspects={"its formula": frozenset(formulas)}))
+            kind = definition.aspects["its kind"]
+            kept.append(replace(definition, aspects={"its kind": kind, "its formula": frozenset(formulas)}))
         elif has_fairness or definition.group not in ("fairness", "assume"):
             kept.append(definition)
     return kept + [
