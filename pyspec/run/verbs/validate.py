@@ -85,9 +85,7 @@ def validate(
     with ExitStack() as folders:
         for files in _inputs(_kept(logs, folders), loaded.text.log.order):
             results.append(result := loaded.validate(files, *setting, covered))
-            _write(out, story(result))
-            if result.accepted:  # a rejection says by itself how far the trace is explained
-                write_scope(out, result.scope)
+            _write_trace(out, result)
             wanted = diagnose and result.rejection is not None
             diagnoses.append(known := conform.diagnose(loaded, files, result, *setting) if wanted else None)
             _write(out, () if known is None else known.lines())
@@ -125,6 +123,12 @@ def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
 def _write(out: Printer, lines: Iterable[str]) -> None:
     for line in lines:
         out.print(plain(line))
+
+
+def _write_trace(out: Printer, result: TraceResult) -> None:
+    _write(out, story(result))
+    if result.accepted:  # a rejection says by itself how far the trace is explained
+        write_scope(out, result.scope)
 
 
 def _write_total(out: Printer, results: Sequence[TraceResult]) -> None:
