@@ -276,6 +276,7 @@ class Refines:
     mapping: tuple[tuple[str, Expr], ...]
     steps: tuple[tuple[str, Expr], ...] = ()
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    unproved_steps: tuple[str, ...] = field(default=(), compare=False, repr=False)  # crashes that OTHER's proof lacks
 
 
 @dataclass(frozen=True)
@@ -298,6 +299,7 @@ class Spec:
     messages: tuple[MessageInfo, ...] = ()
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
+    imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs
     origin: Origin | None = field(default=None, compare=False, repr=False, kw_only=True)  # of a translation
     #: The temporal assumptions by name, as they are written. Engines read them in the properties that use them.
     assumptions: tuple[tuple[str, Expr], ...] = field(default=(), compare=False, repr=False, kw_only=True)

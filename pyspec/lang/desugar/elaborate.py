@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
@@ -15,6 +16,7 @@ from pyspec.lang.core.substitute import reading
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
+from pyspec.lang.desugar.imported_models import type_imported_models, unmentioned_crashes
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
     Lowered,
@@ -71,6 +73,8 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
         raise SpecError(out.found[:50])
     spec = with_fairness(_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
     check_ghosts(spec)
+    if linked.imported_models:
+        spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
     return spec, names
 
 
@@ -108,7 +112,7 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     lower_byzantine(below, ())
     prop, refines = refinement(a, below, out)
     out.properties.append(prop)
-    out.refines.append(refines)
+    out.refines.append(replace(refines, unproved_steps=unmentioned_crashes(a.alias, a.settings, below)))
     _adopt_functions((prop.body, prop.second), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():

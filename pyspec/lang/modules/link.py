@@ -35,6 +35,7 @@ class Linked:
     files: tuple[str, ...]
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
+    imported_models: tuple[s.ModelDecl, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -125,9 +126,11 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
             Span(main.path, 1, 1, 1, 1),
             "write `protocol name` first",
         )
-    decls = _expand(main, Path(main.path), files, ())
+    expanded = _expand(main, Path(main.path), files, ())
+    decls = tuple(d for d in expanded if not _is_imported_model(d))
+    models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
-    return Linked(header, header.doc or doc, decls, tuple(files.names), abstracts)
+    return Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
 
 
 def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
@@ -198,7 +201,8 @@ def _import(
         raise error("E0115", f"{found.name} is not a module: a module begins with `module NAME`", d.span)
     decls = _expand(file, found, files, above)
     if header.kind != "module":
-        return _behaviour(decls, {one.name for one in own if isinstance(one, s.FlawDecl)})
+        flaws = {one.name for one in own if isinstance(one, s.FlawDecl)}
+        return (*_behaviour(decls, flaws), *_imported_models(decls, header.name))
     given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
     if d.alias:
         return under_alias(decls, d.alias, given)
@@ -210,6 +214,24 @@ def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]
     claims = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl)
     off = Renaming(given={d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl) and d.name not in flaws})
     return tuple(off.apply(d) for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume")
+
+
+def _imported_models(decls: tuple[s.Decl, ...], protocol: str) -> tuple[s.ModelDecl, ...]:
+    """The models of an imported protocol, and the settings of its flaws, under names that no file can declare."""
+    models = []
+    for d in (d for d in decls if isinstance(d, s.ModelDecl)):
+        base = d.base and dataclasses.replace(d.base, name=f"{d.base.name} of {protocol}")
+        settings = tuple(x for x in d.settings if x.kind not in ("limit", "view"))
+        models.append(dataclasses.replace(d, name=f"{d.name} of {protocol}", base=base, settings=settings))
+    for flaw in (d for d in decls if isinstance(d, s.FlawDecl) and d.settings):
+        expected = s.SettingDecl("violated", words=("violated", flaw.name), span=flaw.span)
+        settings = (*(x for x in flaw.settings if x.kind not in ("limit", "view")), expected)
+        models.append(s.ModelDecl(f"flaw {flaw.name} of {protocol}", None, settings, None, span=flaw.span))
+    return tuple(models)
+
+
+def _is_imported_model(d: s.Decl) -> bool:
+    return isinstance(d, s.ModelDecl) and " " in d.name
 
 
 def _arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:

@@ -33,6 +33,7 @@ class Abstract:
     decl: s.RefinesDecl
     decls: tuple[s.Decl, ...]
     mapping: dict[str, s.NamedArg]
+    settings: frozenset[str] = frozenset()  # the names that its models and flaws set
 
 
 def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abstract:
@@ -51,7 +52,8 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     used = {f"{alias}.{name}": use for name, use in {**change.uses, **change.given}.items()}
     mapping = Renaming(uses=used, cases=change.cases, aliases=frozenset({alias}) - _declared(concrete))
     rest = {m.name: dataclasses.replace(m, value=mapping.expr(m.value)) for m in d.mapping if m.name not in given}
-    return Abstract(alias, d, (Refined(span=d.span), *moved), rest)
+    settings = frozenset(one.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for one in x.settings)
+    return Abstract(alias, d, (Refined(span=d.span), *moved), rest, settings=settings)
 
 
 _SET = (s.Name("set"),)  # the default kind of network

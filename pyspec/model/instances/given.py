@@ -148,6 +148,12 @@ class Given:
         return value
 
 
+def all_settings(spec: core.Spec) -> list[core.Setting]:
+    """The settings of every model and flaw, also those of imported protocols."""
+    models = (model.settings for model in (*spec.models, *spec.imported_models))
+    return [setting for block in (*models, *(flaw.overrides for flaw in spec.flaws)) for setting in block]
+
+
 def _unknown(kind: str, name: str, known: set[str], span: Span) -> SpecError:
     close = difflib.get_close_matches(name, known, 1) or [other for other in known if other.lower() == name.lower()]
     hint = f"did you mean {close[0]}?" if close else None
@@ -174,4 +180,4 @@ def parse_value(text: str, kind: ty.Type) -> Value:
     return next((value for value in values_of(kind) if show(value, kind) == text), None)
 
 
-__all__ = ["Given", "parse_value"]
+__all__ = ["Given", "all_settings", "parse_value"]

@@ -2,7 +2,7 @@
 
 A model bounds faults with budgets; a proof for any size covers any number of them. The exception is a role for which
 the specification never mentions crashes: no model has a crash budget, no field is stable, and there is no `restart
-later`. Such nodes crash in no model, so a crash is not a valid counterexample.
+later`. Such nodes crash in no model, so a crash is not a valid counterexample. The models of imported protocols count.
 """
 
 from __future__ import annotations
@@ -11,45 +11,66 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from pyspec.lang import core
+from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.desugar.imported_models import is_crash, mentions_crashes
+from pyspec.model.instances.given import all_settings
+from pyspec.model.instances.walk import rewritten
 
 
 def never_crash(spec: core.Spec) -> tuple[str, ...]:
     """The roles for which the specification never mentions crashes."""
-    roles = [action.role for action in spec.actions if _is_crash(action)]
-    return tuple(role for role in roles if role is not None and not _is_prepared(spec, role))
+    budgets = {setting.name for setting in all_settings(spec) if setting.kind == "budget"}
+    roles = [action.role for action in spec.actions if is_crash(action)]
+    return tuple(role for role in roles if role is not None and not mentions_crashes(role, spec.vars, budgets))
 
 
 def never_disconnect(spec: core.Spec) -> bool:
-    """Whether every model has `disconnects <= 0` and no flaw overrides it."""
+    """Whether every model has `disconnects <= 0`, and no flaw and no imported model allows more."""
 
     def budgets(settings: Iterable[core.Setting]) -> set[object]:
         named = (one for one in settings if (one.kind, one.name) == ("budget", "disconnects"))
         return {getattr(one.value, "value", None) for one in named}
 
-    never = bool(spec.models) and all(budgets(model.settings) == {0} for model in spec.models)
-    return never and all(budgets(flaw.overrides) <= {0} for flaw in spec.flaws)
+    models = spec.models or spec.imported_models
+    never = bool(models) and all(budgets(model.settings) == {0} for model in models)
+    return never and budgets(all_settings(spec)) == {0}
+
+
+def excluded_faults(spec: core.Spec) -> tuple[str, ...]:
+    """Describes the faults that no model has, and that a proof for any size therefore leaves out."""
+    lines = []
+    if never := never_crash(spec):
+        lines.append(f"no crashes of {', '.join(never)}: the specification never mentions any")
+    if never_disconnect(spec):
+        lines.append("no spontaneous disconnects: every model has `disconnects <= 0`")
+    return tuple(lines)
 
 
 def without_crashes(spec: core.Spec) -> core.Spec:
     """The specification without the crash and disconnect actions that `never_crash` and `never_disconnect` exclude."""
     never = never_crash(spec)
-    kept = [action for action in spec.actions if not (_is_crash(action) and action.role in never)]
+    kept = [action for action in spec.actions if not (is_crash(action) and action.role in never)]
     if never_disconnect(spec):
         kept = [action for action in kept if not (action.kind == "fault" and action.name.startswith("disconnect"))]
-    return replace(spec, actions=tuple(kept)) if len(kept) < len(spec.actions) else spec
+    if len(kept) < len(spec.actions):
+        spec = replace(spec, actions=tuple(kept))
+    return _without_abstract_crashes(spec)
 
 
-def _is_crash(action: core.Action) -> bool:
-    return action.kind == "fault" and action.name.rpartition(".")[2] == "crash"
+def _without_abstract_crashes(spec: core.Spec) -> core.Spec:
+    """Forbids a refinement to use the crashes that the proof of the abstract protocol leaves out. Otherwise both proofs
+    would succeed, and the abstract invariants could still be false here."""
+    forbidden = [step for refines in spec.refines for name, step in refines.steps if name in refines.unproved_steps]
+    if not forbidden or not any(map(is_crash, spec.actions)):
+        return spec
+
+    def forbid(expr: core.Expr) -> core.Expr | None:
+        return core.Lit(BOOL, False, span=expr.span) if expr in forbidden else None
+
+    properties = (
+        replace(prop, body=rewritten(prop.body, forbid)) if prop.kind == "refines" else prop for prop in spec.properties
+    )
+    return replace(spec, properties=tuple(properties))
 
 
-def _is_prepared(spec: core.Spec, role: str) -> bool:
-    models = (one for model in spec.models for one in model.settings)
-    settings = [*models, *(one for flaw in spec.flaws for one in flaw.overrides)]
-    granted = any(one.kind == "budget" and one.name in ("crashes", f"{role}.crashes") for one in settings)
-    stays = any(var.role == role and var.kind == "field" and var.stable and not var.ghost for var in spec.vars)
-    returns = any(var.role == role and var.kind == "up" for var in spec.vars)
-    return granted or stays or returns
-
-
-__all__ = ["never_crash", "never_disconnect", "without_crashes"]
+__all__ = ["excluded_faults", "never_crash", "never_disconnect", "without_crashes"]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.instances.given import all_settings
 from pyspec.model.instances.walk import expressions
 from pyspec.prove.encoding.logic import Truth, conj, neg
 from pyspec.prove.encoding.structure import fits, lift
@@ -40,16 +41,21 @@ def constant(e: Encoder, name: str) -> Val:
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     """Encodes a quorum system: constrained by the assumptions that mention it, or else by the axioms of its kind."""
     sort = e.spec.types[decl.quorum_of or ""]
-    if decl.quorum == "majority" and not is_assumed(e.spec, decl.name) and not _listed(e.spec, decl.name):
+    if decl.quorum == "majority" and not is_assumed(e.spec, decl.name) and not is_listed(e.spec, decl.name):
         return majorities(e, sort)
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), decl.name)
-    if not is_assumed(e.spec, decl.name):
+    if not is_assumed(e.spec, decl.name):  # `pyspec.prove.quorums` proves this of a defined or listed system
         e.u.axiom(
             f"quorums {decl.name}",
-            f"any two quorums of {decl.name} have an element in common",
+            intersection_text(decl.name),
             lambda: intersecting(system),
         )
     return system
+
+
+def intersection_text(name: str) -> str:
+    """The description of the axiom that a quorum system intersects."""
+    return f"any two quorums of {name} have an element in common"
 
 
 def is_assumed(spec: core.Spec, name: str) -> bool:
@@ -58,10 +64,9 @@ def is_assumed(spec: core.Spec, name: str) -> bool:
     return any(isinstance(node, core.Const) and node.name == name for body in bodies for node in expressions(body))
 
 
-def _listed(spec: core.Spec, name: str) -> bool:
+def is_listed(spec: core.Spec, name: str) -> bool:
     """Whether a model or flaw lists the quorums of a system, which then need not be majorities."""
-    blocks = (*(model.settings for model in spec.models), *(flaw.overrides for flaw in spec.flaws))
-    return any((setting.kind, setting.name) == ("const", name) for block in blocks for setting in block)
+    return any((setting.kind, setting.name) == ("const", name) for setting in all_settings(spec))
 
 
 def assume_few_byzantine(e: Encoder, state: Mapping[str, Val]) -> None:
