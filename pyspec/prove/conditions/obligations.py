@@ -453,7 +453,7 @@ class Obligations:
 
     def law_values(self, prop: core.Property) -> dict[str, Val]:
         """The parameters of a law as symbols."""
-        return {name: self.encoder.u.load(of, f"{prop.name}:{name}") for name, of in prop.params}
+        return {name: self.encoder.u.load(of, f"law {prop.name}:{name}") for name, of in prop.params}
 
     def reads(self, expr: core.Expr) -> frozenset[str]:
         """The variables that an expression reads."""

@@ -24,10 +24,23 @@ def _conditions(of: ty.Type) -> Iterator[tuple[str, core.Expr]]:
         capacity = _number(of.capacity)
         yield f"the capacity {expr_text(capacity)} is not negative", core.Op(BOOL, "le", (_number(0), capacity))
     elif isinstance(of, ty.Map):
-        yield from _conditions(of.value)
+        # A map without keys has a value even if the type of its values has none.
+        keys = [cond for _, cond in _conditions(of.key) if not _is_evident(cond)]
+        for text, cond in _conditions(of.value):
+            if keys:
+                has_keys = keys[0] if len(keys) == 1 else core.Op(BOOL, "and", tuple(keys))
+                yield f"{text} if {type_text(of.key)} is not", core.Op(BOOL, "implies", (has_keys, cond))
+            else:
+                yield text, cond
     elif isinstance(of, ty.Record | ty.Tuple):
         for part in type_parts(of):
             yield from _conditions(part)
+
+
+def _is_evident(cond: core.Expr) -> bool:
+    """Whether a condition compares two literals, and is true."""
+    ends = [getattr(end, "value", None) for end in getattr(cond, "args", ())]
+    return isinstance(ends[0], int) and isinstance(ends[1], int) and ends[0] <= ends[1]
 
 
 def _number(bound: core.Expr | int) -> core.Expr:

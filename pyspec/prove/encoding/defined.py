@@ -15,6 +15,7 @@ from pyspec.model.instances.walk import nodes, parts
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
 from pyspec.prove.encoding.greatest import with_greatest
+from pyspec.prove.encoding.kinds import require_same_keys
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import each_key, equal, fits, plain, within
 from pyspec.prove.encoding.values import SeqVal, Val
@@ -235,6 +236,7 @@ def _has_length(e: Encoder, expr: core.Op, a: Val) -> Truth:
 def _key(e: Encoder, expr: core.Op, a: Val, key: Val, *rest: Val) -> Truth:
     of = expr.args[0].type
     assert isinstance(of, ty.Map)
+    require_same_keys(of.key, a.key)
     return fits(e.u, of.key, key)
 
 

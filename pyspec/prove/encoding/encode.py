@@ -14,9 +14,10 @@ from pyspec.model.instances.bounds import Names, item_type, narrowed
 from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.encoding import constants, halves
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
+from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
 from pyspec.prove.encoding.opaque import Opaque
-from pyspec.prove.encoding.operators import LAZY, SIZES, STRICT, choose, sized
+from pyspec.prove.encoding.operators import LAZY, SIZES, STRICT, choose, has_capped_set, sized, within_capacity
 from pyspec.prove.encoding.repeated import Repeated
 from pyspec.prove.encoding.structure import (
     choice,
@@ -30,7 +31,7 @@ from pyspec.prove.encoding.structure import (
     lookup,
     over_items,
 )
-from pyspec.prove.encoding.universe import Universe, kind_name
+from pyspec.prove.encoding.universe import Universe
 from pyspec.prove.encoding.unsupported import too_large, unsupported, unsupported_recursion
 from pyspec.prove.encoding.values import MapVal, Opt, Row, SeqVal, SetVal, Val
 
@@ -71,6 +72,7 @@ class Encoder:
         self.infinite = not finite and has_infinite_sets(spec)
         self.finite_sets = not finite and not self.infinite  # whether `greatest.py` may add finiteness facts
         self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
+        self.checks_capacities = False  # whether a store beyond a capacity is an error; otherwise it is no step
         self.opaque = Opaque(self)
         self.repeated = Repeated(self)
 
@@ -317,7 +319,18 @@ def called(e: Encoder, function: core.Function, args: tuple[core.Expr, ...], env
 
 
 def _domain(e: Encoder, expr: core.Domain, env: Env) -> SetVal:
-    return whole(e, expr.of)
+    if e.finite or not has_capped_set(expr.of):
+        return whole(e, expr.of)
+    # For any size `fits` cannot count elements. That is harmless for an arbitrary choice, which only gets more values.
+    loose = whole(e, expr.of)
+
+    def contains(x: Val) -> Truth:
+        return conj((loose.contains(x), within_capacity(e, expr, x)))
+
+    def each(kind: str, body: Callable[[Val], Truth]) -> Truth:
+        return loose.each(kind, lambda x: e.u.guarded(kind, within_capacity(e, expr, x), lambda: body(x)))
+
+    return replace(loose, contains=contains, each=each)
 
 
 def whole(e: Encoder, of: ty.Type) -> SetVal:

@@ -86,6 +86,8 @@ def block(e: Encoder, statements: Iterable[core.Stmt], run: Run) -> list[Run]:
 
 
 def _evaluated(e: Encoder, expr: core.Expr, run: Run) -> Run:
+    if e.checks_capacities:
+        return run  # the main proof covers errors up to the first store that exceeds a capacity
     return run.check(defined(e, expr, run.env), "an undefined value", expr.span)
 
 
@@ -162,9 +164,12 @@ def _assign(e: Encoder, s: core.Assign, run: Run) -> list[Run]:
     places: list[tuple[Truth, str]] = []
     rooms: list[Truth] = []
     stored = store(e, var.type, run.state[s.var], keys, value, places, rooms)
+    if e.checks_capacities:
+        run = run.check(conj(rooms), f"the capacity of {s.var}", s.span)
+        return [replace(run, state={**run.state, s.var: stored})]
     for cond, what in places:
         run = run.check(cond, f"{what} {s.var}", s.span)
-    # Capacities only make a search finite and are not part of the protocol, so steps that exceed them are ignored.
+    # A step beyond a capacity is left out here. `pyspec.prove.capacities` shows that there is none.
     return [replace(run.when(*rooms), state={**run.state, s.var: stored})]
 
 

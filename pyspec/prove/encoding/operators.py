@@ -10,6 +10,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type
+from pyspec.model.instances.walk import type_parts
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.halves import more_than_half, subset
@@ -99,6 +100,31 @@ def _at_least(e: Encoder, items: SetVal, count: int, given: tuple[Val, ...] = ()
         return conj((different, _at_least(e, items, count - 1, (*given, x))))
 
     return items.each("exists", another)
+
+
+def has_capped_set(of: ty.Type) -> bool:
+    """Whether a type contains a set or bag with a capacity."""
+    capped = isinstance(of, ty.Set | ty.Bag) and of.capacity is not None
+    return capped or any(map(has_capped_set, type_parts(of)))
+
+
+def within_capacity(e: Encoder, domain: core.Domain, value: Val) -> Truth:
+    """Whether the sets in a value of a type are within their capacities, for any size. Raises SpecError unless these
+    are small numbers, and the sets are the value itself or its fields."""
+
+    def has_room(of: ty.Type, part: Val) -> Truth:
+        if not has_capped_set(of):
+            return True
+        if isinstance(of, ty.Record | ty.Tuple):
+            return conj(map(has_room, type_parts(of), part.items))
+        if isinstance(of, ty.Set) and of.capacity is not None and not has_capped_set(of.item):
+            capacity = e.number(of.capacity)
+            if isinstance(capacity, int) and capacity <= MOST:
+                return neg(_at_least(e, part, capacity + 1))
+        hint = "leave out the capacity, and restrict the values with a condition"
+        raise unsupported("the set of all values of a type with this capacity", domain.span, hint)
+
+    return has_room(domain.of, value)
 
 
 def is_unrelated_size(e: Encoder, node: object) -> bool:

@@ -10,6 +10,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import value_type
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
+from pyspec.prove.encoding.kinds import require_same_keys
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, same
 from pyspec.prove.encoding.values import BagVal, MapVal, Opt, Row, SeqVal, SetVal, Sum, Val
 
@@ -27,7 +28,8 @@ def equal(u: Universe, a: Val, b: Val) -> Truth:
     """Whether two values of one type are equal."""
     if a is b:
         return True
-    if getattr(a, "ident", None) is not None and getattr(b, "ident", None) is not None:
+    have_idents = getattr(a, "ident", None) is not None and getattr(b, "ident", None) is not None
+    if have_idents and a.ident.sort().eq(b.ident.sort()):
         return same(a.ident, b.ident)
     return _EQUAL.get(type(a), _scalars)(u, a, b)
 
@@ -69,6 +71,7 @@ def _sets(u: Universe, a: SetVal, b: SetVal) -> Truth:
 
 
 def _maps(u: Universe, a: MapVal, b: MapVal) -> Truth:
+    require_same_keys(a.key, b.key)
     places = common(a, b)
     if places is not None:
         return conj(equal(u, a.at(key), b.at(key)) for key in places)
@@ -175,6 +178,7 @@ def joined_item(a: SetVal | BagVal, b: SetVal | BagVal) -> ty.Type:
 
 
 def _choose_map(u: Universe, cond: Truth, a: MapVal, b: MapVal) -> MapVal:
+    require_same_keys(a.key, b.key)
     places = common(a, b)
     root, touched = (None, ()) if places is None else (a.root or a, places)
     return MapVal(a.key, u.shared(lambda key: choice(u, cond, a.at(key), b.at(key))), root=root, touched=touched)
@@ -250,6 +254,7 @@ def _fits_bag(u: Universe, of: ty.Bag, value: BagVal) -> Truth:
 
 
 def _fits_map(u: Universe, of: ty.Map, value: MapVal) -> Truth:
+    require_same_keys(of.key, value.key)
     return True if plain(of.value) else each_key(u, "all", of.key, lambda key: fits(u, of.value, value.at(key)))
 
 
@@ -290,7 +295,7 @@ def plain(of: ty.Type) -> bool:
     if isinstance(of, ty.Option | ty.Set):
         return plain(of.item) and (isinstance(of, ty.Option) or of.capacity is None)
     if isinstance(of, ty.Map):
-        return plain(of.value)
+        return plain(of.value) and plain(of.key)  # `fits` must see a map with other keys
     if isinstance(of, ty.Record):
         return all(plain(kind) for _, kind in of.fields)
     return (

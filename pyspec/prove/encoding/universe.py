@@ -20,8 +20,9 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.typeops import show
+from pyspec.model.instances.walk import type_parts
 from pyspec.prove.encoding import flat
+from pyspec.prove.encoding.kinds import kind_name, kind_of, require_same_keys
 from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg
 from pyspec.prove.encoding.structure import choice, equal, fits, plain
 from pyspec.prove.encoding.symbols import FIELD, symbol
@@ -73,6 +74,8 @@ class Universe:
         self._fresh: Counter[str] = Counter()
         self.now_and_then: Callable[[], None] | None = None  # called while quantifiers are expanded; may raise
         self._guarded = 0
+        self._kinds: dict[ty.Type, str] = {}  # by `kind_of`
+        self._kind_names: dict[ty.Type, str] = {}  # the same, by type
         self._made = 0  # fresh names so far
         self._shapes: dict[ty.Type, tuple[Shape, ...]] = {}
         self._loaded: dict[object, tuple[Val, tuple[Term, ...]]] = {}
@@ -90,7 +93,19 @@ class Universe:
         if isinstance(of, ty.Sort):
             # A z3 sort cannot be empty, so an empty sort gets a dummy member that fails `fits`.
             return self._enumeration(of.name, of.elements or ("",)) if self.finite else self._declared(of.name)
-        return self._declared(kind_name(of))
+        return self._declared(self.kind(of))
+
+    def kind(self, of: ty.Type) -> str:
+        """The name of a type's ident sort. Two types have the same name only if they may share their idents."""
+        if of not in self._kind_names:
+            kind = kind_of(of, finite=self.finite)
+            if kind not in self._kinds:
+                name = kind_name(of)
+                while name in self._kinds.values():
+                    name += "'"
+                self._kinds[kind] = name
+            self._kind_names[of] = self._kinds[kind]
+        return self._kind_names[of]
 
     def _declared(self, name: str) -> Term:
         if name not in self._sorts:
@@ -239,7 +254,7 @@ class Universe:
     def guarded(self, kind: str, guard: Truth, body: Callable[[], Truth]) -> Truth:
         """Guards a quantifier's body: an implication for `all`, a conjunction for `exists`."""
         self._guarded += 1
-        if self.now_and_then is not None and self._guarded % 1000 == 0:
+        if self.now_and_then is not None and self._guarded % 100 == 0:
             self.now_and_then()
         if guard is False:
             return kind == "all"
@@ -301,6 +316,8 @@ class Universe:
                     found += [(conj((tag, guard)), start + at, leaves) for guard, at, leaves in self.decide(case, row)]
                 start += len(self.shapes(case))
             return found
+        if isinstance(of, ty.Map):
+            require_same_keys(of.key, value.key)
         if isinstance(of, COLLECTIONS):
             named = self.shapes(of)[0].leaves == (of,)
             return [(True, 0, (self.ident(of, value),))] if named else flat.decide(self, of, value)
@@ -352,7 +369,7 @@ class Universe:
             return self._load_union(of, name, keys)
         if isinstance(of, ty.Map):
             return MapVal(of.key, lambda key: self.by_shape(of.key, key, more(of.value, name)))
-        if isinstance(of, ty.Set) and of.item in self.configurations and name != f"in:{kind_name(of)}":
+        if isinstance(of, ty.Set) and of.item in self.configurations and name != f"in:{self.kind(of)}":
             return self.rigid(of, self.apply(name, keys, of))
         if isinstance(of, ty.Set):
             return self.predicate(of.item, self._typed(of.item, more(ty.Bool(), name), False))
@@ -419,7 +436,7 @@ class Universe:
 
     def rigid(self, of: ty.Type, ident: Term) -> Val:
         """The collection that an ident stands for."""
-        name = kind_name(of)
+        name = self.kind(of)
         value = replace(self.load(of, f"in:{name}", (ident,)), ident=ident)
         if isinstance(value, SeqVal) and not self.finite:
             self.axiom(f"length of {name}", f"a {name} has a length of at least 0", lambda: self._lengths(of, name))
@@ -431,10 +448,12 @@ class Universe:
 
     def ident(self, of: ty.Type, value: Val) -> Term:
         """The ident of a collection; a fresh one if it has none yet."""
-        if value.ident is not None:
+        if value.ident is not None and value.ident.sort().eq(self.sort(of)):
             return value.ident
-        name = self._skolem(of, self.new(f"the {kind_name(of)}"))
-        self.fact(equal(self, self.rigid(of, name), value))
+        name = self._skolem(of, self.new(f"the {self.kind(of)}"))
+        # No ident equals a set with elements that the type hides. Claiming one would make the hypotheses contradictory.
+        has_ident = fits(self, of, value) if self.finite and _hides_elements(of) else True
+        self.fact(implies(has_ident, equal(self, self.rigid(of, name), value)))
         return name
 
     def junk(self, of: ty.Type) -> Val:
@@ -447,22 +466,12 @@ class Universe:
             return self.members(of)[0]
         if isinstance(of, ty.Option):
             return Opt(False, self.junk(of.item))
-        return self.load(of, f"any:{kind_name(of)}")
+        return self.load(of, f"any:{self.kind(of)}")
 
 
-def kind_name(of: ty.Type) -> str:
-    """A name for a type that does not depend on ranges and capacities."""
-    if isinstance(of, ty.Range):
-        return "int"
-    if isinstance(of, ty.Set | ty.Seq | ty.Bag):
-        return f"{type(of).__name__.lower()}[{kind_name(of.item)}]"
-    if isinstance(of, ty.Map):
-        return f"map[{kind_name(of.key)},{kind_name(of.value)}]"
-    if isinstance(of, ty.Option):
-        return f"{kind_name(of.item)}?"
-    if isinstance(of, ty.Tuple):
-        return f"({','.join(map(kind_name, of.items))})"
-    return show(of)
+def _hides_elements(of: ty.Type) -> bool:
+    """Whether a type has a set or bag whose elements `_typed` restricts."""
+    return (isinstance(of, ty.Set | ty.Bag) and not plain(of.item)) or any(map(_hides_elements, type_parts(of)))
 
 
 def _literal_bound(bound: core.Expr | int) -> Term:

@@ -20,3 +20,9 @@ def unsupported_recursion(name: str, span: Span) -> SpecError:
     """The error for a recursive function, which has no encoding at any size."""
     hint = "keep its result in a variable that the actions update, or state it with quantifiers"
     return error("E0881", f"no proof: the recursive function `{name}` cannot be encoded", span, hint)
+
+
+def unsupported_keys(one: str, other: str, span: Span) -> SpecError:
+    """The error for a map that is compared with, or used as, a map with other keys."""
+    message = f"no proof: a map with the keys {one} is used together with one with the keys {other}"
+    return error("E0881", message, span, "declare both with the same type, or compare their values key by key")
