@@ -9,15 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
-from itertools import combinations_with_replacement
-from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.operators import elements
-from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.conditions.obligations import Obligations
@@ -27,6 +23,7 @@ from pyspec.prove.counterexamples.start import Question, instances, with_values,
 from pyspec.prove.encoding.constants import byzantine_quorums, is_assumed
 from pyspec.prove.encoding.order import SIZE
 from pyspec.prove.encoding.reading import reads
+from pyspec.prove.quorums import describe_disjoint
 
 #: The evidence that is reported when only the solver found a witness.
 BY_SOLVER = "z3 finds such values"
@@ -55,17 +52,10 @@ def _check_quorums(spec: core.Spec, flaws: tuple[str, ...]) -> None:
     for text, made in instances(spec, flaws) if defined else ():
         listed = {setting.name for setting in made.model.settings if setting.kind == "const"}
         for decl in (decl for decl in defined if decl.name not in listed):
-            system: Any = made.constants[decl.name]
-            quorums: tuple[Any, ...] = elements(system)
-            for a, b in combinations_with_replacement(quorums, 2):
-                if not a & b:
-                    message = (
-                        f"a proof assumes that the quorums of {decl.name} intersect; {show(a)} and {show(b)} do not"
-                    )
-                    hint = (
-                        f"found with {text}; fix the definition, or state the properties of {decl.name} in an `assume`"
-                    )
-                    raise error("E0884", message, decl.span, hint)
+            if pair := describe_disjoint(made.constants[decl.name]):
+                message = f"a proof needs the quorums of {decl.name} to intersect; {pair} do not"
+                hint = f"found with {text}; fix the definition, or state the properties of {decl.name} in an `assume`"
+                raise error("E0884", message, decl.span, hint)
 
 
 def _witness(candidates: Iterable[tuple[str, Instance]], any_size: bool) -> str:

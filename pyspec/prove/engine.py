@@ -11,16 +11,17 @@ import math
 from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass, replace
 
-from pyspec.base.resources import processors
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.prove import consistency
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.canonical import in_canonical_order
-from pyspec.prove.conditions.coverage import assumed, not_covered
-from pyspec.prove.conditions.faults import never_crash, never_disconnect, without_crashes
+from pyspec.prove.conditions.coverage import assumed, not_covered, skipped
+from pyspec.prove.conditions.faults import excluded_faults, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
+from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
@@ -43,6 +44,7 @@ from pyspec.prove.counterexamples.finder import FLAWED as FLAWED
 from pyspec.prove.counterexamples.finder import Finder
 from pyspec.prove.counterexamples.induction import Cti, Target
 from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, is_part, resting, used_properties
+from pyspec.prove.quorums import discharge_quorums
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
 from pyspec.prove.verdicts import of_proof, of_properties
 
@@ -51,38 +53,21 @@ GLANCE = 2.0
 Progress = Callable[[int, int, str], None]
 
 
-@dataclass(frozen=True)
-class Options:
-    """The limits of a proof: seconds per obligation, per counterexample search and in total, and the process count."""
-
-    seconds: float = 20.0
-    cti_seconds: float = 10.0
-    max_seconds: float = 600.0
-    threads: int | None = None
-    use_cache: bool = True
-    first_only: bool = False  # stop at the first counterexample to induction
-    scripts: bool = False  # keep a standalone SMT-LIB script with the result of each obligation
-
-    @property
-    def processes(self) -> int:
-        """How many obligations are solved at once."""
-        return self.threads or processors()
-
-
 def prove(
     spec: core.Spec, flaws: tuple[str, ...] = (), options: Options | None = None, progress: Progress | None = None
 ) -> ProofResult:
     """Proves the invariants, lemmas and step properties of a specification for any size."""
+    options = options or Options()
+    until = cpu_time() + options.max_seconds
     written = without_crashes(spec)
     strict = without_clamping(written)
-    proof = _Proof(strict, flaws, options or Options(), None, progress)
+    proof = _Proof(strict, flaws, options, None, progress)
     result = proof.run()
     if strict != written and not proof.holds_with_clamping(result):
-        result = _Proof(written, flaws, options or Options(), None, progress).run()
-    never = never_crash(spec)
-    said = (f"no crashes of {', '.join(never)}: the specification never mentions any",) if never else ()
-    whole = ("no spontaneous disconnects: every model has `disconnects <= 0`",) if never_disconnect(spec) else ()
-    return replace(result, axioms=(*said, *whole, *result.axioms))
+        result = _Proof(written, flaws, replace(options, max_seconds=until - cpu_time()), None, progress).run()
+    if not options.trust_quorums:
+        result = discharge_quorums(spec, result, options, until)
+    return replace(result, axioms=(*excluded_faults(spec), *result.axioms))
 
 
 def prove_instance(instance: Instance, options: Options | None = None, progress: Progress | None = None) -> ProofResult:
@@ -102,10 +87,6 @@ def untried(
 
     properties = tuple(of(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
-
-
-class _OutOfTime(Exception):
-    """The total limit was reached while one formula was being built."""
 
 
 @dataclass
@@ -157,13 +138,13 @@ class _Proof:
         started = cpu_time()
         try:
             return self._run(started)
-        except _OutOfTime:  # the encoder stopped in the middle of a formula, and cannot be used again
+        except OutOfTime:  # the encoder stopped in the middle of a formula, and cannot be used again
             self.complete = False
             return self._result("", cpu_time() - started, cpu_time() - started)
 
     def _check_time(self) -> None:
         if cpu_time() > self.until:
-            raise _OutOfTime
+            raise OutOfTime
 
     def _run(self, started: float) -> ProofResult:
         self.problem.encoder.u.now_and_then = self._check_time
@@ -268,6 +249,7 @@ class _Proof:
             not_covered(self.spec),
             cpu_time() > self.until,
             satisfiable,
+            skipped(self.spec, finite=self.instance is not None),
         )
 
     # ------------------------------------------------------------------------------------------------ solving

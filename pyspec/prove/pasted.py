@@ -9,6 +9,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import core, load
 from pyspec.prove import engine
+from pyspec.prove.capacities import discharge_capacities
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.suggest import Suggestions
 
@@ -25,6 +26,8 @@ def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engi
     proof = engine.prove(replace(whole, properties=asked), (), replace(options, cti_seconds=0.0))
     left = [p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")]
     if proof.satisfiable and not left:
+        later = replace(options, max_seconds=options.max_seconds - proof.seconds)
+        proof = discharge_capacities(replace(whole, properties=asked), None, proof, later)
         return replace(found, lemmas=lemmas, proof=proof)
     unproved = ", ".join(left) or "whether there is an initial state"
     reason = f"still unproved with the lemmas as printed: {unproved}"

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
 from pyspec.prove.conditions.obligations import Obligation
 from pyspec.prove.conditions.smtlib import GOAL
@@ -14,8 +16,8 @@ from pyspec.prove.counterexamples.induction import Cti
 
 #: The outcome for a property: "proved"; "refuted" (a counterexample to induction); "undecided" (no answer in time);
 #: "depends" (proved from something unproved); "unsupported" (no encoding); "untried" (another property is known to be
-#: false).
-Fate = Literal["proved", "refuted", "undecided", "depends", "unsupported", "untried"]
+#: false); "false" (a claim about constants, with a counterexample in `problem`).
+Fate = Literal["proved", "false", "refuted", "undecided", "depends", "unsupported", "untried"]
 
 Verdict = Literal["proved", "inductive", "refuted", "undecided", "unsupported"]
 
@@ -53,7 +55,7 @@ class PropertyProof:
     cti: Cti | None = None
     spurious: bool = False  # the solver has a model, but no small instance has a counterexample
     needs: tuple[str, ...] = ()  # for "depends": the unproved conjuncts that it uses
-    problem: Diagnostic | None = None  # for "unsupported": the reason
+    problem: Diagnostic | None = None  # for "unsupported" and for a quorum system: the reason
     span: Span = field(default=NOWHERE, compare=False)
 
 
@@ -75,6 +77,38 @@ class ProofResult:
     not_covered: tuple[str, ...] = ()  # what the verdict does not cover
     out_of_time: bool = False  # whether the total time limit was reached
     satisfiable: str = ""  # how the assumptions and the initial condition were shown to be satisfiable; "" if not
+    skipped: tuple[SkippedClaim, ...] = ()  # what was left out, apart from the properties that are not proved
+
+    @property
+    def scope(self) -> VerdictScope:
+        """What the proof checked, assumed and skipped."""
+        return scope_of(((prop.name, prop.fate) for prop in self.properties), self.setting, self.axioms, self.skipped)
+
+
+#: Why a property with this outcome counts as skipped.
+_UNPROVED = {
+    "undecided": "not decided",
+    "depends": "depends on a claim that is not proved",
+    "unsupported": "has no encoding",
+    "unconfirmed": "not confirmed by cvc5",
+    "untried": "not tried after a counterexample",
+}
+
+
+def scope_of(
+    outcomes: Iterable[tuple[str, str]], setting: str, assumed: Iterable[str], skipped: Iterable[SkippedClaim]
+) -> VerdictScope:
+    """The three lists of a proof, from the name and `Fate` of each property. A recheck adds the fate "unconfirmed"."""
+    checked = []
+    unproved = []
+    for name, fate in outcomes:
+        if fate in _UNPROVED:
+            unproved.append(SkippedClaim(name, _UNPROVED[fate]))
+        elif fate == "proved":
+            checked.append(CheckedClaim(name, "inductive", setting))
+        else:
+            checked.append(CheckedClaim(name, "bounded", "until a counterexample was found"))
+    return VerdictScope(tuple(checked), tuple(assumed), (*unproved, *skipped))
 
 
 def folded(prop: str) -> ObligationResult:

@@ -19,16 +19,18 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
 from pyspec.prove.conditions.faults import without_crashes
-from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting, varied
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
@@ -59,6 +61,8 @@ MOST_SHOWN = 8
 #: The fraction of the budget and the maximum seconds for model checking the lemmas of a partial result, and the
 #: fraction for sampling one instance.
 LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
+#: Seconds after its deadline at which a search is interrupted. Until then it may end by itself, and keep its lemmas.
+GRACE = 1.0
 #: The stages of the search: variables per template, which atoms, and literals per lemma. The next stage starts when a
 #: counterexample has no separator. Long lemmas with few variables come late, because most hold only in small instances.
 STAGES = ((3, Depth.HINTS, 5), (4, Depth.HINTS, 5), (4, Depth.SOME, 5), (3, Depth.ALL, 5), (4, Depth.ALL, 5))
@@ -104,7 +108,8 @@ def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, t
         found = _in_turn(spec, explore, options, report, list(zip(plan, shares)))
     if found.status != "inductive" and not found.left:
         until = cpu_time() + min(LAST_SECONDS, LAST_SHARE * options.seconds)
-        found = replace(found, left=_counterexample(spec, found.lemmas, until))
+        with suppress(OutOfTime), cpu_limit(until + GRACE):
+            found = replace(found, left=_counterexample(spec, found.lemmas, until))
     return replace(found, seconds=cpu_time() - began)
 
 
@@ -132,7 +137,11 @@ def _in_turn(
         left = until - cpu_time()
         if results and (results[-1].status == "inductive" or left < LAST_SHARE * options.seconds):
             break
-        results.append(way(_Search(spec, explore, replace(options, seconds=share * left), report)))
+        try:
+            with cpu_limit(cpu_time() + share * left + GRACE):
+                results.append(way(_Search(spec, explore, replace(options, seconds=share * left), report)))
+        except OutOfTime:
+            results.append(Suggestions("nothing", (), None, (), 0, 0.0, "time ran out while building terms"))
     return _best(results)
 
 
@@ -452,7 +461,11 @@ class _Search:
         if self.larger:
             left = min(left, EASY_SHARE * len(self.inductions) ** 2 * self.options.seconds)
         limits = replace(
-            proof, cti_seconds=0.0, seconds=share * proof.seconds, max_seconds=min(proof.max_seconds, left)
+            proof,
+            cti_seconds=0.0,
+            seconds=share * proof.seconds,
+            max_seconds=min(proof.max_seconds, left),
+            trust_quorums=True,
         )
         self.proof = engine.prove(whole, (), limits)
         open_ = [prop for prop in self.proof.properties if prop.fate != "proved"]

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator
 
+from pyspec.base.scope import SkippedClaim
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.walk import bodies, expressions, type_parts
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.conditions.ranges import inhabited
+from pyspec.prove.encoding.structure import COUNTED
 from pyspec.prove.encoding.universe import Universe
 
 #: Kinds of properties that only the model checker decides: deadlock freedom and liveness.
 SEARCHED = ("deadlock_free", *core.LIVENESS)
+BEYOND_CAPACITY = "steps beyond a capacity"
+UNBOUNDED = "unbounded in a proof"
 
 
 def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[str, ...]:
@@ -39,9 +44,40 @@ def _lines(spec: core.Spec) -> Iterator[str]:
     capped = [var.name for var in spec.vars if any(map(_capped, _types(var.type)))]
     if capped:
         yield f"steps that exceed the capacity of {', '.join(capped)} are ignored"
-    domains = (node.of for body in bodies(spec) for node in expressions(body) if isinstance(node, core.Domain))
-    if any(isinstance(part, ty.Int) for of in (*(var.type for var in spec.vars), *domains) for part in _types(of)):
+    if _has_unbounded_integers(spec):
         yield "integers are unbounded in a proof: overflow is not checked"
+
+
+def skipped(spec: core.Spec, *, finite: bool) -> tuple[SkippedClaim, ...]:
+    """The claims that no proof covers, and the steps that this one leaves out."""
+    searched = (prop.name for prop in spec.properties if prop.kind in (*SEARCHED, "reachable"))
+    claims = [SkippedClaim(name, "only `pyspec check` decides this", excused=True) for name in searched]
+    if not spec.actions:
+        return tuple(claims)
+    bounded = bounded_variables(spec, finite=finite)
+    if bounded:
+        claims.append(SkippedClaim(BEYOND_CAPACITY, f"the proof assumes the capacity of {', '.join(bounded)}"))
+    unbounded = [var.name for var in spec.vars if var.name not in bounded and any(map(_capped, _types(var.type)))]
+    claims += [SkippedClaim(f"overflow of {name}", UNBOUNDED, excused=True) for name in unbounded]
+    if _has_unbounded_integers(spec):
+        claims.append(SkippedClaim("overflow of integers", UNBOUNDED, excused=True))
+    return tuple(claims)
+
+
+def bounded_variables(spec: core.Spec, *, finite: bool) -> list[str]:
+    """The variables whose capacity the encoding assumes. Only the finite setting can count the elements of a set."""
+
+    def is_assumed(of: ty.Type) -> bool:
+        if isinstance(of, ty.Set | ty.Bag):
+            return finite and _capped(of) and cardinality(of.item) <= COUNTED
+        return _capped(of)
+
+    return [var.name for var in spec.vars if any(map(is_assumed, _types(var.type)))]
+
+
+def _has_unbounded_integers(spec: core.Spec) -> bool:
+    domains = (node.of for body in bodies(spec) for node in expressions(body) if isinstance(node, core.Domain))
+    return any(isinstance(part, ty.Int) for of in (*(var.type for var in spec.vars), *domains) for part in _types(of))
 
 
 def _types(of: ty.Type) -> Iterator[ty.Type]:

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import ctypes
 import gc
 import math
 import os
+import signal
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
+from types import FrameType
 from typing import Any
+
+from pyspec.base.deadline import OutOfTime
 
 #: About one second of work, in z3's resource units (`rlimit`).
 WORK = 4_000_000
@@ -25,18 +31,66 @@ def cpu_time() -> float:
     return time.process_time() + spent.children_user + spent.children_system
 
 
+#: The deadline of the innermost `cpu_limit` block.
+_deadline: ContextVar[float] = ContextVar("deadline", default=math.inf)
+#: The CPU seconds between two looks at the clock.
+_TICK = 0.1
+
+
+@contextmanager
+def cpu_limit(until: float) -> Iterator[None]:
+    """Raises OutOfTime in the block once `cpu_time` passes `until`. What the block was building must then be dropped.
+
+    Unlike `pyspec.base.deadline.time_limit` it counts CPU time, so the machine's load does not change a verdict.
+    Python handles signals only in the main thread; in another one this has no effect.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    token = _deadline.set(until)
+    handler = signal.signal(signal.SIGVTALRM, _interrupt_if_late)
+    timer = signal.setitimer(signal.ITIMER_VIRTUAL, _TICK, _TICK)
+    try:
+        yield
+    except ctypes.ArgumentError:  # ctypes turns any exception into this one while it converts an argument
+        if cpu_time() <= until:
+            raise
+        raise OutOfTime from None
+    finally:
+        _deadline.reset(token)
+        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+        signal.signal(signal.SIGVTALRM, handler if callable(handler) else signal.SIG_IGN)
+
+
+def _interrupt_if_late(number: int, frame: FrameType | None) -> None:
+    if cpu_time() <= _deadline.get():
+        return
+    while frame is not None:
+        if frame.f_code.co_name in (
+            "__del__",
+            "cpu_limit",
+            "__enter__",
+            "__exit__",
+        ):  # Python would print the exception, or skip the clean-up
+            return
+        frame = frame.f_back
+    raise OutOfTime
+
+
 def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: float = math.inf) -> Any:
     """Asks z3. The answer is unknown after the work of `seconds`, or when `cpu_time` reaches `until`."""
     solver.set("rlimit", max(1, int(min(WORK * seconds, _MOST_WORK))))
     done = threading.Event()
     watchdog = threading.Thread(target=_watch, args=(solver, min(until, cpu_time() + SLACK * seconds), done))
     with without_collection():  # a collection in the watchdog would free terms while z3 works on their context
+        token = _deadline.set(math.inf)  # an interruption here would leave the watchdog running
         watchdog.start()
         try:
             return solver.check(*assumptions)
         finally:
             done.set()
             watchdog.join()
+            _deadline.reset(token)
 
 
 @contextmanager

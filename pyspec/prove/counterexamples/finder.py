@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import cached_property
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
-from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.parts import Obligation, Part
 from pyspec.prove.counterexamples.induction import Cti, Place, Places, Target, at_place, find, first_of
 from pyspec.prove.counterexamples.nearby import Nearby
@@ -17,6 +19,8 @@ from pyspec.prove.counterexamples.start import failing_start
 
 #: With a flaw enabled, a counterexample is expected, and the search for it gets this multiple of the usual time.
 FLAWED = 6
+#: Seconds beyond the limit of the proof, in which a counterexample that is already found can be confirmed.
+GRACE = 0.3
 
 
 class Finder:
@@ -37,24 +41,36 @@ class Finder:
         targets = [Target(None, part.label, part.prop.name, "initial") for part in several if part.prop.kind != "step"]
         targets += [Target(name, part.label, part.prop.name, "step") for part in several for name in actions]
         until = min(cpu_time() + FLAWED * self.seconds, latest)
-        if self.instance is None:
-            return first_of(self.spec, targets, self.flaws, until, self._places)
-        return self._of_targets(targets, until, quick=True)
+        with self._stopping_at(latest):
+            if self.instance is None:
+                return first_of(self.spec, targets, self.flaws, until, self._places)
+            return self._of_targets(targets, until, quick=True)
+        return None
 
     def among(self, failed: Sequence[Obligation], quick: bool, latest: float) -> Cti | None:
         """A counterexample for the first of these obligations that has one. `quick` tries only a few instances."""
         until = min(cpu_time() + self.seconds, latest)
-        if any(one.subject for one in failed) and self.seconds > 0:
-            if (found := failing_start(self.spec, self.flaws, self.instance)) is not None:
-                return found
-            failed = [one for one in failed if not one.subject]
-        return self._of_targets(dict.fromkeys(map(Target.of, failed)), until, quick)
+        with self._stopping_at(latest):
+            if any(one.subject for one in failed) and self.seconds > 0:
+                if (found := failing_start(self.spec, self.flaws, self.instance)) is not None:
+                    return found
+                failed = [one for one in failed if not one.subject]
+            return self._of_targets(dict.fromkeys(map(Target.of, failed)), until, quick)
+        return None
 
     def nearby(self, names: set[str], latest: float) -> dict[str, Cti]:
         """Counterexamples for the properties with these names, found by mutating reachable states."""
-        if not names or self.seconds <= 0 or self._nearby is None:
-            return {}
-        return self._nearby.find(names, min(cpu_time() + self.seconds, latest))
+        with self._stopping_at(latest):
+            if names and self.seconds > 0 and self._nearby is not None:
+                return self._nearby.find(names, min(cpu_time() + self.seconds, latest))
+        return {}
+
+    @contextmanager
+    def _stopping_at(self, latest: float) -> Iterator[None]:
+        """Ends a block at the end of the whole proof, also in the middle of a formula. No search starts after that, so
+        the half-built instances are not used again."""
+        with suppress(OutOfTime), cpu_limit(latest + GRACE):
+            yield
 
     @cached_property
     def _nearby(self) -> Nearby | None:

@@ -11,6 +11,7 @@ from typing import Any
 
 import z3
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
@@ -185,7 +186,10 @@ def _shrink(spec: core.Spec, found: Cti, flaws: tuple[str, ...], until: float, p
         for sizes in smaller(found.sizes, spec):
             if sizes not in tried and cpu_time() < until:
                 tried.add(sizes)
-                better = at_sizes(spec, found.target, sizes, flaws, until, places)
+                try:
+                    better = at_sizes(spec, found.target, sizes, flaws, until, places)
+                except OutOfTime:
+                    return found
                 if better is not None:
                     found, going = better, True
                     break
