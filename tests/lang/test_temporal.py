@@ -138,7 +138,7 @@ def test_a_proof_covers_initially_and_names_the_formulas_that_it_leaves_out(
     (tmp_path / "p.pspec").write_text(HEAD + CLAIMS.replace("idle: not p", f"idle: {claim}"))
     result = run.prove(tmp_path / "p.pspec")
     assert result.ok == proved
-    assert ("not covered: l;" if proved else "idle is false") in str(result)
+    assert ("skipped: l (" if proved else "idle is false") in str(result)
 
 
 @pytest.mark.parametrize(("around", "count"), [("assume ca¦lm", 2), ("taken(g¦o(n))", 3)])

@@ -22,7 +22,19 @@ INDEX = "index.json"
 #: The names of exported files.
 SCRIPT = re.compile(r"\d{4,}-[\w-]*\.smt2")
 #: The fields of a report that the index repeats.
-SUMMARY = ("file", "protocol", "setting", "flaws", "verdict", "solver", "axioms", "not_covered")
+SUMMARY = (
+    "file",
+    "protocol",
+    "setting",
+    "flaws",
+    "verdict",
+    "solver",
+    "axioms",
+    "not_covered",
+    "checked",
+    "assumed",
+    "skipped",
+)
 #: cvc5's status -> the word for it in reports.
 RECHECKED = {"proved": "confirmed", "refuted": "contradicted", "unknown": "unconfirmed"}
 

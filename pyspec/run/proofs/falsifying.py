@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import math
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports.report import Report, of_trace
 from pyspec.run.search.runner import Request, bounds
@@ -18,6 +20,8 @@ if TYPE_CHECKING:
 
 #: The CPU seconds of the search that precedes a proof.
 SEARCH_SECONDS = 30.0
+#: Seconds after its limit at which a search that has not stopped by itself is interrupted.
+GRACE = 2.0
 
 
 def provable(spec: core.Spec) -> list[core.Property]:
@@ -29,11 +33,17 @@ def provable(spec: core.Spec) -> list[core.Property]:
 
 def search_model(spec: core.Spec, asked: Asked, seconds: float = math.inf) -> CheckResult | None:
     """Model-checks the properties to be proved, in the flaw's model if it names one. None without a model."""
+    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+
     names = tuple(prop.name for prop in provable(spec))
     if not spec.models or not names:
         return None
     limits = Request("", only=names, threads=asked.threads, use_cache=False)
-    return search_for(min(seconds, SEARCH_SECONDS), limits, _searched(spec, asked))
+    instance = _searched(spec, asked)
+    seconds = min(seconds, SEARCH_SECONDS)
+    with suppress(OutOfTime), cpu_limit(cpu_time() + seconds + GRACE):  # one step can take longer than the limit
+        return search_for(seconds, limits, instance)
+    return None
 
 
 def _searched(spec: core.Spec, asked: Asked) -> Instance:

@@ -2,17 +2,34 @@
 
 from __future__ import annotations
 
+import math
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.scope import VerdictScope
 from pyspec.run.proofs import explaining, exporting, needed
 from pyspec.run.proofs.falsifying import break_line, mark_false, search_model, violated
 from pyspec.run.proofs.request import Asked as Asked
+from pyspec.run.proofs.scope import (
+    CLAIMS,
+    MAY_BE_VACUOUS,
+    NOTHING_TO_PROVE,
+    excuse_capacities,
+    has_claims,
+    left_out,
+    of_translation,
+    unexcused_claims,
+    with_omissions,
+    with_scope,
+)
 from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import Report, of_trace, place
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, duration, plain, plural
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request, load
@@ -25,10 +42,15 @@ if TYPE_CHECKING:
 
 #: States and seconds of a search for the first state of a counterexample to induction.
 REACH_STATES, REACH_SECONDS = 2_000_000, 10.0
+#: Seconds beyond --max-seconds for explaining a result.
+AFTERWARDS = 0.7
 
 
 def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
     """Proves one file and returns its report, from the cache if possible."""
+    from pyspec.prove.conditions.limits import cpu_time
+
+    until = cpu_time() + asked.max_seconds
     name = None if asked.no_cache or asked.scripts else cache.key(path, asked.decides())
     if name and (known := cache.load(name)):
         return {**known, "cached": True}
@@ -36,7 +58,7 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
     whole = load(path)
     spec = _asked_for(whole, asked)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
-    report, results = _prove(spec, path, asked, progress)
+    report, result = _prove(spec, path, asked, until, progress)
     if asked.no_refinement and (skipped := [prop.name for prop in whole.properties if prop.kind == "refines"]):
         report["not_covered"].append(f"{', '.join(skipped)} (--no-refinement)")
     if spec.origin and (coverage := spec.origin.coverage):
@@ -45,17 +67,40 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
         report["not_covered"] += coverage.not_covered
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
+    report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path)
     if asked.export is not None:
-        exporting.export(report, results, exporting.folder_of(asked.export, path))
-    if name and report["verdict"] != "undecided" and not needed.is_open(report):
+        exporting.export(report, _obligations(result), exporting.folder_of(asked.export, path))
+    # Whatever is left open may be decided with more time, and the time limits are not in the key.
+    decided = report["exit_code"] != exits.BUDGET and not report["out_of_time"] and not needed.is_open(report)
+    if name and decided:
         cache.store(name, report, files)
     return report
 
 
-def has_laws(path: str) -> bool:
+def _scope(report: Report, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
+    """The three lists. `spec` has those properties of `whole` that the options ask for."""
+    from pyspec.prove.result import scope_of
+
+    skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
+    skipped += of_translation(spec)
+    if not has_claims(spec):
+        skipped.append(NOTHING_TO_PROVE)
+    if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
+        skipped.append(MAY_BE_VACUOUS)
+    fates = {shown: fate for fate, shown in VERDICTS.items()}
+    outcomes = ((prop["name"], fates.get(prop["verdict"], prop["verdict"])) for prop in report["properties"])
+    return scope_of(outcomes, report["setting"], report["axioms"], skipped)
+
+
+def _obligations(result: ProofResult) -> list[ObligationResult]:
+    return [obligation for prop in result.properties for obligation in prop.obligations]
+
+
+def has_laws(path: str, seconds: float | None = None) -> bool:
     """Whether a specification states laws. An unreadable one counts, so that its errors are reported."""
     try:
-        return any(prop.kind == "law" for prop in load(path).properties)
+        with refusing_after(seconds):
+            return any(prop.kind == "law" for prop in load(path).properties)
     except (OSError, SpecError):
         return True
 
@@ -71,15 +116,18 @@ def _asked_for(spec: core.Spec, asked: Asked) -> core.Spec:
 
 
 def _prove(
-    spec: core.Spec, path: str, asked: Asked, progress: Progress | None
-) -> tuple[Report, list[ObligationResult]]:
+    spec: core.Spec, path: str, asked: Asked, until: float, progress: Progress | None
+) -> tuple[Report, ProofResult]:
+    """Searches, proves, and explains what is left, all until `cpu_time` reaches `until`. A recheck has its own time."""
+    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
     from pyspec.prove.recheck import recheck
 
-    searched = None if asked.no_search else search_model(spec, asked)
+    searched = None if asked.no_search else search_model(spec, asked, (until - cpu_time()) / 2)
     false = violated(searched)
-    options = replace(_limits(asked), scripts=asked.scripts)
-    result = _untried(spec, asked) if false else _proof(asked, spec, options, progress)
+    result = _untried(spec, asked) if false else _whole_proof(asked, spec, until, progress)
+    if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
+        result = replace(result, skipped=excuse_capacities(result.skipped, searched))
     report = _report(result, path)
     report["searched"] = searched and {
         "model": searched.model,
@@ -87,11 +135,11 @@ def _prove(
         "distinct": searched.distinct,
     }
     mark_false(report, false)
-    _add_reached(result, report)
+    _add_reached(result, report, until)
     if asked.needed and report["verdict"] in ("proved", "inductive"):
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
-        needed.add(report, spec, partial(_proof, asked), small, _limits(asked), progress)
-    results = [one for prop in result.properties for one in prop.obligations]
+        needed.add(report, spec, partial(_proof, asked), small, _limits(asked, until), progress)
+    results = _obligations(result)
     unknown = {
         one.name
         for prop in result.properties
@@ -100,11 +148,28 @@ def _prove(
         if one.status == "unknown" and one.by != CYCLE
     }
     if unknown and result.setting == "any size" and result.build_seconds < asked.max_seconds / 4:
-        report["why_open"] = explaining.explained(spec, asked.flaws, unknown)  # builds the obligations again
+        with suppress(OutOfTime), cpu_limit(until + AFTERWARDS):
+            report["why_open"] = explaining.explained(spec, asked.flaws, unknown)  # builds the obligations again
     if asked.recheck:
-        exporting.add_recheck(report, results, recheck(results, options, progress))
+        with cpu_limit(math.inf):
+            afresh = _limits(asked, cpu_time() + asked.max_seconds)
+            exporting.add_recheck(report, results, recheck(results, afresh, progress))
     report["exit_code"] = exit_code(report)
-    return report, results
+    return report, result
+
+
+def _whole_proof(asked: Asked, spec: core.Spec, until: float, progress: Progress | None) -> ProofResult:
+    """The proof of the properties, and then that it left out no step because of a capacity."""
+    from pyspec.model.instances.instance import instantiate
+    from pyspec.prove.capacities import discharge_capacities
+    from pyspec.prove.engine import prove, prove_instance
+
+    instance = None
+    if asked.model is not None or asked.consts:
+        instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws)
+    options = replace(_limits(asked, until), scripts=asked.scripts)
+    result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
+    return discharge_capacities(spec, instance, result, replace(_limits(asked, until), scripts=asked.scripts))
 
 
 def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
@@ -125,10 +190,12 @@ def _proof_in_model(asked: Asked, spec: core.Spec, options: Options) -> ProofRes
     return prove_instance(instantiate(without_crashes(spec), None, {}, asked.flaws), options)
 
 
-def _limits(asked: Asked) -> Options:
+def _limits(asked: Asked, until: float) -> Options:
+    from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import Options
 
-    return Options(asked.seconds, max_seconds=asked.max_seconds, threads=asked.threads, use_cache=not asked.no_cache)
+    left = max(0.0, until - cpu_time())
+    return Options(asked.seconds, max_seconds=left, threads=asked.threads, use_cache=not asked.no_cache)
 
 
 def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
@@ -142,8 +209,10 @@ def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
     return untried(spec, setting, asked.flaws)
 
 
-def _add_reached(result: ProofResult, report: Report) -> None:
+def _add_reached(result: ProofResult, report: Report, until: float) -> None:
     """Records whether the first state of each counterexample to induction is reachable: one search per instance."""
+    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+
     shown = [
         (prop.cti, found)
         for prop, found in zip(result.properties, report["properties"], strict=True)
@@ -156,11 +225,15 @@ def _add_reached(result: ProofResult, report: Report) -> None:
         else:
             instances.setdefault(cti.sizes, []).append((cti, found))
     for several in instances.values():
-        for (_, found), answer in zip(several, _reached([cti for cti, _ in several]), strict=True):
+        answers = ["unknown"] * len(several)
+        if cpu_time() < until:
+            with suppress(OutOfTime), cpu_limit(until + AFTERWARDS):
+                answers = _reached([cti for cti, _ in several], min(REACH_SECONDS, until - cpu_time()))
+        for (_, found), answer in zip(several, answers, strict=True):
             found["reachable"] = answer
 
 
-def _reached(ctis: list[Cti]) -> list[str]:
+def _reached(ctis: list[Cti], seconds: float) -> list[str]:
     """Returns, for each counterexample to induction, whether its first state is reachable in its instance: "yes", "no",
     or "unknown" if the search did not finish.
     """
@@ -178,7 +251,7 @@ def _reached(ctis: list[Cti]) -> list[str]:
     spec = replace(made.spec, properties=tuple(watched), refines=())
     instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
     limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
-    result = search_for(REACH_SECONDS, limits, instance)
+    result = search_for(seconds, limits, instance)
     complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
     return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]
 
@@ -348,7 +421,7 @@ def _write_property(out: Printer, prop: Report) -> None:
             out.print(Line(f"  undecided: {plain(name)}", "yellow"))
         if prop["spurious"]:
             out.print("  the solver has a counterexample, but no small instance has one: it may be spurious")
-    elif prop["problem"]:
+    if prop["problem"]:
         out.print()
         diagnostics.show(out, [diagnostics.from_json(prop["problem"])])
 
@@ -365,13 +438,9 @@ def _write_rest(out: Printer, report: Report) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
     needed.write(out, report)
-    for axiom in report["axioms"]:
-        out.print(Line(f"  assumed: {plain(axiom)}"))
-    if report["exit_code"] == exits.OK:
-        if report.get("satisfiable"):
-            out.print(Line(f"  assumptions and initial state are satisfiable: {plain(report['satisfiable'])}"))
-        for what in report["not_covered"]:
-            out.print(Line(f"  not covered: {plain(what)}"))
+    write_scope(out, VerdictScope.from_json({"assumed": report["axioms"]} | report))
+    if report["exit_code"] == exits.OK and report.get("satisfiable"):
+        out.print(Line(f"  assumptions and initial state are satisfiable: {plain(report['satisfiable'])}"))
     exporting.write(out, report)
     if report["out_of_time"]:
         out.print(Line("  the time limit (--max-seconds) was reached", "yellow"))
@@ -390,15 +459,18 @@ def _conclusion(report: Report) -> Line:
         return Line(f"refuted: {', '.join(map(plain, names['false']))}{cached}", "bold red")
     if names["not inductive"]:
         return Line(f"not inductive: {', '.join(map(plain, names['not inductive']))}{cached}", "bold red")
+    unchecked = unexcused_claims(report)
+    if unchecked == [NOTHING_TO_PROVE.claim] and report["verdict"] in ("proved", "inductive"):
+        return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if report["exit_code"] != exits.OK:
         open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
+        if not open_ and MAY_BE_VACUOUS.claim not in unchecked:
+            open_ = unchecked
         return Line(f"undecided: {', '.join(map(plain, open_)) or VACUOUS}{cached}", "bold yellow")
-    if not report["properties"]:
-        return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
-    if all(prop["kind"] == "defined" for prop in report["properties"]):
-        return Line("only well-definedness of expressions was proved: there is no invariant, lemma or step property")
+    if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
+        return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
     if report["verdict"] == "proved":
-        laws = all(prop["kind"] == "law" for prop in report["properties"])
+        laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])
         what = "every law" if laws else "every invariant, lemma and step property"
         return Line(f"PROVED for {plain(report['setting'])}: {what}{cached}", "bold green")
     return Line(f"INDUCTIVE at {plain(report['setting'])}: every invariant and lemma{cached}", "bold green")

@@ -33,7 +33,7 @@ class Asked:
         return {
             "proof": True,
             "model": self.model,
-            "consts": sorted(self.consts),
+            "consts": sorted(dict(self.consts).items()),
             "flaws": sorted(self.flaws),
             "search": not self.no_search,
             "refinement": not self.no_refinement,

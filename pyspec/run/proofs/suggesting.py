@@ -3,31 +3,45 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.proofs.falsifying import search_model, violated
 from pyspec.run.proofs.proving import Asked
+from pyspec.run.proofs.scope import CLAIMS, left_out, of_translation, with_scope
 from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports import exits
-from pyspec.run.reports.report import Report, of_trace
+from pyspec.run.reports.report import Report, of_trace, place
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer, duration, plain, plural
 from pyspec.run.search.runner import Request, load
 
 if TYPE_CHECKING:
+    from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
     from pyspec.prove.counterexamples.induction import Cti
+    from pyspec.prove.suggest import Suggestions
+    from pyspec.run.proofs.small_sizes import Violation
 
 #: States and seconds of one search of the explored model for states that violate candidates.
 EXPLORE_STATES, EXPLORE_SECONDS = 1_000_000, 20.0
 #: The fraction of the time for model checking the invariants before the search.
 SEARCH_SHARE = 0.05
+#: The most seconds for other small sizes: before the search for lemmas, and after it has failed.
+FIRST_SECONDS, LAST_SECONDS = 1.0, 10.0
+#: The fraction of the time that the last proof gets, even if the search has used it all.
+CONFIRM_SHARE = 0.25
+#: The kinds of properties that the suggested lemmas must prove.
+SUGGESTED_FOR = ("invariant", "lemma", "step", "initially")
+NO_INVARIANT = SkippedClaim("the proof", "there is no invariant, lemma or step property")
 #: The message for each status of the search.
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
     "partial": "partial: these lemmas hold in the explored states and help, but do not make the invariants inductive",
-    "nothing": "open: no candidate lemma has passed the checks so far",
-    "false": "an invariant is violated in the explored model: no lemma can help",
+    "nothing": "nothing: no candidate lemma has passed the checks so far",
+    "false": "false: there is a counterexample, so no lemma can help",
 }
 
 
@@ -40,19 +54,27 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.pasted import confirmed
     from pyspec.prove.suggest import Options, suggest
+    from pyspec.run.proofs.small_sizes import search_small_sizes
 
-    spec, began = load(path), cpu_time()
-    kinds = {prop.name: prop.kind for prop in spec.properties}
-    searched = None if has_many_starts(spec) else search_model(spec, asked, SEARCH_SHARE * max_seconds)
-    false = [name for name in violated(searched) if kinds[name] in ("invariant", "lemma")]
-    report: Report = {"file": path, "protocol": spec.name, "status": "false", "lemmas": [], "left": [], "errors": []}
-    if false:
-        reason = f"{false[0]} is violated"
-        return report | {"reason": reason, "exit_code": exits.FAILED, "seconds": 0.0, "rounds": 0}
+    began = cpu_time()
+    spec = load(path)
+    report: Report = {"file": path, "protocol": spec.name, "status": "nothing", "lemmas": [], "left": [], "errors": []}
+    report |= {"reason": "", "rounds": 0, "seconds": 0.0, "exit_code": exits.BUDGET}
+    if not any(prop.kind in SUGGESTED_FOR for prop in spec.properties):
+        return with_scope(report | {"reason": NO_INVARIANT.reason}, VerdictScope(skipped=(NO_INVARIANT,)))
+    searchable = not has_many_starts(spec)
+    if searchable and (violation := _find_violation(spec, asked, max_seconds)) is not None:
+        return _of_violation(report, spec, violation, cpu_time() - began)
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
     left = max(1.0, max_seconds - (cpu_time() - began))
-    found = confirmed(read(path), spec, suggest(spec, _explore, Options(left, proof), on_progress), proof)
-    return report | {
+    found = suggest(spec, _explore, Options(left, proof), on_progress)
+    left = max(max_seconds - (cpu_time() - began), CONFIRM_SHARE * max_seconds + 1)
+    found = confirmed(read(path), spec, found, replace(proof, max_seconds=left))
+    if searchable and found.status != "inductive":
+        until = min(max(began + max_seconds, cpu_time() + SEARCH_SHARE * max_seconds), cpu_time() + LAST_SECONDS)
+        if (violation := search_small_sizes(spec, asked.flaws, until)) is not None:
+            return _of_violation(report, spec, violation, cpu_time() - began)
+    report |= {
         "status": found.status,
         "reason": found.reason,
         "lemmas": [{"name": one.name, "text": lemma_line(spec, one)} for one in found.lemmas],
@@ -62,6 +84,58 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
         "seconds": round(found.seconds, 3),
         "exit_code": exits.OK if found.status == "inductive" else exits.BUDGET,
     }
+    for claim in found.proof.properties if found.proof else ():
+        if claim.fate == "false" and claim.problem is not None:
+            report |= {"status": "false", "reason": claim.problem.message, "exit_code": exits.FAILED}
+    scope = _scope(spec, found, asked)
+    return with_scope(report | {"axioms": list(scope.assumed)}, scope)
+
+
+def _find_violation(spec: core.Spec, asked: Asked, max_seconds: float) -> Violation | None:
+    """Searches the model, and then briefly other small sizes."""
+    from pyspec.prove.conditions.limits import cpu_time
+    from pyspec.run.proofs.small_sizes import Violation, search_small_sizes
+
+    searched = search_model(spec, asked, SEARCH_SHARE * max_seconds)
+    if searched is not None and violated(searched):
+        return Violation(searched, f"model {searched.model}")
+    return search_small_sizes(spec, asked.flaws, cpu_time() + min(FIRST_SECONDS, SEARCH_SHARE * max_seconds))
+
+
+def _of_violation(report: Report, spec: core.Spec, violation: Violation, seconds: float) -> Report:
+    """The report of a property that is false, with its run."""
+    from pyspec.prove.result import scope_of
+
+    traces = violated(violation.result)
+    properties = [
+        {"name": prop.name, "kind": prop.kind, "verdict": "false", "trace": of_trace(traces[prop.name])}
+        | place(prop.span)
+        for prop in spec.properties
+        if prop.name in traces
+    ]
+    names = (prop.name for prop in spec.properties if prop.kind in CLAIMS)
+    fates = ((name, "false" if name in traces else "untried") for name in names)
+    reason = f"{properties[0]['name']} is violated"
+    report = report | {"status": "false", "reason": reason, "properties": properties, "sizes": violation.sizes}
+    return with_scope(report | {"exit_code": exits.FAILED, "seconds": round(seconds, 3)}, scope_of(fates, "", (), ()))
+
+
+def _scope(spec: core.Spec, found: Suggestions, asked: Asked) -> VerdictScope:
+    """What the last proof covered. Unless the search succeeded, that proof had other lemmas than the printed ones, so
+    nothing counts as checked."""
+    from pyspec.prove.conditions.faults import excluded_faults
+
+    asked_for = replace(spec, properties=tuple(p for p in spec.properties if p.kind not in ("refines", "law")))
+    skipped = [*left_out(spec, asked_for, "--suggest; `pyspec prove` proves this"), *of_translation(spec)]
+    skipped += [SkippedClaim(f"flaw {flaw}", "lemmas are searched with every flaw off") for flaw in asked.flaws]
+    if excluded_faults(spec):
+        faults = (name for name, _ in asked.consts if name.rpartition(".")[2] in ("crashes", "disconnects"))
+        skipped += [SkippedClaim(f"-c {name}", "the proof has only the faults of the models") for name in faults]
+    if found.status == "inductive" and found.proof is not None:
+        return replace(found.proof.scope, skipped=(*found.proof.scope.skipped, *skipped))
+    names = [prop.name for prop in spec.properties if prop.kind in SUGGESTED_FOR]
+    unproved = (SkippedClaim(name, "no inductive set of lemmas was found") for name in names)
+    return VerdictScope((), found.proof.axioms if found.proof else (), (*unproved, *skipped))
 
 
 def _explore(instance: Instance, seconds: float) -> CheckResult:
@@ -79,8 +153,6 @@ def _left(cti: Cti) -> Report:
 
 
 def _write_for_tla(out: Printer, report: Report) -> None:
-    for axiom in report["axioms"]:
-        out.print(plain(f"  assumed: {axiom}"))
     if names := [lemma["tla"].split()[0] for lemma in report["lemmas"] if "tla" in lemma]:
         out.print(f"  Add these definitions to the module, and `INVARIANTS {' '.join(names)}` to its configuration.")
     elif report["lemmas"] or report["left"]:
@@ -95,11 +167,16 @@ def write(out: Printer, report: Report) -> None:
     out.print(plain(f"  {what}" + (f"; {report['reason']}" if report["reason"] else "")))
     for lemma in report["lemmas"]:
         out.print(lemma.get("tla", lemma["text"]))
+    for prop in report.get("properties", ()):
+        out.print(plain(f"{prop['name']} is false in a reachable state ({report['sizes']})"))
+        for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
+            out.print(plain(line))
+    write_scope(out, VerdictScope.from_json({"assumed": report.get("axioms", ())} | report))
     if "setting" in report:
         _write_for_tla(out, report)
     for left in report["left"]:
         out.print(plain(f"  left: {left['property']} is not preserved by {left['action']} ({left['sizes']})"))
         for line in left["trace"]["text"].splitlines():
             out.print(plain(f"    {line}"))
-    if report["status"] != "inductive" and report["left"]:
+    if report["status"] in ("partial", "nothing") and report["left"]:
         out.print(plain("  A `hint NAME(x: T): ...` in the specification names a predicate to build lemmas from."))

@@ -26,7 +26,9 @@ def in_tla(report: Report, path: str, asked: Asked) -> Report:
     model = tla.imported(path)
     coverage = model.for_proofs.coverage
     assert coverage is not None
-    report = report | {"setting": coverage.setting, "axioms": list(coverage.assumed)}
+    assumed = [*report["assumed"], *coverage.assumed]
+    checked = [claim | {"extent": claim["extent"].replace("any size", coverage.setting)} for claim in report["checked"]]
+    report = report | {"setting": coverage.setting, "axioms": assumed, "assumed": assumed, "checked": checked}
     try:
         definitions = _definitions(model, report["lemmas"])
         extended = _extended(model, definitions)
@@ -38,6 +40,7 @@ def in_tla(report: Report, path: str, asked: Asked) -> Report:
         if proof.verdict != "proved":
             return report
         report["axioms"] = [*proof.axioms, *coverage.assumed]
+        report["assumed"] = report["axioms"]
     pairs = zip(report["lemmas"], definitions.items(), strict=True)
     return report | {"lemmas": [lemma | {"tla": f"{name} == {body}"} for lemma, (name, body) in pairs]}
 

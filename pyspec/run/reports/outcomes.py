@@ -328,7 +328,7 @@ def flaw_note(found: Json) -> str:
 
 
 def of_proof(report: Json) -> list[Outcome]:
-    """The checks of a report of `prove`. With `--suggest` and `--explain` it has only an exit code."""
+    """The checks of a report of `prove`. With `--explain` it has only an exit code."""
     suite = suite_of(report, "proof")
     if report.get("verdict") == "error":
         return of_errors(report, suite)
@@ -336,6 +336,8 @@ def of_proof(report: Json) -> list[Outcome]:
     if report.get("verdict") == "undecided" and report.get("satisfiable", True) is None:
         problem = "it is not known whether the assumptions and the initial condition can be satisfied"
         found.append(Outcome("", suite, "assumptions", problem, code="proof", severity=exits.BUDGET))
+    found += of_omissions({"file": report["file"], "warnings": report.get("warnings", ())})
+    found += of_skipped(report, suite, found)
     whole = RunResult(tuple(found)).at_least(report["exit_code"], suite)
     return [replace(one, file=one.file or report["file"], spec=report["file"]) for one in whole.outcomes]
 

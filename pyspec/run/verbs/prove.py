@@ -9,12 +9,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.proofs import exporting
 from pyspec.run.proofs.explaining import explain_file
 from pyspec.run.proofs.explaining import write as write_fragment
 from pyspec.run.proofs.proving import Asked, has_laws, prove_file, write
+from pyspec.run.proofs.scope import unexcused_claims, with_omissions
 from pyspec.run.proofs.suggesting import suggest_file
 from pyspec.run.proofs.suggesting import write as write_lemmas
 from pyspec.run.reports import diagnostics, exits, outcomes, table
@@ -39,6 +42,8 @@ from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
 from pyspec.run.workers.isolated import apart
 
 COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")
+#: No file is interrupted before these CPU seconds, which load the solver and a specification.
+LEAST_SECONDS = 3.0
 #: Called with the obligations solved, their total, and what is being solved.
 Progress = Callable[[int, int, str], None] | None
 #: Makes the report of one file.
@@ -105,34 +110,46 @@ def prove(
     asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
     asked = replace(asked, export=None if export is None else str(export), recheck=recheck)
-    if asked.scripts and (suggest or explain):
-        raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
-    if needed and (suggest or explain or laws):
-        raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
-    if explain and (suggest or model is not None or asked.consts):
-        raise UsageError("--explain is for proofs for any size: it cannot be combined with --suggest, -m or --const")
-    make: Make = partial(_explain if explain else _suggest if suggest else _prove, asked)
+    _refuse_conflicts(asked, suggest, explain)
+    make: Make = partial(_within_limit, _explain if explain else _suggest if suggest else _prove, asked)
     names, out, reports = located(specs), Transcript(on_line), []
-    paths = [_for(asked, suggest, path) for path in spec_files(names) if not laws or has_laws(path)]
+    paths = [_for(asked, suggest, path) for path in spec_files(names) if not laws or has_laws(path, limit)]
     if not paths:
         raise UsageError("none of these specifications has a law")
     _prepare(paths, asked.export, recheck)
-    omitted: list[outcomes.Outcome] = []
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
-        omitted += () if reports[-1].get("verdict") == "error" else tla.report_omissions(out, path)
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)
-    result = RunResult((*(one for report in reports for one in outcomes.of_proof(report)), *omitted))
+    result = RunResult(tuple(one for report in reports for one in outcomes.of_proof(report)))
+    single = not shard and len(paths) == 1 and not Path(names[0]).is_dir()
+    scope = VerdictScope.from_json(reports[0]) if single else join_scopes(reports)
     if shard:
         whole = shard.to_json("prove", paths, (asked.decides(), suggest, explain), results=reports, **result.to_json())
     else:
-        single = len(paths) == 1 and not Path(names[0]).is_dir()
         whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
     proofs = tuple(map(Proof.of, reports))
-    return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
+    whole |= scope.to_json()
+    return ProveRun(
+        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, scope=scope, proofs=proofs
+    )
+
+
+def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
+    """Raises UsageError for options that cannot be combined."""
+    if asked.scripts and (suggest or explain):
+        raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
+    if asked.needed and (suggest or explain or asked.laws):
+        raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
+    if explain and (suggest or asked.model is not None or asked.consts):
+        raise UsageError("--explain is for proofs for any size: it cannot be combined with --suggest, -m or --const")
+
+
+def join_scopes(reports: Sequence[Report]) -> VerdictScope:
+    """The three lists of several proofs, each entry with the name of its suite."""
+    return VerdictScope.join((outcomes.suite_of(report, "proof"), VerdictScope.from_json(report)) for report in reports)
 
 
 def _for(asked: Asked, suggest: bool, path: str) -> str:
@@ -173,6 +190,7 @@ def _write(out: Transcript, report: Report) -> None:
             out.error(line)
     else:
         _writer(report)(out, report)
+        diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
 
 
 def _reported(path: str, quiet: bool, make: Make) -> Report:
@@ -195,6 +213,21 @@ def _reported(path: str, quiet: bool, make: Make) -> Report:
             line.close()
 
 
+def _within_limit(
+    make: Callable[[Asked, str, Progress], Report], asked: Asked, path: str, progress: Progress
+) -> Report:
+    """Makes a report. A phase that has no partial result, such as parsing, ends with E0912 after the time limit."""
+    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+
+    # The proof must have the time to stop by itself. Suggested lemmas are proved once more after their search.
+    factor = 1.5 if make is _suggest else 1.05
+    try:
+        with cpu_limit(cpu_time() + max(factor * asked.max_seconds + 1.5, LEAST_SECONDS)):
+            return make(asked, path, progress)
+    except OutOfTime as late:
+        raise late.to_error() from None
+
+
 def _prove(request: Asked, path: str, progress: Progress) -> Report:
     return prove_file(path, request, progress)
 
@@ -209,11 +242,11 @@ def _suggest(request: Asked, path: str, progress: Progress) -> Report:
         return report
     from pyspec.run.proofs.tla_lemmas import in_tla
 
-    return in_tla(report, path, request)
+    return with_omissions(in_tla(report, path, request), path)
 
 
 def _explain(request: Asked, path: str, progress: Progress) -> Report:
-    return explain_file(path, request.flaws)
+    return with_omissions(explain_file(path, request.flaws), path)
 
 
 def _writer(report: Report) -> Callable[[Printer, Report], None]:
@@ -243,6 +276,10 @@ def _row(report: Report) -> table.Row:
         return table.Row((report["protocol"], "", "error", "", "", "", what), style)
     open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
     proved = sum(o["status"] == "proved" for o in report["obligations"])
+    verdict = report["verdict"]
+    if report["exit_code"] == exits.BUDGET and verdict in ("proved", "inductive"):
+        verdict = "incomplete"
+        open_ = unexcused_claims(report)
     note = ", ".join(open_[:4]) + (", ..." if len(open_) > 4 else "") + ("  (cached)" if report["cached"] else "")
-    cells = (report["protocol"], report["setting"], report["verdict"], count(len(report["obligations"])), count(proved))
+    cells = (report["protocol"], report["setting"], verdict, count(len(report["obligations"])), count(proved))
     return table.Row((*cells, duration(report["seconds"]), note), style)

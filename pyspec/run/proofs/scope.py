@@ -1,0 +1,79 @@
+"""What the report of a proof checked, assumed and skipped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.base.origin import ForeignPath
+from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.report import Report
+from pyspec.run.search import tla
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+    from pyspec.model.traces.result import CheckResult
+
+#: The kinds of properties that a proof can cover.
+CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
+NOTHING_TO_PROVE = SkippedClaim("the proof", "there is no invariant, lemma, step property, law or assertion")
+MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
+
+
+def has_claims(spec: core.Spec) -> bool:
+    """Whether there is something to prove, other than that expressions can be evaluated."""
+    from pyspec.lang.core import Assert
+    from pyspec.model.instances.walk import nodes
+
+    asserts = any(isinstance(node, Assert) for action in spec.actions for node in nodes(action))
+    return asserts or any(prop.kind in CLAIMS for prop in spec.properties)
+
+
+def left_out(whole: core.Spec, kept: core.Spec, option: str) -> list[SkippedClaim]:
+    """The properties that an option removed from the proof."""
+    names = {prop.name for prop in kept.properties}
+    claims = (prop for prop in whole.properties if prop.kind not in ("assume", "hint", "terminal"))
+    return [SkippedClaim(prop.name, option, excused=True) for prop in claims if prop.name not in names]
+
+
+def of_translation(spec: core.Spec) -> list[SkippedClaim]:
+    """The values of a TLA+ module's constants that its proof does not cover. The verdict names those that it does."""
+    lines = spec.origin.coverage.not_covered if spec.origin and spec.origin.coverage else ()
+    parts = (line.partition(": ") for line in lines)
+    return [SkippedClaim(claim, reason, excused=True) for claim, _, reason in parts]
+
+
+def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | None) -> tuple[SkippedClaim, ...]:
+    """Excuses the steps beyond a capacity if a search of the same model met none, and ran to its end."""
+    from pyspec.prove.conditions.coverage import BEYOND_CAPACITY
+
+    if searched is None or searched.verdict != "holds" or searched.stopped_by or searched.error or searched.partial:
+        return tuple(skipped)
+    unreachable = SkippedClaim(BEYOND_CAPACITY, f"a complete search of model {searched.model} met none", excused=True)
+    return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
+
+
+def with_scope(report: Report, scope: VerdictScope) -> Report:
+    """The report with the three lists. It no longer passes if something was skipped without excuse."""
+    unexcused = any(not omission.excused for omission in scope.skipped)
+    code = exits.BUDGET if unexcused and report["exit_code"] == exits.OK else report["exit_code"]
+    return report | scope.to_json() | {"exit_code": code}
+
+
+def with_omissions(report: Report, path: str) -> Report:
+    """The report with the parts of a TLA+ model that are not translated, and the warnings of its translation."""
+    if not isinstance(path, ForeignPath):
+        return report
+    omissions = tla.omissions(path)
+    warnings = [diagnostics.to_json(found) for found in (*omissions, *path.source().origin.warnings)]
+    scope = VerdictScope.from_json(report)
+    skipped = (SkippedClaim(omission.message, "not translated") for omission in omissions)
+    return with_scope(report | {"warnings": warnings}, replace(scope, skipped=(*scope.skipped, *skipped)))
+
+
+def unexcused_claims(report: Report) -> list[str]:
+    """The claims that a report skipped without excuse."""
+    skipped = VerdictScope.from_json(report).skipped
+    return list(dict.fromkeys(omission.claim for omission in skipped if not omission.excused))

@@ -1,0 +1,79 @@
+"""Model checks small instances, so that `prove --suggest` does not ask for hints about a false invariant."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from pyspec.base.deadline import OutOfTime
+from pyspec.base.diagnostics import SpecError
+from pyspec.lang import core
+from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.traces.result import CheckResult
+from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, starting
+from pyspec.run.proofs.falsifying import violated
+from pyspec.run.proofs.scope import CLAIMS
+from pyspec.run.search.runner import Request, execute
+
+#: The largest sort that is tried, the states of the first pass, and their growth from one pass to the next.
+MAX_SIZE, FIRST_STATES, GROWTH = 5, 300, 20
+
+
+@dataclass(frozen=True)
+class Violation:
+    """A search that found a violation, and the sizes of its instance."""
+
+    result: CheckResult
+    sizes: str
+
+
+def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) -> Violation | None:
+    """Searches the small instances that a proof for any size covers, until `cpu_time` reaches `until`.
+
+    Each pass visits more states of the instances that are left, so a large one cannot use up the time of the others.
+    """
+    spec = without_crashes(spec)
+    names = tuple(prop.name for prop in spec.properties if prop.kind in CLAIMS)
+    request = Request("", only=names, engine="python", max_states=FIRST_STATES, use_cache=False)
+    pending: Iterator[Instance] = _instances(spec, flaws)
+    with suppress(OutOfTime), cpu_limit(until):
+        while names:
+            unfinished = []
+            for small in itertools.takewhile(lambda _: cpu_time() < until, pending):
+                with suppress(SpecError):  # this instance cannot be searched
+                    result = execute(request, small, None)
+                    if violated(result):
+                        return Violation(result, describe_constants(small))
+                    if result.stopped_by == "interrupt":
+                        raise KeyboardInterrupt
+                    if result.stopped_by:
+                        unfinished.append(small)
+            if not unfinished:
+                break
+            pending = iter(unfinished)
+            request = replace(request, max_states=GROWTH * (request.max_states or 1))
+    return None
+
+
+def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
+    """The default model at other sizes, the smallest first, also with other values of its constants."""
+    own = starting(spec, flaws, 1)
+    if own is None:
+        return
+    for largest in range(1, MAX_SIZE + 1):
+        rows = itertools.product(range(1, largest + 1), repeat=len(spec.sorts))
+        for row in (row for row in rows if max(row, default=1) == largest):
+            sized = Sizes(tuple((dict(own.values) | dict(zip(spec.sorts, row, strict=True))).items()))
+            variants = (instance(spec, sizes, flaws) for sizes in (sized, *flipped(sized), *_moved(sized, spec)))
+            yield from filter(None, variants)
+
+
+def _moved(sizes: Sizes, spec: core.Spec) -> Iterator[Sizes]:
+    """These sizes with one integer constant or budget changed a little."""
+    numbers = [(name, value) for name, value in sizes.values if name not in spec.sorts and type(value) is int]
+    for change in (1, -1, 2):
+        yield from (sizes.but(name, value + change) for name, value in numbers if value + change >= 0)
