@@ -257,6 +257,12 @@ def test_steps_beyond_a_capacity_are_proved_impossible_or_skipped(tmp_path: Path
     assert (guarded.exit_code, guarded.skipped) == (0, ())
 
 
+def test_a_lemma_that_only_the_capacities_use_is_needed(tmp_path: Path) -> None:
+    counted = QUEUE.replace("queue += [true]", "queue += [true]\n    puts += 1") % ("seq[bool, 3]", "puts < 3")
+    result = proof_of(tmp_path, counted + "var puts: 0..3 = 0\nlemma counted: len(queue) == puts\n", needed=True)
+    assert result.ok and "needed: counted (without it capacities is undecided)" in result.text
+
+
 def test_a_complete_search_excuses_the_steps_beyond_a_capacity(tmp_path: Path) -> None:
     result = proof_of(tmp_path, QUEUE % ("seq[bool]", "len(queue) != 2"), model="ci", search=True)
     assert (result.exit_code, [omission.excused for omission in result.skipped]) == (0, [True])

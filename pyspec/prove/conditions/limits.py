@@ -9,7 +9,7 @@ import os
 import signal
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import FrameType
@@ -31,15 +31,15 @@ def cpu_time() -> float:
     return time.process_time() + spent.children_user + spent.children_system
 
 
-#: The deadline of the innermost `cpu_limit` block.
-_deadline: ContextVar[float] = ContextVar("deadline", default=math.inf)
+#: The deadline of the innermost `cpu_limit` block, and its clock.
+_deadline: ContextVar[tuple[float, Callable[[], float]]] = ContextVar("deadline", default=(math.inf, cpu_time))
 #: The CPU seconds between two looks at the clock.
 _TICK = 0.1
 
 
 @contextmanager
-def cpu_limit(until: float) -> Iterator[None]:
-    """Raises OutOfTime in the block once `cpu_time` passes `until`. What the block was building must then be dropped.
+def cpu_limit(until: float, clock: Callable[[], float] = cpu_time) -> Iterator[None]:
+    """Raises OutOfTime in the block once the clock passes `until`. What the block was building must then be dropped.
 
     Unlike `pyspec.base.deadline.time_limit` it counts CPU time, so the machine's load does not change a verdict.
     Python handles signals only in the main thread; in another one this has no effect.
@@ -47,13 +47,13 @@ def cpu_limit(until: float) -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    token = _deadline.set(until)
+    token = _deadline.set((until, clock))
     handler = signal.signal(signal.SIGVTALRM, _interrupt_if_late)
     timer = signal.setitimer(signal.ITIMER_VIRTUAL, _TICK, _TICK)
     try:
         yield
     except ctypes.ArgumentError:  # ctypes turns any exception into this one while it converts an argument
-        if cpu_time() <= until:
+        if clock() <= until:
             raise
         raise OutOfTime from None
     finally:
@@ -63,7 +63,8 @@ def cpu_limit(until: float) -> Iterator[None]:
 
 
 def _interrupt_if_late(number: int, frame: FrameType | None) -> None:
-    if cpu_time() <= _deadline.get():
+    until, clock = _deadline.get()
+    if clock() <= until:
         return
     while frame is not None:
         if frame.f_code.co_name in (
@@ -83,7 +84,7 @@ def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: floa
     done = threading.Event()
     watchdog = threading.Thread(target=_watch, args=(solver, min(until, cpu_time() + SLACK * seconds), done))
     with without_collection():  # a collection in the watchdog would free terms while z3 works on their context
-        token = _deadline.set(math.inf)  # an interruption here would leave the watchdog running
+        token = _deadline.set((math.inf, cpu_time))  # an interruption would leave the watchdog running
         watchdog.start()
         try:
             return solver.check(*assumptions)

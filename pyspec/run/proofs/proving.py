@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -88,8 +87,18 @@ def _scope(report: Report, result: ProofResult, whole: core.Spec, spec: core.Spe
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
-    outcomes = ((prop["name"], fates.get(prop["verdict"], prop["verdict"])) for prop in report["properties"])
+    outcomes = [(prop["name"], fates.get(prop["verdict"], prop["verdict"])) for prop in report["properties"]]
+    for prop in result.properties[len(outcomes) :]:
+        rechecks = {one.get("recheck", "confirmed") for one in report["obligations"] if one["property"] == prop.name}
+        outcomes.append((prop.name, "proved" if rechecks == {"confirmed"} else "unconfirmed"))
     return scope_of(outcomes, report["setting"], report["axioms"], skipped)
+
+
+def _listed(result: ProofResult) -> list[PropertyProof]:
+    """The properties of a report. That the capacities suffice is only in its obligations and its three lists."""
+    from pyspec.prove.capacities import KIND
+
+    return [prop for prop in result.properties if prop.kind != KIND]
 
 
 def _obligations(result: ProofResult) -> list[ObligationResult]:
@@ -125,7 +134,8 @@ def _prove(
 
     searched = None if asked.no_search else search_model(spec, asked, (until - cpu_time()) / 2)
     false = violated(searched)
-    result = _untried(spec, asked) if false else _whole_proof(asked, spec, until, progress)
+    options = replace(_limits(asked, until), scripts=asked.scripts)
+    result = _untried(spec, asked) if false else _proof(asked, spec, options, progress)
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
     report = _report(result, path)
@@ -138,7 +148,7 @@ def _prove(
     _add_reached(result, report, until)
     if asked.needed and report["verdict"] in ("proved", "inductive"):
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
-        needed.add(report, spec, partial(_proof, asked), small, _limits(asked, until), progress)
+        needed.add(report, spec, partial(_proof_like, result, asked), small, _limits(asked, until), progress)
     results = _obligations(result)
     unknown = {
         one.name
@@ -151,34 +161,36 @@ def _prove(
         with suppress(OutOfTime), cpu_limit(until + AFTERWARDS):
             report["why_open"] = explaining.explained(spec, asked.flaws, unknown)  # builds the obligations again
     if asked.recheck:
-        with cpu_limit(math.inf):
-            afresh = _limits(asked, cpu_time() + asked.max_seconds)
-            exporting.add_recheck(report, results, recheck(results, afresh, progress))
+        afresh = _limits(asked, cpu_time() + asked.max_seconds)
+        exporting.add_recheck(report, results, recheck(results, afresh, progress))
     report["exit_code"] = exit_code(report)
     return report, result
 
 
-def _whole_proof(asked: Asked, spec: core.Spec, until: float, progress: Progress | None) -> ProofResult:
+def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
     """The proof of the properties, and then that it left out no step because of a capacity."""
     from pyspec.model.instances.instance import instantiate
     from pyspec.prove.capacities import discharge_capacities
+    from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import prove, prove_instance
 
+    until = cpu_time() + options.max_seconds
     instance = None
     if asked.model is not None or asked.consts:
         instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws)
-    options = replace(_limits(asked, until), scripts=asked.scripts)
     result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
-    return discharge_capacities(spec, instance, result, replace(_limits(asked, until), scripts=asked.scripts))
+    return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time()))
 
 
-def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
-    from pyspec.model.instances.instance import instantiate
-    from pyspec.prove.engine import prove, prove_instance
+def _proof_like(whole: ProofResult, asked: Asked, spec: core.Spec, options: Options) -> ProofResult:
+    """A proof with fewer lemmas. It is undecided if it no longer shows that the capacities suffice."""
+    from pyspec.prove.capacities import KIND
 
-    if asked.model is None and not asked.consts:
-        return prove(spec, asked.flaws, options, progress)
-    return prove_instance(instantiate(spec, asked.model, dict(asked.consts), asked.flaws), options, progress)
+    result = _proof(asked, spec, options)
+    claims = [prop for prop in whole.properties if prop.kind == KIND]
+    if not claims or result.verdict not in ("proved", "inductive") or result.properties[-1].kind == KIND:
+        return result
+    return replace(result, verdict="undecided", properties=(*result.properties, replace(claims[0], fate="undecided")))
 
 
 def _proof_in_model(asked: Asked, spec: core.Spec, options: Options) -> ProofResult:
@@ -215,7 +227,7 @@ def _add_reached(result: ProofResult, report: Report, until: float) -> None:
 
     shown = [
         (prop.cti, found)
-        for prop, found in zip(result.properties, report["properties"], strict=True)
+        for prop, found in zip(_listed(result), report["properties"], strict=True)
         if prop.cti is not None and found["verdict"] == "not inductive"
     ]
     instances: dict[object, list[tuple[Cti, Report]]] = {}
@@ -268,7 +280,7 @@ def _report(result: ProofResult, path: str) -> Report:
         "solver": result.solver,
         "axioms": list(result.axioms),
         "satisfiable": result.satisfiable or None,
-        "properties": [_property(prop) for prop in result.properties],
+        "properties": [_property(prop) for prop in _listed(result)],
         "obligations": [_obligation(one) for prop in result.properties for one in prop.obligations],
         "lemmas_used": list(result.used),
         "lemmas_not_used": list(result.unused),

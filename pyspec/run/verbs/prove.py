@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib.util
 import tempfile
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -217,12 +218,14 @@ def _within_limit(
     make: Callable[[Asked, str, Progress], Report], asked: Asked, path: str, progress: Progress
 ) -> Report:
     """Makes a report. A phase that has no partial result, such as parsing, ends with E0912 after the time limit."""
-    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+    from pyspec.prove.conditions.limits import cpu_limit
 
     # The proof must have the time to stop by itself. Suggested lemmas are proved once more after their search.
-    factor = 1.5 if make is _suggest else 1.05
+    factor = 1.5 if make is _suggest else 2.1 if asked.recheck else 1.05
+    seconds = max(factor * asked.max_seconds + 1.5, LEAST_SECONDS)
     try:
-        with cpu_limit(cpu_time() + max(factor * asked.max_seconds + 1.5, LEAST_SECONDS)):
+        # Workers do not count: their time arrives all at once, and must not cost the result that they found.
+        with cpu_limit(time.process_time() + seconds, time.process_time):
             return make(asked, path, progress)
     except OutOfTime as late:
         raise late.to_error() from None
