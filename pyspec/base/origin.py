@@ -50,6 +50,7 @@ class Origin(ABC):
     optimize = False  # whether a search will probably run long enough to compile it with optimization at once
     omissions: tuple[Diagnostic, ...]  # what was not translated
     warnings: tuple[Diagnostic, ...]  # where the translation may differ from the original
+    notes: tuple[str, ...] = ()  # on what is given and not used, where that cannot make a pass wrong
     coverage: Coverage | None = None  # of a translation for proofs
 
     @abstractmethod

@@ -5,11 +5,13 @@ This needs no parser, so that a cached verdict is found quickly.
 
 from __future__ import annotations
 
+import copy
 import os
 import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import Self
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
@@ -28,6 +30,7 @@ class ModelFiles(ForeignPath):
 
     config: str | None
     libraries: tuple[str, ...]
+    constants: tuple[tuple[str, object], ...] = ()  # values that take the place of the configured ones
 
     def __new__(
         cls,
@@ -43,6 +46,12 @@ class ModelFiles(ForeignPath):
         made.config = None if config is None else os.fspath(config)
         several = [libraries] if isinstance(libraries, str | os.PathLike) else libraries
         made.libraries = tuple(os.fspath(one) for one in several)
+        return made
+
+    def with_constants(self, given: Iterable[tuple[str, object]]) -> Self:
+        """The same model with other values for some constants or sizes. Capacities are no part of a TLA+ model."""
+        made = copy.copy(self)
+        made.constants = tuple((name, value) for name, value in dict(given).items() if not name.startswith("capacity "))
         return made
 
     def config_file(self) -> Path:
@@ -99,7 +108,7 @@ class ModelFiles(ForeignPath):
     def _copies(self, modules: Iterable[Path]) -> list[tuple[Path, Path]]:
         """The modules that the Toolbox copied into this model's folder, each with its original."""
         home = _toolbox_home(Path(self))
-        return [(copy, home / copy.name) for copy in modules if home and (home / copy.name).is_file()]
+        return [(file, home / file.name) for file in modules if home and (home / file.name).is_file()]
 
     def untranslated_algorithm(self) -> SpecError | None:
         """The error for a PlusCal algorithm without a translation in this module or one that it may use."""
@@ -114,9 +123,9 @@ class ModelFiles(ForeignPath):
     def outdated_copies(self) -> list[str]:
         """Notes on the modules that the Toolbox copied into this model's folder, and that have been edited since."""
         return [
-            f"the Toolbox's copy {copy} was checked; it differs from {original}"
-            for copy, original in self._copies(map(Path, self.files()))
-            if copy.suffix == ".tla" and _text(copy) != _text(original)
+            f"the Toolbox's copy {file} was checked; it differs from {original}"
+            for file, original in self._copies(map(Path, self.files()))
+            if file.suffix == ".tla" and _text(file) != _text(original)
         ]
 
 

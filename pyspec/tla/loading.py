@@ -17,6 +17,7 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.tla import bounds as guessing
 from pyspec.tla import stored
+from pyspec.tla.constants import apply_constants
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
 from pyspec.tla.sampling import Sample
@@ -49,6 +50,9 @@ class Imported:
     def __init__(self, files: ModelFiles, key: str | None = None) -> None:
         self.files, self.key = files, key
         self.config = files.read_config()
+        if files.constants:
+            configured = Imported(files.with_constants(())).spec("open")
+            self.config = apply_constants(self.config, configured, dict(files.constants))
         self._written: dict[str, Translation] = {}  # by the text of the bounds
         self._sources: dict[tuple[str, str], Translated] = {}
         self._specs: dict[str, core.Spec] = {}
@@ -169,9 +173,7 @@ class ModelOrigin(Notation):
     """The origin of a translation whose searches can widen its bounds."""
 
     def __init__(self, model: Imported, fit: str, translation: Translation) -> None:
-        notes = model.files.outdated_copies()
-        notes += ["ALIAS is not applied: counterexamples show the variables"] if model.config.alias else []
-        super().__init__(translation, model.files.files(), tuple(notes))
+        super().__init__(translation, model.files.files(), (*model.files.outdated_copies(), *translation.notes))
         self._model: Imported | None = None if fit in _UNBOUNDED else model
         self._fit = fit
         self.optimize = model.looks_large and len(translation.text) < LONG_TEXT

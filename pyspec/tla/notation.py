@@ -109,9 +109,15 @@ class Notation(Origin):
     def in_original_terms(self, result: CheckResult, *, with_omissions: bool = True) -> CheckResult:
         """The result with one entry for each TLA+ property and action, and with what was not translated.
 
-        Warnings about the generated text are left out.
+        Warnings about the generated text are left out. Without `with_omissions`, so are the omissions of the
+        properties that are not in the result.
         """
-        omitted = self.omissions if with_omissions else ()
+        selected = {self.name(prop.name) for prop in result.properties}
+        omitted = tuple(
+            diagnostic
+            for omission, diagnostic in zip(self.translation.omissions, self.omissions, strict=True)
+            if with_omissions or not omission.of_property or omission.name in selected
+        )
         return replace(
             result,
             verdict="unknown" if omitted and result.verdict == "holds" else result.verdict,

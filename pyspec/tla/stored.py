@@ -22,7 +22,8 @@ _CLASSES = {name: kind for name, kind in vars(result).items() if dataclasses.is_
 
 def key(files: ModelFiles) -> str:
     """The name of the record for a model. Paths count, because a translation has positions in these files."""
-    return _checksum(json.dumps([identity("tla", "lang"), [(file, digest(file)) for file in files.files()]]))
+    contents = [(file, digest(file)) for file in files.files()]
+    return _checksum(json.dumps([identity("tla", "lang"), contents, repr(files.constants)]))
 
 
 def load(name: str) -> tuple[Bounds, Translation] | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -11,7 +11,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.origin import ForeignPath
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.text import Printer
+from pyspec.run.reports.text import Printer, plain
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -42,9 +42,15 @@ def beside(file: str, path: Any, config: Any, libraries: Any) -> TlaModel:
     return type(given)(inside(given), given.config and inside(given.config), map(inside, given.libraries))
 
 
-def fitted(path: str, fit: Fit) -> str:
-    """A TLA+ model that is translated with these bounds. Any other path is returned as it is."""
-    return model(path).fitted(fit) if isinstance(path, ForeignPath) else path
+def fitted(path: str, fit: Fit, consts: Iterable[tuple[str, object]] = ()) -> str:
+    """A TLA+ model that is translated with these bounds, for these constants. Any other path is returned as it is."""
+    return with_constants(model(path).fitted(fit), consts) if isinstance(path, ForeignPath) else path
+
+
+def with_constants(path: str, consts: Iterable[tuple[str, object]]) -> str:
+    """A TLA+ model that is translated for these constants. Any other path is returned as it is."""
+    given = tuple(consts)
+    return model(path).with_constants(given) if given and isinstance(path, ForeignPath) else path
 
 
 def imported(path: str) -> Imported:
@@ -76,7 +82,11 @@ def omissions(path: str) -> tuple[Diagnostic, ...]:
 
 
 def report_omissions(out: Printer, path: str) -> tuple[Outcome, ...]:
-    """Writes omissions and warnings of a translation. Returns a failed check for each omission. Raises SpecError."""
+    """Writes what a translation leaves out or warns of. Returns a failed check for each omission. Raises SpecError."""
     found = omissions(path)
-    diagnostics.show(out, (*found, *path.source().origin.warnings) if isinstance(path, ForeignPath) else ())
+    if isinstance(path, ForeignPath):
+        origin = path.source().origin
+        diagnostics.show(out, (*found, *origin.warnings))
+        for note in origin.notes:
+            out.print(f"  note: {plain(note)}")
     return tuple(outcomes.of_omissions({"file": path, "warnings": list(map(diagnostics.to_json, found))}))

@@ -30,7 +30,9 @@ class TlaStateModel(StateModel):
         flaws: tuple[str, ...],
         native: Engine | None,
     ) -> None:
-        self._imported, self._overrides = tla.imported(path), overrides
+        path = tla.with_constants(path, overrides.items())
+        self._imported = tla.imported(path)
+        self._overrides = overrides
         instance = instantiate(self._imported.spec("open"), model, {**NO_CAPACITIES, **overrides}, flaws)
         super().__init__(instance, native, Asker(self._imported.source("roomy"), model, overrides))
         for found in tla.omissions(path):

@@ -126,7 +126,7 @@ class _Plan:
 
 def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -> CheckRun:
     paths = discovery.affected(names) if plan.changed else spec_files(names)
-    paths = [tla.fitted(path, "tight") for path in paths]
+    paths = [tla.fitted(path, "tight", plan.base.consts) for path in paths]
     plan.validate(len(paths))
     strict, snapshot, shard = plan.strict, plan.snapshot, plan.shard
     mine = shard.share(paths) if shard else paths

@@ -73,11 +73,14 @@ def import_tla(
         _write(target, source.text, force)
         out.print(plain(f"wrote {target}: {plural(source.text.count(chr(10)), 'line')}"))
     out.print(f"  {remark}")
+    for note in source.origin.notes:
+        out.print(f"  note: {plain(note)}")
     diagnostics.show(out, (*source.origin.omissions, *source.origin.warnings))
     omitted = list(map(diagnostics.to_json, source.origin.omissions))
     result = RunResult(tuple(outcomes.of_omissions({"file": model, "warnings": omitted})))
     report: Report = {"file": model, "config": imported.config.file, "output": target and str(target)}
     report |= {"omitted": omitted, "warnings": list(map(diagnostics.to_json, source.origin.warnings))}
+    report["notes"] = list(source.origin.notes)
     report |= {"bounds_confirmed": confirmed, "specification": None if target else source.text, **result.to_json()}
     return ImportRun(
         exit_code=result.exit_code,

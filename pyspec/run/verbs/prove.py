@@ -137,7 +137,9 @@ def prove(
 
 def _for(asked: Asked, suggest: bool, path: str) -> str:
     """A TLA+ model with its constants left open, unless the proof is for given sizes. Any other path as it is."""
-    return tla.fitted(path, "proof" if suggest or (asked.model is None and not asked.consts) else "open")
+    if suggest or (asked.model is None and not asked.consts):
+        return tla.fitted(path, "proof")
+    return tla.fitted(path, "open", asked.consts)
 
 
 def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:

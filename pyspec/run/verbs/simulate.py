@@ -59,7 +59,8 @@ def simulate(
 
     known_engine(engine)
     positive(runs=runs, steps=steps, threads=threads, max_seconds=max_seconds)
-    path, out = tla.fitted(locate(spec, folders=False), "roomy"), Transcript(on_line)
+    path = tla.fitted(locate(spec, folders=False), "roomy", as_constants(consts))
+    out = Transcript(on_line)
     instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
     walk = partial(_walked, engine=engine, threads=threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
     if origin := instance.spec.origin:

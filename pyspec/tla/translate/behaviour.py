@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.tla.config import Config, Name
+from pyspec.tla.translate.conjuncts import allows_every_prefix, fixed_by_subscript, is_fairness
 from pyspec.tla.translate.initial import initial_states
+from pyspec.tla.translate.replacements import ConfiguredLines
 from pyspec.tla.translate.resolve import Resolver
 from pyspec.tla.translate.result import Omission
 from pyspec.tla.translate.steps import Planner, Statement
@@ -146,6 +149,17 @@ def _signature(action: Action) -> object:
     return tuple(sets), fingerprint(action.formula, known)
 
 
+def _place(span: Span) -> str:
+    return f"{Path(span.file).name}:{span.line}"
+
+
+def _require_state_predicate(term: Term) -> None:
+    """Raises Unsupported at the conjunct of an initial predicate that has a prime."""
+    if term.is_action():
+        culprit = next((arg for arg in term.args if arg.is_action()), term) if term.kind == "and" else term
+        raise Unsupported("a conjunct of the specification is an action outside [][Next]_vars", culprit.span)
+
+
 class Behaviour:
     """A specification and its configuration as terms. Raises SpecError if its states or steps cannot be translated."""
 
@@ -154,7 +168,10 @@ class Behaviour:
         self.variables = resolver.scopes.variables
         self.omissions: list[Omission] = []
         self.properties: list[Property] = []
+        self.notes: list[str] = []
         self.fair: list[FairActions] = []
+        lines = ConfiguredLines(resolver, config)
+        lines.require_known_names()
         self._check_assumptions()
         self.assumed = set(resolver.read)  # the constants that an ASSUME mentions
         start, step, fairness = self._parts(config)
@@ -167,25 +184,60 @@ class Behaviour:
             self._property(name, invariant=True)
         for name in config.properties:
             self._property(name, invariant=False)
+        self._account_for_conjuncts(fairness, config)
         if any(one.kind == "liveness" for one in self.properties):
             self._fairness(fairness)
         self.read = dict(resolver.read)  # without what only limits a search
-        self.limits = [self._required(name) for name in config.constraints]
-        self.step_limits = [self._required(name) for name in config.action_constraints]
+        self.limits = [self._required("CONSTRAINT", name) for name in config.constraints]
+        self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
         self.view = self._view(config.view) if config.view else None
         self.symmetric = self._symmetric(config.symmetry) if config.symmetry else []
         self.check_deadlock = config.check_deadlock
+        self._account_for_tlc_settings(config)
+        omissions, notes = lines.account()
+        self.omissions += omissions
+        self.notes += notes
+        self._check_instanced_assumptions()
+
+    def _account_for_tlc_settings(self, config: Config) -> None:
         for name in (*config.postconditions, *config.possible, *filter(None, [config.periodic])):
             self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
+        for keyword, setting, instead in (
+            ("ALIAS", config.alias, "counterexamples show the variables"),
+            ("_RL_REWARD", config.reward, "it only guides TLC's random walks"),
+        ):
+            if setting is None:
+                continue
+            if self.resolver.scopes.root.find(setting.text) is None:
+                raise error("E0027", f"the specification does not define `{setting.text}`", setting.span)
+            self.notes.append(f"{keyword} {setting.text} is not applied: {instead}")
 
-    def _required(self, name: Name) -> Term:
+    def _account_for_conjuncts(self, others: list[tuple[tuple[Binding, ...], Term]], config: Config) -> None:
+        """Refuses or names the conjuncts besides Init and [][Next]_vars: only liveness properties assume them."""
+        only_liveness = {prop.kind for prop in self.properties} - {"constants"} == {"liveness"}
+        for _, term in others:
+            if not only_liveness and not allows_every_prefix(term):
+                reason = "this conjunct of the specification may exclude states or steps"
+                hint = "move the condition into Init and Next, or make it a CONSTRAINT or an ACTION_CONSTRAINT"
+                raise error("E0028", f"cannot translate this: {reason}", term.span, hint)
+            if not is_fairness(term) and (config.check_deadlock or not only_liveness):
+                self.notes.append(
+                    f"the conjunct at {_place(term.span)} is assumed only for liveness: "
+                    "a counterexample to any other property need not satisfy it"
+                )
+
+    def _required(self, keyword: str, name: Name) -> Term:
+        """The definition that a keyword names. Raises SpecError unless it has the level that the keyword needs."""
         term = self.resolver.named(name)
         term.require_supported()
+        if term.temporal or (term.is_action() and keyword not in ("NEXT", "ACTION_CONSTRAINT")):
+            what = "a temporal formula" if term.temporal else "an action"
+            raise error("E0027", f"{keyword} {name.text} must not be {what}", name.span)
         return term
 
     def _view(self, name: Name) -> Term | None:
         """The view as one flat tuple; None if it has every variable, and so hides nothing."""
-        whole = self._required(name)
+        whole = self._required("VIEW", name)
         parts = list(_tuple_parts(whole))
         if {variable.now for variable in self.variables} <= {part.value for part in parts if part.kind == "name"}:
             return None
@@ -203,10 +255,27 @@ class Behaviour:
                 why = term.unsupported.value if term.unsupported else "it is undefined or too large to evaluate"
                 self.omissions.append(Omission(assumption.name or "ASSUME", why, assumption.span))
 
+    def _check_instanced_assumptions(self) -> None:
+        """Evaluates the assumptions of the instances that are used. TLC does not, and no verdict rests on them."""
+        resolver = self.resolver
+        read = dict(resolver.read)
+        for assumption, scope in list(resolver.scopes.instanced_assumptions):
+            try:
+                term = resolver.term(assumption.body, scope)
+            except SpecError:
+                term = Term("undefined", assumption.span)
+            holds = resolver.evaluator.value(term)
+            if holds is False:
+                reason = "this assumption of an instanced module is false"
+                self.omissions.append(Omission(assumption.name or "ASSUME", reason, assumption.span))
+            elif holds is not True:
+                self.notes.append(f"the ASSUME at {_place(assumption.span)}, of an instanced module, is not evaluated")
+        resolver.read = read  # the translation does not need the constants that only these assumptions mention
+
     def _parts(self, config: Config) -> tuple[Term, Term, list[tuple[tuple[Binding, ...], Term]]]:
         """The initial predicate, the next-state relation, and the other conjuncts of the specification."""
         if config.init and config.next:
-            return self.resolver.named(config.init), self.resolver.named(config.next), []
+            return self._required("INIT", config.init), self._required("NEXT", config.next), []
         if not config.specification:
             raise error(
                 "E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1)
@@ -215,19 +284,30 @@ class Behaviour:
         start, steps, rest = [], [], []
         for bindings, term in conjuncts(whole):
             if not term.temporal:
+                _require_state_predicate(term)
                 start.append(closed(bindings, term))
             elif term.kind == "always" and meaning(term.args[0]).value == "box":
+                if steps:
+                    raise Unsupported("a specification must have only one conjunct [][Next]_vars", term.span)
                 box = term.args[0]
                 while box.kind in ("call", "let"):
                     bindings += (Binding(box.symbols[0], box.args[0], False),) if box.kind == "let" else ()
                     box = box.args[1] if box.kind == "let" else unfolded(box)
                 steps.append(closed(bindings, box.args[0]))
+                self._check_subscript(box)
             else:
                 rest.append((bindings, term))
         if len(steps) != 1 or not start:
             whole.require_supported()
             raise Unsupported("a specification must have the form Init /\\ [][Next]_vars /\\ ...", whole.span)
         return junction("and", start, whole.span), steps[0], rest
+
+    def _check_subscript(self, box: Term) -> None:
+        """`[Next]_v` also allows any step that keeps v. Those are all stuttering only if v has every variable."""
+        fixed = fixed_by_subscript(box.args[1])
+        if free := [variable.now.name for variable in self.variables if variable.now not in fixed]:
+            reason = f"it lacks {', '.join(free)}, so it allows steps that only change these; they are not searched"
+            self.omissions.append(Omission("the subscript of [][Next]_vars", reason, box.span))
 
     def _property(self, name: Name, invariant: bool) -> None:
         whole = self.resolver.named(name)
@@ -244,9 +324,9 @@ class Behaviour:
         for kind, terms in parts.items():
             formula = junction("and", terms, span)
             if formula.unsupported:
-                self.omissions.append(Omission(name.text, formula.unsupported.value, formula.unsupported.span))
+                self._omit_property(name.text, formula.unsupported.value, formula.unsupported.span)
             elif kind in ("invariant", "initially") and (formula.temporal or formula.is_action()):
-                self.omissions.append(Omission(name.text, "it is not a predicate on states", span))
+                self._omit_property(name.text, "it is not a predicate on states", span)
             else:
                 self.properties.append(Property(kind, name.text, span, comment, formula))
 
@@ -264,12 +344,17 @@ class Behaviour:
             self._omit_liveness(refusal.reason, refusal.span)
         elif one in self.properties:
             self.properties.remove(one)
-            self.omissions.append(Omission(one.name, refusal.reason, refusal.span))
+            self.omissions.append(Omission(one.name, refusal.reason, refusal.span, one.kind != "constants"))
+
+    def _omit_property(self, name: str, reason: str, span: Span) -> None:
+        self.omissions.append(Omission(name, reason, span, of_property=True))
 
     def _omit_liveness(self, reason: str, span: Span) -> None:
         """Leaves out the liveness properties, because a fairness condition cannot be translated."""
         why = f"it depends on a fairness condition that was not translated: {reason}"
-        self.omissions += [Omission(one.name, why, span) for one in self.properties if one.kind == "liveness"]
+        for prop in self.properties:
+            if prop.kind == "liveness":
+                self._omit_property(prop.name, why, span)
         self.properties = [one for one in self.properties if one.kind not in ("liveness", "assume")]
 
     def _fair_actions(self, bindings: tuple[Binding, ...], term: Term, signatures: dict[object, Action]) -> bool:

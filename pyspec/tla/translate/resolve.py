@@ -66,6 +66,8 @@ class Resolver:
     ) -> None:
         self.parameters = parameters
         self.read: dict[str, Assignment | Override] = {}  # the lines of the configuration that were used so far
+        self.applied: set[Assignment | Override] = set()  # the same, where several lines have one name
+        self.used: set[Operator] = set()
         self.scopes = scopes
         self.evaluator = evaluator
         self.fairness = fairness  # whether any property needs it
@@ -158,6 +160,7 @@ class Resolver:
         if given is None:
             raise error("E0027", f"the configuration gives the constant `{node.name}` no value", unit.span)
         self.read[given.name.text] = given
+        self.applied.add(given)
         if unit.name in self.parameters and setting in self.scopes.constants:
             return Term("parameter", node.span, value=self.parameters[unit.name])
         if isinstance(given, Assignment):
@@ -222,6 +225,7 @@ class Resolver:
     def _global(self, operator: Operator, span: Span) -> Term:
         """A definition of a module without parameters."""
         definition, plain = operator.definition, not (self.mode.primed or self.mode.by_name)
+        self.used.add(operator)
         if plain and operator in self.shared:
             return replace(self.shared[operator], span=span)
         if definition.body.kind == "unbounded choose":
@@ -244,6 +248,7 @@ class Resolver:
     def _copy(self, operator: Operator, span: Span, args: list[Argument]) -> Term:
         """The call of a new copy of an operator, or a recursive call of the copy that is being built."""
         definition = operator.definition
+        self.used.add(operator)
         parameters = _parameters(definition)
         passed = [_operator_behind(arg) if p.arity else None for p, arg in zip(parameters, args)]
         values = [None if p.arity else self.term(arg.node, arg.scope) for p, arg in zip(parameters, args)]

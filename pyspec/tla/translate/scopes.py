@@ -130,6 +130,8 @@ class Scopes:
         self.variables: list[Variable] = []
         self.constants: list[Setting] = []
         self.assumptions: list[tuple[Assumption, Scope]] = []
+        self.instanced_assumptions: list[tuple[Assumption, Scope]] = []
+        self.replaced_copies: list[Setting] = []  # of the definitions that an INSTANCE without a name adds
         self.loading: list[Module] = []
         self.latest: dict[str, Scope] = {}  # of each module, for the modules nested in it
         self.settings: dict[tuple[str, str], Assignment | Override] = {}
@@ -186,7 +188,12 @@ class Scopes:
             for name, meaning in names.items():
                 given = self.settings.get((module.name, name))
                 defined_here = isinstance(unit, Definition | Instance) and isinstance(meaning, Operator)
-                names[name] = Setting(unit, given, meaning) if given and defined_here else meaning
+                # The copy may have another replacement than the definition inside the instanced module.
+                differs = isinstance(unit, Instance) and isinstance(meaning, Setting) and meaning.given is not given
+                if given and (defined_here or differs):
+                    names[name] = setting = Setting(unit, given, meaning)
+                    if isinstance(unit, Instance):
+                        self.replaced_copies.append(setting)
             if isinstance(unit, Instance) and not unit.name:
                 names = {name: meaning for name, meaning in names.items() if name not in exported}
             # Older versions of the community modules have fewer definitions, so the user's own may have these names.
@@ -206,6 +213,8 @@ class Scopes:
         if isinstance(unit, Assumption):
             if context is self.root_context:
                 self.assumptions.append((unit, scope))
+            else:
+                self.instanced_assumptions.append((unit, scope))
             named = Operator(Definition((), unit.body, name=unit.name, span=unit.span), scope)
             return {unit.name: named} if unit.name else {}
         return self.definitions(unit, module.units, scope)

@@ -97,8 +97,10 @@ class Translator:
         omissions = tuple(dict.fromkeys(self.behaviour.omissions))
         names |= made.origins
         defined = frozenset(self.behaviour.resolver.scopes.root.names)
+        limits = tuple(made.limits)
+        notes = tuple(dict.fromkeys(self.behaviour.notes))
         return Translation(
-            text, made.forms, names, lines, tuple(made.limits), omissions, self.mismatches, defined, self.coverage
+            text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, notes
         )
 
 
