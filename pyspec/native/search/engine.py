@@ -9,10 +9,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
+from pyspec.check.out_of_time import search_in_time
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
@@ -29,7 +31,7 @@ from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, 
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
-from pyspec.native.search.saved import FirstOften, discard, folder_for, set_aside
+from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
 
 __all__ = [
     "CannotEmit",
@@ -44,6 +46,7 @@ __all__ = [
 
 POLL = 0.1  # seconds between two polls of a running search
 GRACE, HURRY = 60.0, 1.0  # seconds to wait for a search to stop: after a request, after a second Ctrl-C
+SHORT_GRACE = 2.0  # the same after the time limit, if there is nothing to save
 PROCESS_BYTES = 24 << 20  # what a search needs besides its table
 
 
@@ -69,7 +72,7 @@ def check(
 ) -> CheckResult:
     """Search all states of an instance. `changes` are options by name, such as `threads=1`.
 
-    `resume` continues a saved search; if it is incompatible with this version, the search restarts with a warning.
+    `resume` continues a saved search; if that is incompatible or checked something else, it restarts with a warning.
     Ctrl-C ends the search with verdict `incomplete`. A model that cannot be generated or compiled is searched in
     Python, with a warning; without `fallback`, or with a `checkpoint`, CannotEmit or CannotBuild is raised instead.
     `shared` is the result of `compile_variants` and the index of this instance. Raises SpecError for a disk that cannot
@@ -78,10 +81,20 @@ def check(
     asked = replace(options, **changes)
     refuse_equal_names(instance.spec)
     refuse_impossible(instance, asked)
+    if asked.ranks is not None:  # ranks agree among themselves when to stop; one must not leave the others waiting
+        with uninterrupted():
+            return _check(instance, asked, False, None)
+    asked = replace(asked, max_seconds=seconds_left(asked.max_seconds))
+    return search_in_time(instance, asked, "native", lambda: _check_locally(instance, asked, fallback, shared))
+
+
+def _check_locally(
+    instance: Instance, asked: SearchOptions, fallback: bool, shared: tuple[Compiled, int] | None
+) -> CheckResult:
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
     own_library = asked.bitstate or asked.checkpoint or asked.resume
-    return _check(instance, asked, fallback and asked.ranks is None, None if own_library else shared)
+    return _check(instance, asked, fallback, None if own_library else shared)
 
 
 def _check(
@@ -103,7 +116,8 @@ def _check(
         if options.ranks is not None:
             return ranks.check(instance, options, options.ranks)
         ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
-        restart = set_aside(folder, ready.made.keys) if options.resume and folder else None
+        question = question_of(options, ready.made)
+        restart = set_aside(folder, ready.made.keys, question) if options.resume and folder else None
         if restart:
             options = replace(options, resume=False)
         result, state = _search(instance, options, ready, variant, began)
@@ -159,12 +173,13 @@ def _search(
     if not asked.symmetry:
         compiled = replace(compiled, made=replace(compiled.made, symmetry=()))
     made, code = compiled.made, compiled.code
-    with folder_for(asked.checkpoint, bool(asked.resume)) as folder:
+    with folder_for(asked.checkpoint, bool(asked.resume), question_of(asked, made)) as folder:
         options = c_options(asked, made, folder, variant)
         with Search(compiled.library.handle, made, options) as search:
-            code.begin()
-            search.start()
-            stopped = _watch(search, asked, began, code)
+            with uninterrupted():  # the threads must have ended before the search is freed
+                code.begin()
+                search.start()
+                stopped = _watch(search, asked, began, code)
             raise_failure(search.progress())
             if not stopped and liveness.wanted(instance, asked.only) and code.lasts(again=liveness.SEARCHES):
                 code.optimize()
@@ -180,7 +195,7 @@ def _search(
 def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bool:
     """Waits for a search, switching to optimized code when that pays. Returns whether it was stopped early.
 
-    A thread that is busy with one state does not notice a stop request, and is abandoned after GRACE seconds.
+    A thread that is busy with one state does not notice a stop request, and is abandoned after a grace period.
     """
     clock, wait = FirstOften(asked.checkpoint_seconds), 0.005
     left: float | None = None  # when to stop waiting
@@ -205,7 +220,7 @@ def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bo
                 asked.progress(state.distinct, state.generated, state.depth, state.queue)
             if left is None and asked.max_seconds is not None and now - began > asked.max_seconds:
                 search.stop(S_TIME)
-                left = now + GRACE
+                left = now + (GRACE if asked.checkpoint else max(SHORT_GRACE, asked.max_seconds / 20))
             if left is None and asked.checkpoint and clock.due():
                 search.checkpoint()
         except KeyboardInterrupt:
