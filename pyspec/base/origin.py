@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Source, Span
 
 
@@ -50,7 +51,7 @@ class Origin(ABC):
     optimize = False  # whether a search will probably run long enough to compile it with optimization at once
     omissions: tuple[Diagnostic, ...]  # what was not translated
     warnings: tuple[Diagnostic, ...]  # where the translation may differ from the original
-    notes: tuple[str, ...] = ()  # on what is given and not used, where that cannot make a pass wrong
+    unapplied: tuple[SkippedClaim, ...] = ()  # what is given and not used, where that cannot make a pass wrong
     coverage: Coverage | None = None  # of a translation for proofs
 
     @abstractmethod

@@ -47,7 +47,9 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
-    return VerdictScope(tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(result)))
+    return VerdictScope(
+        tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
+    )
 
 
 def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int) -> VerdictScope:
@@ -68,7 +70,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
         skipped.append(SkippedClaim("the expect lines", "they are about `pyspec check`", excused=True))
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
-    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(result)))
+    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(instance, result)))
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -137,6 +139,7 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
         yield f"assumption {written(name)}, in {', '.join(users)}"
 
 
-def _omissions(result: CheckResult) -> list[SkippedClaim]:
+def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     omitted = [warning for warning in result.warnings if warning.code == NOT_TRANSLATED]
-    return [SkippedClaim(str(warning.span), warning.message) for warning in omitted]
+    unapplied = instance.spec.origin.unapplied if instance.spec.origin else ()
+    return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]

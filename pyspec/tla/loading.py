@@ -173,7 +173,7 @@ class ModelOrigin(Notation):
     """The origin of a translation whose searches can widen its bounds."""
 
     def __init__(self, model: Imported, fit: str, translation: Translation) -> None:
-        super().__init__(translation, model.files.files(), (*model.files.outdated_copies(), *translation.notes))
+        super().__init__(translation, model.files.files(), tuple(model.files.outdated_copies()))
         self._model: Imported | None = None if fit in _UNBOUNDED else model
         self._fit = fit
         self.optimize = model.looks_large and len(translation.text) < LONG_TEXT

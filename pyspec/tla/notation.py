@@ -10,6 +10,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.origin import Origin
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -51,6 +52,7 @@ class Notation(Origin):
             Diagnostic("W0720", message, span, _MISMATCH, severity="warning")
             for span, message in translation.mismatches.items()
         )
+        self.unapplied = tuple(SkippedClaim(part.name, part.reason, excused=True) for part in translation.unapplied)
         self.coverage = translation.coverage
         self._lines = sorted(translation.lines)
         self._forms: FormsByType | None = None

@@ -28,7 +28,10 @@ class Constants(Protocol):
 class Given:
     """The settings of a model block, and command-line overrides, which take precedence."""
 
-    def __init__(self, spec: core.Spec, model: core.Model, overrides: Mapping[str, Override]) -> None:
+    def __init__(
+        self, spec: core.Spec, model: core.Model, overrides: Mapping[str, Override], capped: bool = True
+    ) -> None:
+        self.capped = capped
         self.spec, self.model, self.overrides = spec, model, dict(overrides)
         self._settings = {(setting.kind, setting.name): setting for setting in model.settings}
         self._check_names()
@@ -48,8 +51,10 @@ class Given:
         """What is given for the size of a sort."""
         return self.overrides[sort] if sort in self.overrides else self._settings.get(("size", sort))
 
-    def default(self, container: str, concretizer: Constants) -> int:
-        """The capacity of a `seq`, `bag` or `set` that has none of its own."""
+    def default(self, container: str, concretizer: Constants) -> int | None:
+        """The capacity of a `seq`, `bag` or `set` that has none of its own; None unless collections are `capped`."""
+        if not self.capped:
+            return None
         found = self._capacity((container,), concretizer)
         return DEFAULT_CAPACITY[container] if found is None else found
 

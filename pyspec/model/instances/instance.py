@@ -40,6 +40,7 @@ class Instance:
     constants: Mapping[str, Value] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     files: tuple[str, ...] = ()
+    capped: bool = True  # if false, collections may lack a capacity, and the native engine cannot hold them
 
     def var(self, name: str) -> core.Var:
         """A state variable by name."""
@@ -79,17 +80,18 @@ def instantiate(
     flaws: tuple[str, ...] = (),
     most_elements: int = MOST_ELEMENTS,
     searched: bool = True,
+    capped: bool = True,
 ) -> Instance:
     """Instantiate a specification with one of its models.
 
     `overrides` (by constant, sort, budget or `capacity NAME`) take precedence over the model. No sort may have more
     than `most_elements` elements, because packed engines keep a set of them in one word. If `searched` is false, types
-    may have too many values to enumerate.
+    may have too many values to enumerate. If `capped` is false, no collection gets a default capacity.
     """
     block = choose_model(spec, model)
     check_flaws(spec, flaws)
     try:
-        make = Concretizer(spec, Given(spec, block, overrides or {}), flaws, most_elements)
+        make = Concretizer(spec, Given(spec, block, overrides or {}, capped), flaws, most_elements)
         with phase("putting the sizes and constants into the specification"):
             return _instantiate(make, block, flaws, searched)
     except RecursionError:
@@ -118,7 +120,8 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     symmetric, notes = _symmetry(folded, block, limits)
     if view is not None and symmetric:
         symmetric, notes = (), ("no reduction by symmetry: the model has a view",)
-    return Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, make.spec.files)
+    files = make.spec.files
+    return Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
 
 
 def _constants(make: Concretizer) -> dict[str, Value]:

@@ -113,7 +113,9 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
 
     if asked.model is None and not asked.consts:
         return prove(spec, asked.flaws, options, progress)
-    return prove_instance(instantiate(spec, asked.model, dict(asked.consts), asked.flaws), options, progress)
+    # The capacities of a translation are guesses for a search: a TLA+ module has none.
+    instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws, capped=spec.origin is None)
+    return prove_instance(instance, options, progress)
 
 
 def _proof_in_model(asked: Asked, spec: core.Spec, options: Options) -> ProofResult:
@@ -178,6 +180,8 @@ def _reached(ctis: list[Cti]) -> list[str]:
     spec = replace(made.spec, properties=tuple(watched), refines=())
     instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
     limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
+    if not made.capped:
+        limits = replace(limits, engine="python")
     result = search_for(REACH_SECONDS, limits, instance)
     complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
     return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]

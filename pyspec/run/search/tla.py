@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.origin import ForeignPath
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.text import Printer, plain
+from pyspec.run.reports.text import Printer
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -84,12 +85,22 @@ def omissions(path: str) -> tuple[Diagnostic, ...]:
     return path.source().origin.omissions if isinstance(path, ForeignPath) else ()
 
 
+def unapplied_without_search(path: str) -> tuple[SkippedClaim, ...]:
+    """What a proof or the validation of a log does not use of a TLA+ model. None of it can make a pass wrong."""
+    if not isinstance(path, ForeignPath):
+        return ()
+    config = imported(path).config
+    settings = [f"CONSTRAINT {name.text}" for name in config.constraints]
+    settings += [f"ACTION_CONSTRAINT {name.text}" for name in config.action_constraints]
+    for keyword, name in (("VIEW", config.view), ("SYMMETRY", config.symmetry)):
+        if name is not None:
+            settings.append(f"{keyword} {name.text}")
+    limits = (SkippedClaim(setting, "it only limits a search", excused=True) for setting in settings)
+    return (*path.source().origin.unapplied, *limits)
+
+
 def report_omissions(out: Printer, path: str) -> tuple[Outcome, ...]:
     """Writes what a translation leaves out or warns of. Returns a failed check for each omission. Raises SpecError."""
     found = omissions(path)
-    if isinstance(path, ForeignPath):
-        origin = path.source().origin
-        diagnostics.show(out, (*found, *origin.warnings))
-        for note in origin.notes:
-            out.print(f"  note: {plain(note)}")
+    diagnostics.show(out, (*found, *path.source().origin.warnings) if isinstance(path, ForeignPath) else ())
     return tuple(outcomes.of_omissions({"file": path, "warnings": list(map(diagnostics.to_json, found))}))

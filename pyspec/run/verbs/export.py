@@ -9,6 +9,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.run.reports import diagnostics
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.text import OnLine, Transcript, plain
+from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import bounds, load
 from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
@@ -44,7 +45,8 @@ def export(
 
     if Path(output).exists() and not Path(output).is_dir():
         raise UsageError(f"{output} is not a folder")
-    path, enabled = locate(spec, folders=False), as_names(flaws)
+    path = tla.with_constants(locate(spec, folders=False), as_constants(consts))
+    enabled = as_names(flaws)
     loaded = load(path)
     flaw = next((one for one in loaded.flaws if model is None and enabled == (one.name,)), None)
     block = choose_model(loaded, model) if flaw is None else bounds(loaded, choose_model(loaded, flaw.model), flaw.name)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.files import write_whole
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain, plural
 from pyspec.run.search import runner, tla
 from pyspec.run.search.request import Request
@@ -73,14 +75,13 @@ def import_tla(
         _write(target, source.text, force)
         out.print(plain(f"wrote {target}: {plural(source.text.count(chr(10)), 'line')}"))
     out.print(f"  {remark}")
-    for note in source.origin.notes:
-        out.print(f"  note: {plain(note)}")
+    write_scope(out, VerdictScope(skipped=source.origin.unapplied))
     diagnostics.show(out, (*source.origin.omissions, *source.origin.warnings))
     omitted = list(map(diagnostics.to_json, source.origin.omissions))
     result = RunResult(tuple(outcomes.of_omissions({"file": model, "warnings": omitted})))
     report: Report = {"file": model, "config": imported.config.file, "output": target and str(target)}
     report |= {"omitted": omitted, "warnings": list(map(diagnostics.to_json, source.origin.warnings))}
-    report["notes"] = list(source.origin.notes)
+    report["unapplied"] = list(map(asdict, source.origin.unapplied))
     report |= {"bounds_confirmed": confirmed, "specification": None if target else source.text, **result.to_json()}
     return ImportRun(
         exit_code=result.exit_code,

@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.proofs import exporting
 from pyspec.run.proofs.explaining import explain_file
@@ -21,6 +22,7 @@ from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
@@ -121,7 +123,9 @@ def prove(
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
-        omitted += () if reports[-1].get("verdict") == "error" else tla.report_omissions(out, path)
+        if reports[-1].get("verdict") != "error":
+            omitted += tla.report_omissions(out, path)
+            write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)

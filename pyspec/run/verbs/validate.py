@@ -72,6 +72,7 @@ def validate(
     path, logs, out = locate(spec, folders=False), as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
+    path = tla.with_constants(path, as_constants(consts))
     loaded = conform.load_mapping(path, os.fspath(mapping))
     sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
     setting = (sizes, conform.Limits(width, window, tries), model, as_names(flaws), max_seconds)

@@ -55,6 +55,7 @@ class Writer:
         self.module, self.spec, self.name = module, module.spec, module_name(module.spec.name)
         self.omitted: list[Omission] = []
         self.notes: list[str] = []
+        self._inherit_omissions()
         self.constants = declare(module)
         self._conditions = Conditions(module)
         self._definitions()
@@ -75,6 +76,12 @@ class Writer:
             properties.checks, invariants=["TypeOK", *self._conditions.invariants, *properties.checks.invariants]
         )
         self.symmetry = self._symmetry() if symmetry else None
+
+    def _inherit_omissions(self) -> None:
+        """What the translation of a TLA+ module left out is missing from its export too."""
+        for missing in self.spec.origin.omissions if self.spec.origin else ():
+            self.omitted.append(Omission("a part of the original", missing.message, missing.span))
+            self.module.definitions.append(comment(f"NOT EXPORTED: {missing.message}.").rstrip())
 
     def _optional(self, what: str, work: Callable[[], object]) -> bool:
         """Tries work that the rest of the module does not need. Returns whether it is done, or else records why not."""
@@ -202,12 +209,23 @@ class Writer:
         ]
         return "\n\n".join(filter(None, lines)) + "\n"
 
+    def _describe_unchecked(self) -> list[str]:
+        """Notes on what `pyspec check` tests in this model, and TLC does not."""
+        notes = []
+        if self.module.instance.model.expects:
+            notes.append("The `expect` lines of the model are not exported: compare them with what TLC prints.")
+        assumes = any(prop.premises for prop in self.spec.properties if prop.kind in core.LIVENESS)
+        if self.checks.liveness and (assumes or self.limit):
+            notes.append("TLC does not test that any fair behaviour satisfies the assumptions and the limit.")
+        return notes
+
     def export(self) -> Export:
         """The files."""
         main, config, goals, goals_config, liveness_config = file_names(self.name)
         checks, notes = self.checks, list(self.notes)
         if recursive(self.spec.functions):
             notes.append("TLC does not apply `capacity recursion`: only its stack limits the depth of recursion.")
+        notes += self._describe_unchecked()
         strong = self._conditions.strong
         apart = bool(checks.liveness) and (self.view is not None or strong > MOST_STRONG)
         first = replace(checks, liveness=[]) if apart else checks

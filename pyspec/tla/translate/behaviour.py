@@ -168,7 +168,7 @@ class Behaviour:
         self.variables = resolver.scopes.variables
         self.omissions: list[Omission] = []
         self.properties: list[Property] = []
-        self.notes: list[str] = []
+        self.unapplied: list[Omission] = []  # what is given and not used, where that cannot make a pass wrong
         self.fair: list[FairActions] = []
         lines = ConfiguredLines(resolver, config)
         lines.require_known_names()
@@ -194,9 +194,9 @@ class Behaviour:
         self.symmetric = self._symmetric(config.symmetry) if config.symmetry else []
         self.check_deadlock = config.check_deadlock
         self._account_for_tlc_settings(config)
-        omissions, notes = lines.account()
+        omissions, unapplied = lines.account()
         self.omissions += omissions
-        self.notes += notes
+        self.unapplied += unapplied
         self._check_instanced_assumptions()
 
     def _account_for_tlc_settings(self, config: Config) -> None:
@@ -210,7 +210,7 @@ class Behaviour:
                 continue
             if self.resolver.scopes.root.find(setting.text) is None:
                 raise error("E0027", f"the specification does not define `{setting.text}`", setting.span)
-            self.notes.append(f"{keyword} {setting.text} is not applied: {instead}")
+            self.unapplied.append(Omission(f"{keyword} {setting.text}", instead, setting.span))
 
     def _account_for_conjuncts(self, others: list[tuple[tuple[Binding, ...], Term]], config: Config) -> None:
         """Refuses or names the conjuncts besides Init and [][Next]_vars: only liveness properties assume them."""
@@ -221,10 +221,8 @@ class Behaviour:
                 hint = "move the condition into Init and Next, or make it a CONSTRAINT or an ACTION_CONSTRAINT"
                 raise error("E0028", f"cannot translate this: {reason}", term.span, hint)
             if not is_fairness(term) and (config.check_deadlock or not only_liveness):
-                self.notes.append(
-                    f"the conjunct at {_place(term.span)} is assumed only for liveness: "
-                    "a counterexample to any other property need not satisfy it"
-                )
+                reason = "only liveness assumes it; a counterexample to another property need not satisfy it"
+                self.unapplied.append(Omission(f"the conjunct at {_place(term.span)}", reason, term.span))
 
     def _required(self, keyword: str, name: Name) -> Term:
         """The definition that a keyword names. Raises SpecError unless it has the level that the keyword needs."""
@@ -269,7 +267,8 @@ class Behaviour:
                 reason = "this assumption of an instanced module is false"
                 self.omissions.append(Omission(assumption.name or "ASSUME", reason, assumption.span))
             elif holds is not True:
-                self.notes.append(f"the ASSUME at {_place(assumption.span)}, of an instanced module, is not evaluated")
+                reason = "in an instanced module, and neither evaluated nor assumed"
+                self.unapplied.append(Omission(f"the ASSUME at {_place(assumption.span)}", reason, assumption.span))
         resolver.read = read  # the translation does not need the constants that only these assumptions mention
 
     def _parts(self, config: Config) -> tuple[Term, Term, list[tuple[tuple[Binding, ...], Term]]]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.tla.config import Assignment, Config, ModelValue, Override, SetValue, Value
 from pyspec.tla.syntax.modules import Modules, built_in
 from pyspec.tla.syntax.tree import Assumption, Declaration, Definition, Instance, Module, Node, Unit
@@ -68,13 +69,15 @@ def _modules_in_reach(modules: Modules, start: Module, *, exported: bool) -> lis
     for module in reached:  # grows while it is read
         for unit in module.units if exported else _all_units(module):
             if isinstance(unit, Declaration) and unit.kind == "extends":
-                other = modules.find(unit.name, unit.span)
+                name = unit.name
             elif isinstance(unit, Instance) and not (exported and unit.name):
-                other = modules.find(unit.module, unit.span)
+                name = unit.module
             else:
                 continue
-            if other not in reached:
-                reached.append(other)
+            # A module that cannot be read is an error only where the translation needs it.
+            with suppress(SpecError):
+                if (other := modules.find(name, unit.span)) not in reached:
+                    reached.append(other)
     return reached
 
 
@@ -103,19 +106,19 @@ class ConfiguredLines:
             if self.scopes.root.find(new.text) is None and not self._may_be_built_in(new.text):
                 raise error("E0027", f"`{new.text}` is not defined", new.span)
 
-    def account(self) -> tuple[list[Omission], list[str]]:
-        """The lines that do not do what they say, and notes on those that nothing needs.
+    def account(self) -> tuple[list[Omission], list[Omission]]:
+        """The lines that do not do what they say, and those that nothing needs.
 
         Call it after everything that the configuration names has been resolved.
         """
         omissions: list[Omission] = []
-        notes: list[str] = []
+        unused: list[Omission] = []
         for line in self.lines:
             if reason := self._explain_failure(line):
                 omissions.append(Omission(f"`{_line_text(line)}`", reason, line.name.span))
             elif not self._is_applied(line) and not self._is_required(line):
-                notes.append(f"{_line_text(line)} has no effect: nothing that is checked uses {line.name.text}")
-        return omissions, notes
+                unused.append(Omission(_line_text(line), "nothing that is checked uses it", line.name.span))
+        return omissions, unused
 
     def _is_applied(self, line: Line) -> bool:
         """Whether the line, or another that says the same, was used."""

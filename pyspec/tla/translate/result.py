@@ -170,4 +170,4 @@ class Translation:
     mismatches: Mapping[Span, str] = field(default_factory=dict)  # comparisons at which TLC may stop with an error
     defined: frozenset[str] = frozenset()  # the names that the root module cannot define again
     coverage: Coverage | None = None  # of a translation for proofs
-    notes: tuple[str, ...] = ()  # on what is given and not used, where that cannot make a pass wrong
+    unapplied: tuple[Omission, ...] = ()  # what is given and not used, where that cannot make a pass wrong

@@ -98,9 +98,9 @@ class Translator:
         names |= made.origins
         defined = frozenset(self.behaviour.resolver.scopes.root.names)
         limits = tuple(made.limits)
-        notes = tuple(dict.fromkeys(self.behaviour.notes))
+        unapplied = tuple(dict.fromkeys(self.behaviour.unapplied))
         return Translation(
-            text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, notes
+            text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
 
 

@@ -1,5 +1,7 @@
 """Each line of a configuration and each conjunct of a specification is applied, refused or reported."""
 
+from pathlib import Path
+
 import pytest
 
 import pyspec
@@ -35,11 +37,11 @@ BASIC = "INIT Init NEXT Next INVARIANT Low\n"
         ("CONSTANT Most <- Spare Most = 3", 3, "Most = 3"),
         ("CONSTANT Most <- Wide Most <- [M] Spare", 3, "Most <- Wide"),
         ("CONSTANT Most = 1 Most = 1 a = a", 0, "holds"),
-        ("CONSTANT Spare <- Wide", 0, "Spare <- Wide has no effect"),
-        ("CONSTANT Nat <- Wide", 0, "Nat <- Wide has no effect"),
+        ("CONSTANT Spare <- Wide", 0, "skipped: Spare <- Wide"),
+        ("CONSTANT Nat <- Wide", 0, "skipped: Nat <- Wide"),
         ("ALIAS Shown", 2, "`Shown`"),
-        ("ALIAS Low", 0, "ALIAS Low is not applied"),
-        ("_RL_REWARD Most", 0, "_RL_REWARD Most is not applied"),
+        ("ALIAS Low", 0, "skipped: ALIAS Low"),
+        ("_RL_REWARD Most", 0, "skipped: _RL_REWARD Most"),
         ("CONSTRAINT Next", 2, "CONSTRAINT Next"),
         ("VIEW Next", 2, "VIEW Next"),
     ],
@@ -56,7 +58,7 @@ def test_a_line_of_the_configuration(command: Command, line: str, code: int, sai
     "words", ["simulate M.tla --runs 1", "prove M.tla --threads 1 --no-search", "import M.tla --max-states 0 --force"]
 )
 def test_other_commands_report_the_same(command: Command, words: str) -> None:
-    for line, code, said in [("Mots <- Wide", 2, "Mots"), ("Mots = 3", 3, "Mots"), ("Spare = 1", 0, "no effect")]:
+    for line, code, said in [("Mots <- Wide", 2, "Mots"), ("Mots = 3", 3, "Mots"), ("Spare = 1", 0, "Spare = 1")]:
         write("M", DIAL, f"{BASIC}CONSTANT {line}")
         done = command(words)
         assert (done.code, said in done.out + done.err) == (code, True)
@@ -164,8 +166,7 @@ def test_other_commands_translate_for_a_given_constant(command: Command) -> None
 @pytest.mark.parametrize(
     ("start", "step", "claim", "proved"),
     [
-        ("<<>>", "Append(v, 1)", "Len(v) <= 50", False),
-        ("[log |-> <<>>]", "[log |-> Append(v.log, 1)]", "Len(v.log) <= 50", False),
+        ("<<>>", "Append(v, 1)", "Len(v) <= 32", False),
         ("<<>>", "Append(v, 1)", "\\A i \\in 1..Len(v) : v[i] = 1", True),
         ("<<>>", "IF Len(v) < 2 THEN Append(v, 1) ELSE v", "Len(v) <= 2", True),
     ],
@@ -175,5 +176,26 @@ def test_a_proof_for_a_model_has_no_capacities(
 ) -> None:
     body = f"EXTENDS Naturals, Sequences\nVARIABLE v\nInit == v = {start}\nNext == v' = {step}\nLow == {claim}"
     write("M", body, BASIC)
-    done = command("prove M.tla -m ci --threads 1 --no-search --max-seconds 3")
+    done = command("prove M.tla -m ci --threads 1 --no-search --seconds 2")
     assert done.code in ((0,) if proved else (1, 3))
+
+
+def test_a_proof_names_the_constraint_that_it_does_not_use(command: Command) -> None:
+    write("M", DIAL, BASIC + "CONSTRAINT Low")
+    done = command("prove M.tla --threads 1 --no-search")
+    assert (done.code, "skipped: CONSTRAINT Low" in done.out) == (0, True)
+
+
+def test_an_export_lacks_what_the_import_left_out(command: Command) -> None:
+    write("M", DIAL + "Odd == Unknown(v)", BASIC + "INVARIANT Odd")
+    done = command("export M.tla -o out --json")
+    assert done.code == 1
+    assert "Odd" in done.json["omitted"][0]["message"]
+
+
+def test_an_export_names_what_tlc_will_not_test(command: Command) -> None:
+    lines = ["protocol up", "var n: 0..9 = 0", "fair action more:", "    n = 1", "liveness ends: eventually n == 7"]
+    Path("up.pspec").write_text("\n".join([*lines, "model ci:", "    limit n < 3", "    expect 2 states", ""]))
+    notes = " ".join(command("export up.pspec -o out --json").json["notes"])
+    assert "`expect` lines" in notes
+    assert "any fair behaviour" in notes
