@@ -37,7 +37,7 @@ def _configured_value(instance: Instance, name: str) -> Value:
     spec = instance.spec
     assert spec.origin is not None
     if name in spec.sorts:
-        return SetValue(tuple(map(ModelValue, instance.sort(name).elements)))
+        return SetValue(tuple(map(ModelValue, instance.sort(name).elements or ())))
     declared = next(const for const in spec.consts if const.name == name)
     text = spec.origin.show(instance.constants[name], declared.type, spec)
     try:

@@ -280,7 +280,9 @@ class Behaviour:
                 "E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1)
             )
         whole = self.resolver.named(config.specification)
-        start, steps, rest = [], [], []
+        start: list[Term] = []
+        steps: list[Term] = []
+        rest = []
         for bindings, term in conjuncts(whole):
             if not term.temporal:
                 _require_state_predicate(term)

@@ -166,7 +166,7 @@ def test_other_commands_translate_for_a_given_constant(command: Command) -> None
 @pytest.mark.parametrize(
     ("start", "step", "claim", "proved"),
     [
-        ("<<>>", "Append(v, 1)", "Len(v) <= 32", False),
+        ("<<>>", 'Append(v, "a")', "Len(v) <= 32", False),
         ("<<>>", "Append(v, 1)", "\\A i \\in 1..Len(v) : v[i] = 1", True),
         ("<<>>", "IF Len(v) < 2 THEN Append(v, 1) ELSE v", "Len(v) <= 2", True),
     ],
