@@ -123,9 +123,7 @@ def prove(
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
-        if reports[-1].get("verdict") != "error":
-            omitted += tla.report_omissions(out, path)
-            write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
+        omitted += () if reports[-1].get("verdict") == "error" else _report_translation(out, path)
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)
@@ -137,6 +135,12 @@ def prove(
         whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
     proofs = tuple(map(Proof.of, reports))
     return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
+
+
+def _report_translation(out: Printer, path: str) -> tuple[outcomes.Outcome, ...]:
+    """Writes what the proof does not use of a TLA+ model. Returns a failed check for each omission."""
+    write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
+    return tla.report_omissions(out, path)
 
 
 def _for(asked: Asked, suggest: bool, path: str) -> str:
