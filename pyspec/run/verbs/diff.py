@@ -12,7 +12,7 @@ from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult, of_skipped
 from pyspec.run.reports.report import Report, of_trace
 from pyspec.run.reports.text import OnLine, Transcript, plural
-from pyspec.run.search import runner, sources
+from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.request import Request
@@ -102,7 +102,11 @@ class _Version:
         """This version without the `-c` settings for names that only the other version declares."""
         foreign = _settable(other.spec) - _settable(self.spec)
         consts = tuple(pair for pair in self.request.consts if pair[0] not in foreign)
-        return replace(self, request=replace(self.request, consts=consts))
+        request = replace(self.request, consts=consts)
+        if consts and self.spec.origin is not None:  # a translation fits only the constants that it was made for
+            translated = _load(replace(request, path=tla.with_constants(request.path, consts)))
+            return replace(translated, name=self.name)
+        return replace(self, request=request)
 
 
 def _load(request: Request) -> _Version:

@@ -97,6 +97,7 @@ def validate(
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
+    write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
     found += tla.report_omissions(out, path)
     scope = _join_scopes(results, path)
     whole |= scope.to_json()
@@ -118,7 +119,7 @@ def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
     named = [(result.files[0], result.scope) for result in results]
     scope = results[0].scope if len(results) == 1 else VerdictScope.join(named)
     omitted = [SkippedClaim("a part of the model", omission.message) for omission in tla.omissions(spec)]
-    return replace(scope, skipped=(*scope.skipped, *omitted))
+    return replace(scope, skipped=(*scope.skipped, *omitted, *tla.unapplied_without_search(spec)))
 
 
 def _write(out: Printer, lines: Iterable[str]) -> None:

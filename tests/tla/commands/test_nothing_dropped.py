@@ -199,3 +199,11 @@ def test_an_export_names_what_tlc_will_not_test(command: Command) -> None:
     notes = " ".join(command("export up.pspec -o out --json").json["notes"])
     assert "`expect` lines" in notes
     assert "any fair behaviour" in notes
+
+
+def test_versions_are_compared_for_a_given_constant(command: Command) -> None:
+    config = BASIC + "CONSTANTS N = 2 Node = {a, b}"
+    write("old/M", SIZED, config)
+    write("new/M", SIZED.replace("v' = Larger", "v' = 2"), config)
+    assert command("diff old/M.tla new/M.tla --engine python").code == 0
+    assert command("diff old/M.tla new/M.tla --engine python -c N=3").code == 1
