@@ -180,8 +180,8 @@ def _reached(ctis: list[Cti]) -> list[str]:
     spec = replace(made.spec, properties=tuple(watched), refines=())
     instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
     limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
-    if not made.capped:
-        limits = replace(limits, engine="python")
+    if not made.capped:  # it may have infinitely many states, so the search ends as soon as it can
+        limits = replace(limits, engine="python", keep_going=len(ctis) > 1)
     result = search_for(REACH_SECONDS, limits, instance)
     complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
     return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.origin import ForeignPath
-from pyspec.base.scope import SkippedClaim
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer
 
 if TYPE_CHECKING:
@@ -97,6 +98,12 @@ def unapplied_without_search(path: str) -> tuple[SkippedClaim, ...]:
             settings.append(f"{keyword} {name.text}")
     limits = (SkippedClaim(setting, "it only limits a search", excused=True) for setting in settings)
     return (*path.source().origin.unapplied, *limits)
+
+
+def report_unused(out: Printer, path: str) -> tuple[Outcome, ...]:
+    """Like `report_omissions`, for a command that makes no search: it also writes what only a search would use."""
+    write_scope(out, VerdictScope(skipped=unapplied_without_search(path)))
+    return report_omissions(out, path)
 
 
 def report_omissions(out: Printer, path: str) -> tuple[Outcome, ...]:

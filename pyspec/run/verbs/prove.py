@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.proofs import exporting
 from pyspec.run.proofs.explaining import explain_file
@@ -22,7 +21,6 @@ from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
-from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
@@ -123,7 +121,7 @@ def prove(
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
-        omitted += () if reports[-1].get("verdict") == "error" else _report_translation(out, path)
+        omitted += () if reports[-1].get("verdict") == "error" else tla.report_unused(out, path)
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)
@@ -135,12 +133,6 @@ def prove(
         whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
     proofs = tuple(map(Proof.of, reports))
     return ProveRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, proofs=proofs)
-
-
-def _report_translation(out: Printer, path: str) -> tuple[outcomes.Outcome, ...]:
-    """Writes what the proof does not use of a TLA+ model. Returns a failed check for each omission."""
-    write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
-    return tla.report_omissions(out, path)
 
 
 def _for(asked: Asked, suggest: bool, path: str) -> str:

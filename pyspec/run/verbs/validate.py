@@ -72,10 +72,10 @@ def validate(
     from pyspec.conform.verdict.coverage import Coverage
 
     positive(width=width, window=window, tries=tries, max_seconds=max_seconds)
-    path, logs, out = locate(spec, folders=False), as_paths(traces), Transcript(on_line)
+    path = tla.with_constants(locate(spec, folders=False), as_constants(consts))
+    logs, out = as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
-    path = tla.with_constants(path, as_constants(consts))
     with refusing_after(max_seconds):
         loaded = conform.load_mapping(path, os.fspath(mapping))
     sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
@@ -97,8 +97,7 @@ def validate(
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
-    write_scope(out, VerdictScope(skipped=tla.unapplied_without_search(path)))
-    found += tla.report_omissions(out, path)
+    found += tla.report_unused(out, path)
     scope = _join_scopes(results, path)
     whole |= scope.to_json()
     found += tuple(outcomes.of_skipped({**whole, "file": path}, "traces", found))
