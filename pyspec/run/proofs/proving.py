@@ -177,7 +177,8 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
     until = cpu_time() + options.max_seconds
     instance = None
     if asked.model is not None or asked.consts:
-        instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws)
+        # The capacities of a translation are guesses for a search: a TLA+ module has none.
+        instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws, capped=spec.origin is None)
     result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
     return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time()))
 
@@ -263,6 +264,8 @@ def _reached(ctis: list[Cti], seconds: float) -> list[str]:
     spec = replace(made.spec, properties=tuple(watched), refines=())
     instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
     limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
+    if not made.capped:  # it may have infinitely many states, so the search ends as soon as it can
+        limits = replace(limits, engine="python", keep_going=len(ctis) > 1)
     result = search_for(seconds, limits, instance)
     complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
     return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]

@@ -63,13 +63,14 @@ def with_scope(report: Report, scope: VerdictScope) -> Report:
 
 
 def with_omissions(report: Report, path: str) -> Report:
-    """The report with the parts of a TLA+ model that are not translated, and the warnings of its translation."""
+    """The report with the parts of a TLA+ model that are not translated or not used, and the warnings of its translation."""
     if not isinstance(path, ForeignPath):
         return report
     omissions = tla.omissions(path)
     warnings = [diagnostics.to_json(found) for found in (*omissions, *path.source().origin.warnings)]
     scope = VerdictScope.from_json(report)
-    skipped = (SkippedClaim(omission.message, "not translated") for omission in omissions)
+    skipped = [SkippedClaim(omission.message, "not translated") for omission in omissions]
+    skipped += tla.unapplied_without_search(path)
     return with_scope(report | {"warnings": warnings}, replace(scope, skipped=(*scope.skipped, *skipped)))
 
 

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.origin import ForeignPath
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer
 
 if TYPE_CHECKING:
@@ -44,9 +46,15 @@ def beside(file: str, path: Any, config: Any, libraries: Any) -> TlaModel:
     return type(given)(inside(given), given.config and inside(given.config), map(inside, given.libraries))
 
 
-def fitted(path: str, fit: Fit) -> str:
-    """A TLA+ model that is translated with these bounds. Any other path is returned as it is."""
-    return model(path).fitted(fit) if isinstance(path, ForeignPath) else path
+def fitted(path: str, fit: Fit, consts: Iterable[tuple[str, object]] = ()) -> str:
+    """A TLA+ model that is translated with these bounds, for these constants. Any other path is returned as it is."""
+    return with_constants(model(path).fitted(fit), consts) if isinstance(path, ForeignPath) else path
+
+
+def with_constants(path: str, consts: Iterable[tuple[str, object]]) -> str:
+    """A TLA+ model that is translated for these constants. Any other path is returned as it is."""
+    given = tuple(consts)
+    return model(path).with_constants(given) if given and isinstance(path, ForeignPath) else path
 
 
 def imported(path: str) -> Imported:
@@ -78,8 +86,28 @@ def omissions(path: str) -> tuple[Diagnostic, ...]:
     return path.source().origin.omissions if isinstance(path, ForeignPath) else ()
 
 
+def unapplied_without_search(path: str) -> tuple[SkippedClaim, ...]:
+    """What a proof or the validation of a log does not use of a TLA+ model. None of it can make a pass wrong."""
+    if not isinstance(path, ForeignPath):
+        return ()
+    config = imported(path).config
+    settings = [f"CONSTRAINT {name.text}" for name in config.constraints]
+    settings += [f"ACTION_CONSTRAINT {name.text}" for name in config.action_constraints]
+    for keyword, name in (("VIEW", config.view), ("SYMMETRY", config.symmetry)):
+        if name is not None:
+            settings.append(f"{keyword} {name.text}")
+    limits = (SkippedClaim(setting, "it only limits a search", excused=True) for setting in settings)
+    return (*path.source().origin.unapplied, *limits)
+
+
+def report_unused(out: Printer, path: str) -> tuple[Outcome, ...]:
+    """Like `report_omissions`, for a command that makes no search: it also writes what only a search would use."""
+    write_scope(out, VerdictScope(skipped=unapplied_without_search(path)))
+    return report_omissions(out, path)
+
+
 def report_omissions(out: Printer, path: str) -> tuple[Outcome, ...]:
-    """Writes omissions and warnings of a translation. Returns a failed check for each omission. Raises SpecError."""
+    """Writes what a translation leaves out or warns of. Returns a failed check for each omission. Raises SpecError."""
     found = omissions(path)
     diagnostics.show(out, (*found, *path.source().origin.warnings) if isinstance(path, ForeignPath) else ())
     return tuple(outcomes.of_omissions({"file": path, "warnings": list(map(diagnostics.to_json, found))}))

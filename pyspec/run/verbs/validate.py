@@ -72,7 +72,8 @@ def validate(
     from pyspec.conform.verdict.coverage import Coverage
 
     positive(width=width, window=window, tries=tries, max_seconds=max_seconds)
-    path, logs, out = locate(spec, folders=False), as_paths(traces), Transcript(on_line)
+    path = tla.with_constants(locate(spec, folders=False), as_constants(consts))
+    logs, out = as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
     with refusing_after(max_seconds):
@@ -96,7 +97,7 @@ def validate(
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
-    found += tla.report_omissions(out, path)
+    found += tla.report_unused(out, path)
     scope = _join_scopes(results, path)
     whole |= scope.to_json()
     found += tuple(outcomes.of_skipped({**whole, "file": path}, "traces", found))
@@ -117,7 +118,7 @@ def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
     named = [(result.files[0], result.scope) for result in results]
     scope = results[0].scope if len(results) == 1 else VerdictScope.join(named)
     omitted = [SkippedClaim("a part of the model", omission.message) for omission in tla.omissions(spec)]
-    return replace(scope, skipped=(*scope.skipped, *omitted))
+    return replace(scope, skipped=(*scope.skipped, *omitted, *tla.unapplied_without_search(spec)))
 
 
 def _write(out: Printer, lines: Iterable[str]) -> None:
