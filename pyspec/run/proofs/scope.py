@@ -63,7 +63,7 @@ def with_scope(report: Report, scope: VerdictScope) -> Report:
 
 
 def with_omissions(report: Report, path: str) -> Report:
-    """The report with the parts of a TLA+ model that are not translated or not used, and the warnings of its translation."""
+    """The report with the parts of a TLA+ model that are not translated or not used, and its warnings."""
     if not isinstance(path, ForeignPath):
         return report
     omissions = tla.omissions(path)
