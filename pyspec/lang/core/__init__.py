@@ -269,13 +269,15 @@ class Refines:
     """A `refines OTHER with abstract = expr, ...` declaration, kept for explaining counterexamples.
 
     `mapping` gives each abstract variable (by its prefixed name) in terms of this protocol. `steps` gives each abstract
-    action as a predicate over the locals `X_before` and `X_after`. The check itself is the property `refines_OTHER`.
+    action as a predicate over the locals `X_before` and `X_after`. `obligations` has what OTHER assumes, each in words
+    and as a predicate on initial states. The check itself is the property `refines_OTHER`.
     """
 
     other: str
     mapping: tuple[tuple[str, Expr], ...]
     steps: tuple[tuple[str, Expr], ...] = ()
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    obligations: tuple[tuple[str, Expr], ...] = ()
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
@@ -106,10 +106,14 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
         raise SpecError(found)
     out.names.constant_calls |= names.constant_calls
     lower_byzantine(below, ())
-    prop, refines = refinement(a, below, out)
-    out.properties.append(prop)
+    properties, refines = refinement(a, below, out)
+    for prop in properties:
+        if any(prop.name == known.name for known in out.properties):
+            hint = "a protocol refines another one once; for a second mapping, import this protocol in another file"
+            raise error("E0201", f"property `{prop.name}` is declared twice", a.decl.span, hint)
+    out.properties += properties
     out.refines.append(refines)
-    _adopt_functions((prop.body, prop.second), below, out)
+    _adopt_functions(tuple(part for prop in properties for part in (prop.body, prop.second)), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():
         if not name.startswith("budget."):
@@ -141,13 +145,12 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     note_actions(out)
     for name in functions:
         out.attempt(partial(lower_function, name, out))
-    assumptions: dict[str, c.Expr] = {}
     temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
     for one in temporal:
-        out.attempt(partial(lower_assumption, one, decls, out, assumptions))
+        out.attempt(partial(lower_assumption, one, decls, out, out.assumptions))
     for d in decls:
         if isinstance(d, s.LivenessDecl):
-            out.attempt(partial(lower_liveness, d, out, assumptions))
+            out.attempt(partial(lower_liveness, d, out, out.assumptions))
         elif type(d) in _TOP and d not in temporal:
             out.attempt(partial(_TOP[type(d)], d, out))
     out.attempt(lambda: add_functions(out))

@@ -34,6 +34,7 @@ class Lowered:
     properties: list[c.Property] = field(default_factory=list)
     init_where: list[c.Expr] = field(default_factory=list)
     refines: list[c.Refines] = field(default_factory=list)
+    assumptions: dict[str, c.Expr] = field(default_factory=dict)  # the temporal ones
 
     def attempt(self, run: Callable[[], None]) -> None:
         """Run one step, and collect its errors instead of raising them."""

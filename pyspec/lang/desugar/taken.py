@@ -34,6 +34,7 @@ def expand_taken(out: Lowered) -> None:
         params += tuple((one.name, one.type) for one in following.values())
         out.functions.append(c.Function(name, params, BOOL, body, f"Whether {sig.name} is taken.", span=action.span))
     out.properties[:] = [replace(p, body=_called(p.body, out), second=_called(p.second, out)) for p in out.properties]
+    out.assumptions = {name: _called(formula, out) for name, formula in out.assumptions.items()}
 
 
 def _arrives(completion: Completion, following: Values, span: Span, block: c.Block) -> c.Expr:

@@ -47,13 +47,17 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
     body = _Formulas(out, assumptions).formula(d.body, env, None)
     if not is_temporal(body):
         raise error("E0430", "a liveness property needs a temporal operator", d.body.span, "write `eventually ...`")
-    if used:
-        assumed = op(ASSUMING, BOOL, d.span, *(assumptions[name] for name in used))
-        made = c.Property("temporal", d.name, body, assumed, params, d.doc, span=d.span, premises=used)
-    else:
-        kind, first, second = _shape(body)
-        made = c.Property(kind, d.name, first, second, params, d.doc, span=d.span)
-    out.properties.append(made)
+    claim = c.Property("temporal", d.name, body, None, params, d.doc, span=d.span)
+    out.properties.append(put_under(claim, {name: assumptions[name] for name in used}))
+
+
+def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Property:
+    """A temporal property under these assumptions. Without any, it gets the kind of its shape."""
+    if assumptions:
+        assumed = op(ASSUMING, BOOL, claim.span, *assumptions.values())
+        return replace(claim, second=assumed, premises=tuple(assumptions))
+    kind, first, second = _shape(claim.body)
+    return replace(claim, kind=kind, body=first, second=second)
 
 
 def _shape(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:

@@ -1,8 +1,8 @@
 """Links the abstract protocol of `refines OTHER with ...` under the prefix `OTHER.`.
 
 Types and constants that have the same name in both protocols, or that the mapping gives, are shared. Every other name
-of the abstract protocol gets the prefix. Its models and properties are dropped, and its flaws are off unless the
-mapping enables them. `desugar/refine.py` then builds the refinement property.
+of the abstract protocol gets the prefix. Its models and its properties other than assumptions are dropped, and its
+flaws are off unless the mapping enables them. `desugar/refine.py` then builds the refinement property.
 """
 
 from __future__ import annotations
@@ -13,7 +13,9 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
+from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules.rename import Decls, closed, declared, vocabulary, with_network
+from pyspec.lang.modules.resolved import TopLevel
 from pyspec.lang.modules.scopes import Renaming, dotted
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.builtins import BUILTINS
@@ -22,36 +24,111 @@ from pyspec.lang.typing.names import RESERVED
 
 _LEFT_BEHIND = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl, s.NetworkDecl)
 _TYPES = (s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.RoleDecl)
+_NOMINAL = (s.EnumDecl, s.UnionDecl, s.RecordDecl)
 _CONSTANTS = (s.ConstDeclaration, s.QuorumDecl)
 
 
 @dataclasses.dataclass(frozen=True)
+class Replaced:
+    """A type or constant of the abstract protocol, with its own declaration and what stands for it."""
+
+    name: str
+    decl: s.Decl
+    by: s.Expr
+
+
+@dataclasses.dataclass(frozen=True)
+class Quorums:
+    """A quorum system of the abstract protocol. An `assume` may mention it, and a model may have `listed` its sets."""
+
+    name: str
+    kind: str
+    assumed: bool
+    listed: bool
+
+
+@dataclasses.dataclass(frozen=True)
 class Abstract:
-    """The abstract protocol: its declarations under the prefix `alias.`, and the mapping of its variables."""
+    """The abstract protocol: its declarations under the prefix `alias.`, and the mapping of its variables.
+
+    `settings` has the names that its models and flaws set, and `counts_majorities` says whether it uses `majority`.
+    """
 
     alias: str
     decl: s.RefinesDecl
     decls: tuple[s.Decl, ...]
     mapping: dict[str, s.NamedArg]
+    replaced: tuple[Replaced, ...] = ()
+    quorums: tuple[Quorums, ...] = ()
+    settings: frozenset[str] = frozenset()
+    counts_majorities: bool = False
+
+    def own_name(self, full: str) -> str:
+        """What something is called in the abstract protocol's own file."""
+        return full.removeprefix(f"{self.alias}.").replace(f"network.{self.alias}.", "network.")
 
 
 def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abstract:
     """Prepare the declarations of a refined protocol."""
     alias = path.stem
+    _refuse_repeated(d.mapping)
     types, constants = _named(other, _TYPES), _named(other, _CONSTANTS)
     here = closed(concrete)
     given = {
         m.name: here.expr(m.value) for m in d.mapping if m.name in types | constants | _named(other, (s.FlawDecl,))
     }
     same = ((types & _named(concrete, _TYPES)) | (constants & _named(concrete, _CONSTANTS))) - {*given}
-    same -= _different(other, concrete)
+    same -= _different(tuple(x for x in other if getattr(x, "name", None) not in given), concrete)
     change = _change(alias, other, given, same)
-    kept = (_without(x, same | {*given}) for x in with_network(other, _SET) if not isinstance(x, _LEFT_BEHIND))
+    kept = (_without(x, same | {*given}) for x in with_network(other, _SET) if _is_kept(x))
     moved = tuple(change.apply(x) for x in kept if x is not None)
     used = {f"{alias}.{name}": use for name, use in {**change.uses, **change.given}.items()}
     mapping = Renaming(uses=used, cases=change.cases, aliases=frozenset({alias}) - _declared(concrete))
     rest = {m.name: dataclasses.replace(m, value=mapping.expr(m.value)) for m in d.mapping if m.name not in given}
-    return Abstract(alias, d, (Refined(span=d.span), *moved), rest)
+    stand_ins = {name: s.Name(name, span=d.span) for name in same} | given
+    replaced = tuple(item for x in other for item in _list_replaced(x, stand_ins, change))
+    settings = frozenset(line.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for line in x.settings)
+    counts = any(isinstance(node, s.CallExpr) and node.func == s.Name("majority") for node in _nodes(other))
+    decls = (Refined(span=d.span), *moved)
+    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, counts)
+
+
+def _refuse_repeated(mapping: tuple[s.NamedArg, ...]) -> None:
+    for at, entry in enumerate(mapping):
+        if any(earlier.name == entry.name for earlier in mapping[:at]):
+            raise error("E0422", f"the mapping gives `{entry.name}` twice", entry.span)
+
+
+def _is_assumption(d: s.Decl) -> bool:
+    return isinstance(d, s.PropertyDecl) and d.kind == "assume"
+
+
+def _is_kept(d: s.Decl) -> bool:
+    return _is_assumption(d) or not isinstance(d, _LEFT_BEHIND)
+
+
+def _list_replaced(d: s.Decl, stand_ins: Mapping[str, s.Expr], change: Renaming) -> list[Replaced]:
+    """The names of a declaration for which the refining protocol supplies a type or a constant."""
+    names = sorted(_named((d,), (*_TYPES, *_CONSTANTS)) & stand_ins.keys())
+    if names and not isinstance(d, s.SortDecl | s.RoleDecl):
+        d = change.apply(d)
+    return [Replaced(name, d, stand_ins[name]) for name in names]
+
+
+def _list_quorums(decls: Decls, settings: frozenset[str]) -> tuple[Quorums, ...]:
+    # An assumption about constants that names a system takes the place of its axioms, as in a proof.
+    assumptions = (list(_nodes(d)) for d in decls if _is_assumption(d))
+    plain = (nodes for nodes in assumptions if not any(map(_is_temporal, nodes)))
+    mentioned = {node.name for nodes in plain for node in nodes if isinstance(node, s.Name | TopLevel)}
+    return tuple(
+        Quorums(d.name, d.kind or ("custom" if d.default else "majority"), d.name in mentioned, d.name in settings)
+        for d in decls
+        if isinstance(d, s.QuorumDecl)
+    )
+
+
+def _is_temporal(node: s.Node) -> bool:
+    return isinstance(node, s.Temporal) or (isinstance(node, s.Name) and node.name in FAIRNESS)
 
 
 _SET = (s.Name("set"),)  # the default kind of network
@@ -64,36 +141,48 @@ def _named(decls: Decls, kinds: tuple[type, ...]) -> set[str]:
 
 
 def _different(other: Decls, concrete: Decls) -> set[str]:
-    """Names of types that cannot be shared: the abstract protocol uses members, cases or fields that differ here."""
-    parts = {d.name: _parts(d) for d in concrete if isinstance(d, s.EnumDecl | s.UnionDecl | s.RecordDecl)}
-    used = {word for d in other if not isinstance(d, _TYPES) or isinstance(d, s.RoleDecl) for word in _words(d)}
-    found = set()
-    for d in other:
-        if isinstance(d, s.EnumDecl | s.UnionDecl) and (_parts(d) - parts.get(d.name, set())) & used:
-            found.add(d.name)
-        if isinstance(d, s.RecordDecl) and d.name in used and _parts(d) != parts.get(d.name, _parts(d)):
-            found.add(d.name)
-    return found
+    """Names of types that are not shared although both protocols have them.
+
+    The abstract protocol's properties hold for its own definitions. So it keeps its aliases, which are only names for
+    types, and each enum, union and record with other parts than here or with a field of such a type.
+    """
+    shapes = {d.name: (type(d), _parts(d)) for d in concrete if isinstance(d, _NOMINAL)}
+    nominal = [d for d in other if isinstance(d, _NOMINAL)]
+    different = {d.name for d in nominal if (type(d), _parts(d)) != shapes.get(d.name)}
+    while more := {d.name for d in nominal if different & _types_in(d, other)} - different:
+        different |= more
+    return different | _named(other, (s.AliasDecl,))
 
 
-def _parts(d: s.EnumDecl | s.UnionDecl | s.RecordDecl) -> set[str]:
-    """The members, cases or fields of a type."""
-    parts: tuple[s.Name | s.RecordDecl | s.FieldDecl, ...]
-    parts = d.members if isinstance(d, s.EnumDecl) else d.cases if isinstance(d, s.UnionDecl) else d.fields
-    return {one.name for one in parts}
+def _parts(d: s.EnumDecl | s.UnionDecl | s.RecordDecl) -> list[object]:
+    """The members, cases or fields of a type, in order."""
+    if isinstance(d, s.UnionDecl):
+        return [(case.name, _parts(case)) for case in d.cases]
+    return [part.name for part in (d.members if isinstance(d, s.EnumDecl) else d.fields)]
 
 
-def _words(x: object) -> Iterator[str]:
-    """Yield every name in a syntax tree, of any kind."""
-    left = [x]
+def _types_in(d: s.Decl, decls: Decls) -> set[str]:
+    """The names in the field types of a declaration, also behind aliases."""
+    aliases = {alias.name: alias.type for alias in decls if isinstance(alias, s.AliasDecl)}
+    left: list[object] = [node.type for node in _nodes(d) if isinstance(node, s.FieldDecl)]
+    names: set[str] = set()
     while left:
-        one = left.pop()
-        if isinstance(one, tuple):
-            left += one
-        elif isinstance(one, s.Node):
-            values = [getattr(one, name) for name in one.__dataclass_fields__]
-            yield from [value for value in values if isinstance(value, str)]
-            left += values
+        new = {node.name for node in _nodes(left.pop()) if isinstance(node, s.Name)} - names
+        names |= new
+        left += [aliases.get(name) for name in new]
+    return names
+
+
+def _nodes(tree: object) -> Iterator[s.Node]:
+    """Yield every node of a syntax tree."""
+    left = [tree]
+    while left:
+        node = left.pop()
+        if isinstance(node, tuple):
+            left += node
+        elif isinstance(node, s.Node):
+            yield node
+            left += [getattr(node, name) for name in node.__dataclass_fields__]
 
 
 def _declared(decls: Decls) -> set[str]:

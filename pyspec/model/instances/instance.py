@@ -198,7 +198,8 @@ def _constant(make: Concretizer, decl: core.ConstDecl) -> core.ConstDecl:
 def _refines(make: Concretizer, refines: core.Refines) -> core.Refines:
     mapping = tuple((name, make.expr(expr)) for name, expr in refines.mapping)
     steps = tuple((name, make.expr(expr)) for name, expr in refines.steps)
-    return dataclasses.replace(refines, mapping=mapping, steps=steps)
+    obligations = tuple((text, make.expr(expr)) for text, expr in refines.obligations)
+    return dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations)
 
 
 def _check_domains(spec: core.Spec) -> None:

@@ -16,6 +16,11 @@ WITNESSES = 200
 def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | None, after: Scope) -> Lines:
     """Explain why the abstract protocol does not allow a step, or without `before` an initial state."""
     if before is None:
+        for text, obligation in refines.obligations:
+            if not evaluate(obligation, after):
+                head = f"{refines.other} requires that {text}, which is false here:"
+                reasons = (line.replace(f"{refines.other}_", "") for line in because(obligation, after))
+                return [head, *(f"    {line}" for line in reasons)]
         return [
             f"no initial state of {refines.other} looks like this:",
             *_abstract(refines, after),

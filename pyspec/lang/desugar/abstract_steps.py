@@ -1,0 +1,192 @@
+"""Turns the actions and expressions of an abstract protocol into predicates over the values of a refinement mapping.
+
+An action becomes a predicate by symbolic execution of its body.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Container, Iterable, Mapping
+from typing import Any
+
+from pyspec.base.source import NOWHERE, Span
+from pyspec.lang import core as c
+from pyspec.lang.core import types as t
+from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.desugar.completes import Completion
+from pyspec.lang.desugar.conformance import conj
+from pyspec.lang.desugar.lower import op
+
+_BINDERS = {c.Quant: "var", c.MapComp: "var", c.Choose: "var", c.LetExpr: "name", c.Gen: "var"}
+
+State = Mapping[str, c.Expr]  # abstract variable -> its value
+Locals = Mapping[str, str]  # local name in the abstract protocol -> its name in the predicate
+
+
+def bound_names(node: object) -> Locals:
+    """For each field of an expression that holds a bound name, that name."""
+    fields = ("acc", "var") if isinstance(node, c.Fold) else (_BINDERS[type(node)],) if type(node) in _BINDERS else ()
+    return {name: getattr(node, name) for name in fields}
+
+
+class Rewrite:
+    """Rewrites abstract expressions: substitutes variables, inlines functions and prefixes local names.
+
+    Assigned values are substituted under other binders. To avoid capture, all binders of an action and of the functions
+    it calls get distinct names.
+    """
+
+    def __init__(self, alias: str, functions: list[c.Function], taken: Iterable[str], budgets: Container[str]) -> None:
+        self.alias = alias
+        self.budgets = budgets
+        self.unfolder = Unfolder(functions)
+        self.taken = frozenset(taken)
+        self._used = set(self.taken)
+
+    def begin(self) -> None:
+        """Start a new predicate: the names used by the previous one are free again."""
+        self._used = set(self.taken)
+
+    def fresh(self, name: str) -> str:
+        """A fresh, prefixed name for a local of the abstract protocol."""
+        full, number = f"{self.alias}_{name}", 1
+        while full in self._used:
+            number += 1
+            full = f"{self.alias}_{name}_{number}"
+        self._used.add(full)
+        return full
+
+    def expr(self, e: c.Expr, state: State, known: Locals) -> c.Expr:
+        """Rewrite an expression in which the `known` local names are bound."""
+        inside = {name for node in walk(e) for name in bound_names(node).values()}
+        found = self._walk(e, state, {**known, **{name: self.fresh(name) for name in sorted(inside)}})
+        assert isinstance(found, c.Expr)
+        return found
+
+    def _walk(self, node: object, state: State, known: Locals) -> object:
+        if isinstance(node, tuple):
+            return tuple(self._walk(x, state, known) for x in node)
+        if isinstance(node, c.StateVar):
+            return state[node.name]
+        if isinstance(node, c.Local):
+            return dataclasses.replace(node, name=known[node.name])
+        if isinstance(node, c.Const) and node.name.startswith("budget."):
+            return self._budget(node)
+        if isinstance(node, c.Call):
+            return self._unfold(node, state, known)
+        if not isinstance(node, (c.Expr, c.Gen)):
+            return node
+        fields = {
+            f.name: self._walk(getattr(node, f.name), state, known)
+            for f in dataclasses.fields(node)
+            if f.name != "type"
+        }
+        fields |= {field: known[name] for field, name in bound_names(node).items()}
+        return dataclasses.replace(node, **fields)  # type: ignore[arg-type]
+
+    def _budget(self, node: c.Const) -> c.Expr:
+        """Give the abstract protocol the same fault budget as this protocol's model."""
+        name = node.name.replace(f"budget.{self.alias}.", "budget.", 1)
+        return dataclasses.replace(node, name=name) if name in self.budgets else c.Lit(node.type, -1, span=node.span)
+
+    def _unfold(self, call: c.Call, state: State, known: Locals) -> c.Expr:
+        function = self.unfolder.functions[call.name]
+        args: list[Any] = [self._walk(a, state, known) for a in call.args]
+        if call.name in self.unfolder.recursive:
+            return self.unfolder.with_values(dataclasses.replace(call, args=tuple(args)), state)
+        params = {name: self.fresh(name) for name, _ in function.params}
+        body = self.expr(function.body, state, params)
+        for (name, _), value in reversed(list(zip(function.params, args, strict=True))):
+            assert isinstance(value, c.Expr)
+            body = c.LetExpr(body.type, params[name], value, body, span=call.span)
+        return body
+
+
+class Steps:
+    """Abstract actions as predicates over the abstract variables before (`old`) and after (`new`)."""
+
+    def __init__(self, rewrite: Rewrite, old: dict[str, c.Expr], new: dict[str, c.Local], loops: Completion) -> None:
+        self.rewrite, self.old, self.new, self.loops = rewrite, old, new, loops
+
+    def action(self, action: c.Action, stored: c.Expr) -> c.Expr:
+        """Whether the action makes the step, and `stored` holds."""
+        self.rewrite.begin()
+        known: dict[str, str] = {}
+        domains: list[tuple[str, c.Expr]] = []
+        for p in action.params:
+            domain = self.rewrite.expr(p.domain, self.old, known)
+            known[p.name] = self.rewrite.fresh(p.name)
+            domains.append((known[p.name], domain))
+        if any(isinstance(node, c.For) for node in walk(action.body)):
+            known |= {local.name: local.name for local in self.new.values()}
+            found = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
+        else:
+            found = self._block(action.body, self.old, known)
+        found = conj((found, stored), found.span)
+        for name, domain in reversed(domains):
+            found = c.Quant(BOOL, "exists", name, domain, found, span=action.span)
+        return found
+
+    def _block(self, stmts: c.Block, state: State, known: Locals) -> c.Expr:
+        if not stmts:
+            return self._arrived(state)
+        first, rest = stmts[0], stmts[1:]
+        if isinstance(first, c.When):
+            cond = self.rewrite.expr(first.cond, state, known)
+            return conj((cond, self._block(rest, state, known)), first.span)
+        if isinstance(first, c.Let):
+            value = self.rewrite.expr(first.value, state, known)
+            name = self.rewrite.fresh(first.name)
+            return c.LetExpr(BOOL, name, value, self._block(rest, state, {**known, first.name: name}), span=first.span)
+        if isinstance(first, c.Any):
+            return self._any(first, rest, state, known)
+        if isinstance(first, c.Either):
+            return c.Op(BOOL, "or", tuple(self._block(b + rest, state, known) for b in first.branches), span=first.span)
+        if isinstance(first, c.If):
+            cond = self.rewrite.expr(first.cond, state, known)
+            then, other = (self._block(b + rest, state, known) for b in (first.then, first.other))
+            return c.IfExpr(BOOL, cond, then, other, span=first.span)
+        if isinstance(first, c.Assign):
+            return self._block(rest, {**state, first.var: self._assigned(first, state, known)}, known)
+        assert isinstance(first, c.Assert)
+        return self._block(rest, state, known)
+
+    def _any(self, stmt: c.Any, rest: c.Block, state: State, known: Locals) -> c.Expr:
+        domain = self.rewrite.expr(stmt.domain, state, known)
+        name = self.rewrite.fresh(stmt.var)
+        inner = {**known, stmt.var: name}
+        cond = self.rewrite.expr(stmt.cond, state, inner) if stmt.cond is not None else None
+        body = self._block(rest, state, inner)
+        return c.Quant(
+            BOOL, "exists", name, domain, body if cond is None else conj((cond, body), stmt.span), span=stmt.span
+        )
+
+    def _assigned(self, stmt: c.Assign, state: State, known: Locals) -> c.Expr:
+        path = tuple(
+            c.IndexStep(self.rewrite.expr(step.key, state, known)) if isinstance(step, c.IndexStep) else step
+            for step in stmt.path
+        )
+        return _put(state[stmt.var], path, self.rewrite.expr(stmt.value, state, known), stmt.span)
+
+    def _arrived(self, state: State) -> c.Expr:
+        return conj(tuple(op("eq", BOOL, state[n].span, new, state[n]) for n, new in self.new.items()), NOWHERE)
+
+
+def _put(whole: c.Expr, path: tuple[c.IndexStep | c.FieldStep, ...], value: c.Expr, span: Span) -> c.Expr:
+    """`whole` with the cell at `path` replaced."""
+    if not path:
+        return value
+    first, rest = path[0], path[1:]
+    if isinstance(first, c.FieldStep):
+        assert isinstance(whole.type, t.Record)
+        kind = value_type(dict(whole.type.fields)[first.name])
+        inner = _put(c.Field(kind, whole, first.name, span=span), rest, value, span)
+        return c.With(whole.type, whole, first.name, inner, span=span)
+    if isinstance(whole.type, t.Map):
+        cell = op("map.at", value_type(whole.type.value), span, whole, first.key)
+        return op("map.update", whole.type, span, whole, first.key, _put(cell, rest, value, span))
+    assert isinstance(whole.type, t.Seq)
+    cell = op("seq.at", whole.type.item, span, whole, first.key)
+    return op("seq.update", whole.type, span, whole, first.key, _put(cell, rest, value, span))

@@ -1,0 +1,190 @@
+"""Derives what a refinement must show about constants: everything that a proof of the abstract protocol takes as given.
+
+The abstract protocol's invariants hold for the constants that satisfy its assumptions. They carry over to a refinement
+only if the constants that the refinement supplies are among those. The list mirrors the hypotheses of the prover
+(`prove/encoding/constants.py`, `prove/conditions/ranges.py`): a new hypothesis there needs an obligation here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import fields, is_dataclass
+from itertools import combinations
+
+from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
+from pyspec.lang import core as c
+from pyspec.lang import syntax as s
+from pyspec.lang.core import types as t
+from pyspec.lang.core.typeops import BOOL, show, value_type
+from pyspec.lang.desugar.completes import FALSE, TRUE
+from pyspec.lang.desugar.conformance import are_equal, conj, fits, has_value
+from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.modules.refined import Abstract, Replaced
+from pyspec.lang.typing.declare import fields_of
+from pyspec.lang.typing.infer import check
+from pyspec.lang.typing.names import Names
+from pyspec.lang.typing.written_types import constant_env, resolve_type
+
+#: A statement in words, and as a predicate in the abstract protocol's terms.
+Obligation = tuple[str, c.Expr]
+
+
+def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
+    """The obligations that are not true as written. Those about types come first: the others may need them."""
+    span = abstract.decl.span
+    obligations = [_check_replaced(replaced, below.names, span) for replaced in abstract.replaced]
+    for var in below.vars:
+        if var.kind != "budget" and not isinstance(var.type, t.Sort):
+            obligations.append((f"the type of {abstract.own_name(var.name)} has a value", has_value(var.type, span)))
+    obligations += _list_quorum_promises(abstract, below)
+    for prop in below.properties:
+        if prop.kind == "assume":
+            obligations.append((f"the assumption {abstract.own_name(prop.name)} holds", prop.body))
+    texts: dict[c.Expr, str] = {}
+    for text, predicate in obligations:
+        texts.setdefault(predicate, text)
+    return [(text, predicate) for predicate, text in texts.items() if predicate != TRUE]
+
+
+def is_private(predicate: c.Expr, alias: str, consts: Mapping[str, c.ConstDecl], functions: list[c.Function]) -> bool:
+    """Whether a predicate is only about constants that the abstract protocol keeps for itself, and about no sort.
+
+    Then nothing in the refining protocol can make it true or false, so it stays an assumption.
+    """
+    bodies = {function.name: function.body for function in functions}
+    seen: set[str] = set()
+    left: list[object] = [predicate]
+    while left:
+        node = left.pop()
+        if isinstance(node, t.Sort | c.StateVar):
+            return False
+        if isinstance(node, c.Const) and node.name not in seen:
+            if not node.name.startswith(f"{alias}."):
+                return False
+            seen.add(node.name)
+            left.append(consts[node.name].type)
+        elif isinstance(node, c.Call) and node.name in bodies:
+            left.append(bodies.pop(node.name))
+        if isinstance(node, tuple):
+            left += node
+        elif isinstance(node, c.Expr | c.Gen | t.Type) and is_dataclass(node):
+            left += [getattr(node, part.name) for part in fields(node)]
+    return bool(seen)
+
+
+# ------------------------------------------------------------------------------------------- types and constants
+
+
+def _check_replaced(replaced: Replaced, names: Names, span: Span) -> Obligation:
+    """The obligation that what stands for a type or a constant of the abstract protocol satisfies its declaration."""
+    decl, name = replaced.decl, replaced.name
+    if isinstance(decl, s.ConstDeclaration | s.QuorumDecl):
+        wanted = _type_of_constant(decl, names)
+        value = _value_of(replaced, names)
+        known = names.consts[value.name].type if isinstance(value, c.Const) and value.name in names.consts else None
+        return f"{name} is a value of {show(wanted)}", fits(value, known or value.type, wanted, span)
+    actual = resolve_type(replaced.by, names)
+    if isinstance(decl, s.SortDecl | s.RoleDecl):
+        return f"{name} is not empty", has_value(actual, span)
+    equal = are_equal(_defined_type(decl, names), actual, span)
+    if equal == FALSE:
+        message = f"the refined protocol defines its type `{name}` differently from {show(actual)}"
+        hint = "only a sort stands for any type; give the two types the same definition, or different names"
+        raise error("E0422", message, span, hint)
+    return f"{name} has the values that its definition gives it", equal
+
+
+def _type_of_constant(decl: s.ConstDeclaration | s.QuorumDecl, names: Names) -> t.Type:
+    if isinstance(decl, s.QuorumDecl):
+        return t.Set(t.Set(resolve_type(decl.sort, names)))
+    return resolve_type(decl.type, names)
+
+
+def _value_of(replaced: Replaced, names: Names) -> c.Expr:
+    assert isinstance(replaced.decl, s.ConstDeclaration | s.QuorumDecl)
+    wanted = value_type(_type_of_constant(replaced.decl, names))
+    return check(replaced.by, constant_env(names, "a constant"), wanted, f"the refined protocol's {replaced.name}")
+
+
+def _defined_type(decl: s.Decl, names: Names) -> t.Type:
+    """The type that a declaration of the abstract protocol defines."""
+    if isinstance(decl, s.EnumDecl):
+        return t.Enum(decl.name, tuple(member.name for member in decl.members))
+    if isinstance(decl, s.RecordDecl):
+        return t.Record(decl.name, fields_of(decl.fields, names))
+    if isinstance(decl, s.UnionDecl):
+        return t.Union(decl.name, tuple(t.Record(case.name, fields_of(case.fields, names)) for case in decl.cases))
+    assert isinstance(decl, s.AliasDecl)
+    if decl.type is None:
+        raise error("E0333", f"type `{decl.name}` has no definition", decl.span, f"write type {decl.name} = ...")
+    return resolve_type(decl.type, names)
+
+
+# ------------------------------------------------------------------------------------------------------- quorums
+
+
+def _list_quorum_promises(abstract: Abstract, below: Lowered) -> Iterator[Obligation]:
+    """What the `quorum` declarations promise, whether the refinement replaces a system or a model sets it."""
+    span = abstract.decl.span
+    replaced = {item.name: item for item in abstract.replaced}
+    majorities: list[tuple[str, c.Expr]] = []
+    for quorum in abstract.quorums:
+        name = quorum.name
+        if name in replaced:
+            system = _value_of(replaced[name], below.names)
+        else:
+            system = c.Const(below.names.consts[f"{abstract.alias}.{name}"].type, f"{abstract.alias}.{name}", span=span)
+        if not quorum.assumed:
+            yield f"any two quorums of {name} intersect", _intersect(system, span)
+        if quorum.kind == "majority" and not quorum.assumed and not quorum.listed:
+            majorities.append((name, system))
+            yield f"{name} has a quorum", c.Quant(BOOL, "exists", "quorum", system, TRUE, span=span)
+        for var in below.vars:
+            if quorum.kind == "byzantine" and var.kind == "byzantine" and t.Set(var.type) == system.type:
+                faulty = c.StateVar(var.type, var.name, span=span)
+                yield f"any two quorums of {name} share a correct node", _share_a_node(system, faulty, span)
+    yield from _list_majority_promises(majorities, abstract.counts_majorities, span)
+
+
+def _list_majority_promises(systems: list[tuple[str, c.Expr]], counted: bool, span: Span) -> Iterator[Obligation]:
+    """A proof takes the majority quorums of one sort, and `majority(...)` on it, for one and the same system."""
+    for (name, system), (other_name, other) in combinations(systems, 2):
+        if system.type == other.type and system != other:
+            yield f"{name} and {other_name} have the same quorums", op("eq", BOOL, span, system, other)
+    for name, system in systems:
+        if counted and isinstance(sort := _node_type(system), t.Sort):
+            nodes, quorum = _quorum(system, "nodes"), _quorum(system, "quorum")
+            covered = c.Quant(BOOL, "exists", "quorum", system, op("set.subset", BOOL, span, quorum, nodes), span=span)
+            agree = op("eq", BOOL, span, op("set.majority", BOOL, span, nodes), covered)
+            every = op("set.subsets", system.type, span, c.Domain(t.Set(sort), sort, span=span))
+            text = f"a set contains a quorum of {name} exactly if it is a majority"
+            yield text, c.Quant(BOOL, "all", "nodes", every, agree, span=span)
+
+
+def _node_type(system: c.Expr) -> t.Type:
+    assert isinstance(system.type, t.Set) and isinstance(system.type.item, t.Set)
+    return system.type.item.item
+
+
+def _quorum(system: c.Expr, name: str) -> c.Local:
+    return c.Local(t.Set(_node_type(system)), name, span=system.span)
+
+
+def _intersect(system: c.Expr, span: Span) -> c.Expr:
+    pairs = _share_a_node(system, None, span)
+    if not isinstance(_node_type(system), t.Sort):
+        return pairs
+    # Majorities intersect. Testing for them first spares a search the pairs, of which 13 nodes have 16 million.
+    is_majority = op("set.majority", BOOL, span, _quorum(system, "quorum"))
+    return op("or", BOOL, span, c.Quant(BOOL, "all", "quorum", system, is_majority, span=span), pairs)
+
+
+def _share_a_node(system: c.Expr, faulty: c.Expr | None, span: Span) -> c.Expr:
+    """Whether any two quorums have a node in common that is not in `faulty`."""
+    node = c.Local(_node_type(system), "node", span=span)
+    tests = [op("set.in", BOOL, span, node, _quorum(system, "other"))]
+    if faulty is not None:
+        tests.append(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty)))
+    common = c.Quant(BOOL, "exists", "node", _quorum(system, "quorum"), conj(tests, span), span=span)
+    return c.Quant(BOOL, "all", "quorum", system, c.Quant(BOOL, "all", "other", system, common, span=span), span=span)
