@@ -32,6 +32,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 from pyspec.check.statemodel import Choice, StateModel
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.action_names import declared_name, find_actions
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -75,11 +76,12 @@ def stateful(
     import pyspec
 
     loaded = pyspec.load(path, model=model, **overrides)
-    quiet = _names(silent)
-    asked = try_disabled if isinstance(try_disabled, bool) else _names(try_disabled)
+    actions = loaded.instance.spec.actions
+    quiet = _names(silent, actions)
+    asked = try_disabled if isinstance(try_disabled, bool) else _names(try_disabled, actions)
 
     def decorate(user: type) -> Any:
-        methods = {action: name for action in loaded.actions if (name := _method_name(user, action))}
+        methods = {action.name: name for action in actions if (name := _find_method(user, action, actions, quiet))}
         if not methods:
             raise TypeError(f"no method of {user.__name__} is an action of {path}: {', '.join(loaded.actions)}")
         tried = _tried(loaded, methods, asked)
@@ -94,8 +96,27 @@ def stateful(
     return decorate
 
 
-def _names(given: Iterable[str]) -> frozenset[str]:
-    return frozenset([given] if isinstance(given, str) else given)
+def _names(given: Iterable[str], actions: tuple[core.Action, ...]) -> frozenset[str]:
+    """The actions that these names stand for. An unknown name is kept as it is."""
+    names: set[str] = set()
+    for name in [given] if isinstance(given, str) else given:
+        names.update([action.name for action in find_actions(actions, name)] or [name])
+    return frozenset(names)
+
+
+def _find_method(
+    user: type, action: core.Action, actions: tuple[core.Action, ...], quiet: frozenset[str]
+) -> str | None:
+    """The method for an action: `Role_action`, else the one for every action of its name that is not silent."""
+    bare = declared_name(action)
+    qualified = f"{action.role}.{bare}" if action.role is not None else bare
+    if action.name != bare:
+        spellings = [action.name, qualified] if action.name in quiet else [action.name, qualified, bare]
+    elif any(other.name == qualified for other in actions):  # a trace calls the role's second handler so
+        spellings = [bare, qualified]
+    else:
+        spellings = [qualified, bare]
+    return next((method for name in spellings if (method := _method_name(user, name))), None)
 
 
 def _method_name(user: type, action: str) -> str | None:

@@ -13,6 +13,7 @@ from pyspec.check.ask import Asker
 from pyspec.check.search import check
 from pyspec.check.simulate import simulate
 from pyspec.lang import core
+from pyspec.lang.core.action_names import find_actions
 from pyspec.model.data.domains import describe
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
@@ -136,10 +137,14 @@ class StateModel:
 
     def steps(self, state: State, action: str | Choice, /, **args: Value) -> list[State]:
         """Every outcome of an action; none if it is not enabled with these arguments."""
-        name, args = _parts(action) if isinstance(action, Choice) else (action, args)
-        runner = self._runner(name)
-        given = self._arguments(runner, args)
-        return self.machine.runs(runner, state, given) if given in self.machine.arguments(runner, state) else []
+        return [after for _, _, after in self._steps(state, action, args)]
+
+    def _steps(self, state: State, action: str | Choice, args: Mapping[str, Value]) -> list[tuple[Runner, Args, State]]:
+        steps = []
+        for runner, given in self._calls(action, args):
+            if given in self.machine.arguments(runner, state):
+                steps += [(runner, given, after) for after in self.machine.runs(runner, state, given)]
+        return steps
 
     def holds(self, name: str, state: State, after: State | None = None) -> bool:
         """Whether the predicate of a property is true in a state (a step property: from a state to the next)."""
@@ -159,10 +164,10 @@ class StateModel:
         state = self.initial()[0]
         steps = [Step(None, (), state)]
         for item in choices:
-            name, args = _parts(item)
-            state = self.step(state, name, **args)
-            runner = self._runner(name)
-            steps.append(step_of(runner, self._arguments(runner, args), state))
+            action, args = (item, {}) if isinstance(item, str | Choice) else item
+            after = self.step(state, action, **args)
+            runner, given, state = self._steps(state, action, args)[0]
+            steps.append(step_of(runner, given, after))
         return Trace(tuple(steps), instance=self.instance)
 
     def replay(self, states: Sequence[State]) -> Trace:
@@ -197,10 +202,23 @@ class StateModel:
     def _named(self, action: str | Choice, args: Mapping[str, Value]) -> str:
         return repr(action if isinstance(action, Choice) else Choice(action, tuple(args.items())))
 
-    def _runner(self, name: str) -> Runner:
-        if name not in self._runners:
+    def _calls(self, action: str | Choice, args: Mapping[str, Value]) -> list[tuple[Runner, Args]]:
+        """The one action of a choice, or those actions of a name that take these arguments."""
+        name = action if isinstance(action, str) else action.action
+        if isinstance(action, Choice) and name in self._runners:
+            return [(self._runners[name], self._arguments(self._runners[name], dict(action.args)))]
+        runners = [self._runners[named.name] for named in find_actions(self.instance.spec.actions, name)]
+        if not runners:
             raise KeyError(_unknown("action", name, self._runners))
-        return self._runners[name]
+        calls, mismatches = [], []
+        for runner in runners:
+            try:
+                calls.append((runner, self._arguments(runner, args if isinstance(action, str) else dict(action.args))))
+            except (TypeError, ValueError) as mismatch:
+                mismatches.append(mismatch)
+        if not calls:
+            raise mismatches[0]
+        return calls
 
     def _property(self, name: str) -> core.Property:
         properties = {prop.name: prop for prop in self.instance.spec.properties}
@@ -221,12 +239,6 @@ class StateModel:
                     raise ValueError(f"{runner.name}({param.name}={given}): not a value of {describe(param.type)}")
             found.append(value)
         return tuple(found)
-
-
-def _parts(item: str | Choice | tuple[str, Mapping[str, Value]]) -> tuple[str, dict[str, Value]]:
-    if isinstance(item, Choice):
-        return item.action, dict(item.args)
-    return (item, {}) if isinstance(item, str) else (item[0], dict(item[1]))
 
 
 def _unknown(what: str, name: str, known: Mapping[str, object]) -> str:

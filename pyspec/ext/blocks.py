@@ -18,6 +18,7 @@ from pyspec.base.text import lines_of, read_text
 from pyspec.draw import Diagram, NoGraphviz
 from pyspec.draw.measures.theme import THEMES, Theme
 from pyspec.lang import load_spec
+from pyspec.lang.core.action_names import find_actions
 from pyspec.run.search.sources import resolve
 from pyspec.run.verbs.arguments import UsageError
 from pyspec.run.verbs.diagrams import BudgetSpent, Maker, Wanted, no_graphviz
@@ -109,19 +110,20 @@ class Block:
             if not self.options:
                 raise error("E0809", "no option selects a declaration", hint="add :action: NAME or :property: NAME")
             spec = load_spec(self.spec)
-            spans = {
-                "action": {action.name: action.span for action in spec.actions if action.kind != "fault"},
-                "property": {prop.name: prop.span for prop in spec.properties},
-            }
+            actions = [action for action in spec.actions if action.kind != "fault"]
+            known = {"action": [action.name for action in actions], "property": [prop.name for prop in spec.properties]}
             texts = []
             for option, names in self.options.items():
                 for name in (re.sub(r"^on\s+", "on_", one.strip()) for one in names.split(",")):
-                    if name not in spans[option]:
-                        hint = _hint(name, list(spans[option]))
-                        raise error("E0809", f"{spec.name} has no {option} {name}", hint=hint)
-                    span = spans[option][name]
-                    lines = lines_of(read_text(span.file))[span.line - 1 : span.end_line]
-                    texts.append(textwrap.dedent("\n".join(lines)).rstrip())
+                    if option == "action":
+                        spans = [action.span for action in find_actions(actions, name)]
+                    else:
+                        spans = [prop.span for prop in spec.properties if prop.name == name]
+                    if not spans:
+                        raise error("E0809", f"{spec.name} has no {option} {name}", hint=_hint(name, known[option]))
+                    for span in dict.fromkeys(spans):  # a module that is imported twice is shown once
+                        lines = lines_of(read_text(span.file))[span.line - 1 : span.end_line]
+                        texts.append(textwrap.dedent("\n".join(lines)).rstrip())
         return "\n\n".join(texts)
 
     @contextmanager

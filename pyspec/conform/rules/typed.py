@@ -12,9 +12,11 @@ from pyspec.base.source import Span
 from pyspec.conform.log.mapping import MappingText, Rule, check_path
 from pyspec.conform.rules.places import aliases, declared, read_names, sends, targets_of, updated, variable_of
 from pyspec.conform.rules.received import Received, received
+from pyspec.conform.rules.shared_names import select_actions, strip_action
 from pyspec.conform.rules.wording import worded
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.action_names import apply_where_typed, declared_name, find_actions
 from pyspec.lang.queries.phrases import Vocabulary, type_phrase
 from pyspec.model.instances.walk import locals_in, nodes
 
@@ -137,7 +139,7 @@ class _Typer:
 
     def run(self) -> TypedMapping:
         silent = self.generated(self.text.silent)
-        self.made.silent = tuple(a for name in silent if (a := self.action(name, "actions")) is not None)
+        self.made.silent = tuple({action.name: action for name in silent for action in self.find(name)}.values())
         rules = []
         for rule in self.text.rules:
             try:
@@ -158,15 +160,16 @@ class _Typer:
             parts = origin.generated([bare], list(self.actions)) if origin else (bare,)
             yield from (part + name[len(bare) :] for part in parts)
 
-    def action(self, name: str, *near: str) -> core.Action | None:
-        """Returns an action by name. For an unknown name, records an error and returns None."""
-        if name not in self.actions:
+    def find(self, name: str, rule: Rule | None = None) -> tuple[core.Action, ...]:
+        """Returns the actions of a name, or those that a rule means. For an unknown name, records an error."""
+        spec = self.known.spec
+        named = find_actions(spec.actions, name) if rule is None else select_actions(name, rule, self.text, spec)
+        if not named:
             close = difflib.get_close_matches(name, self.actions, 1) or _handler(name, self.actions)
             hint = f"did you mean {close[0]}?" if close else f"actions: {', '.join(self.actions)}"
             place = self.text.place(name)
             self.found.append(Diagnostic("E0823", f"{self.known.spec.name} has no action {name}", place, hint))
-            return None
-        return self.actions[name]
+        return named
 
     def _end(self) -> Iterable[Condition]:
         for text in self.text.end_holds:
@@ -232,7 +235,7 @@ class _RuleTyper:
             where = self.typer.condition(self.rule.where, self.scope, None, "where", None)
             if any(isinstance(node, core.StateVar) for node in nodes(where.function.body)):
                 raise error("E0823", "`where` can use only the fields of the event", where.place, "use `before`")
-        ways = [way for steps in self._sequences() for way in [self._way(steps)]]
+        ways = list(self._ways())
         for key in sorted(self.unused):
             self._unknown_parameter(key, ways)
         return TypedRule(self.rule, tuple(self.slots), dict(self.names), where, tuple(ways))
@@ -263,16 +266,23 @@ class _RuleTyper:
         """Expands the alternatives into all sequences of actions."""
         sequences: list[tuple[tuple[core.Action, int, int], ...]] = [()]
         for alternatives in self.rule.steps:
-            choices = [self._step(name) for name in self.typer.generated(alternatives)]
+            choices = [step for name in self.typer.generated(alternatives) for step in self._steps(name)]
             sequences = [(*before, *choice) for before in sequences for choice in choices]
         return sequences
 
-    def _step(self, name: str) -> tuple[tuple[core.Action, int, int], ...]:
+    def _steps(self, name: str) -> list[tuple[tuple[core.Action, int, int], ...]]:
         if name == NOTHING:
-            return ()
+            return [()]
         least, most = _SUFFIX.get(name[-1:], (1, 1))
-        action = self.typer.action(name.rstrip("?*+").strip())
-        return () if action is None else ((action, least, most),)
+        return [((action, least, most),) for action in self.typer.find(name.rstrip("?*+").strip(), self.rule)] or [()]
+
+    def _ways(self) -> Iterator[Alternative]:
+        """Types each sequence. Of the actions that share a name, a rule means those that its conditions fit."""
+        alike: dict[tuple[str, ...], list[tuple[tuple[core.Action, int, int], ...]]] = {}
+        for steps in self._sequences():
+            alike.setdefault(tuple(declared_name(action) for action, _, _ in steps), []).append(steps)
+        for sequences in alike.values():
+            yield from apply_where_typed(sequences, self._way)
 
     def _role(self, actions: Iterable[core.Action]) -> str | None:
         roles = self.typer.known.names.roles
@@ -413,7 +423,7 @@ class _RuleTyper:
         message = received(action)
         reads = []
         for key, path in self.rule.with_ if message is not None else ():
-            short = key.removeprefix(f"{action.name}.")
+            short = strip_action(key, action)
             if message is not None and short in message.names:
                 self.unused.discard(key)
                 scope = {param.name: param.type for param in action.params}
@@ -427,13 +437,13 @@ class _RuleTyper:
         whole: dict[str, int] = {}
         fields: dict[str, dict[str, int]] = {}
         given = list(self.rule.with_)
-        keys = {key.removeprefix(f"{action.name}.") for key, _ in given}
+        keys = {strip_action(key, action) for key, _ in given}
         if role is not None and action.role == role:
             own = self.typer.known.self_name(role)
             if own in targets and own not in keys and "self" not in keys:
                 given.append((own, self.text.log.node))
         for key, path in given:
-            short = key.removeprefix(f"{action.name}.")
+            short = strip_action(key, action)
             if short == "self" and "self" not in targets and role is not None:
                 short = self.typer.known.self_name(role)
             if short not in targets:

@@ -1,24 +1,27 @@
 """Desugars `enabled(action)`, `enabled(action(x))` and `enabled(node.action)`.
 
 Each form becomes a core function, whose body is derived from the action (`completes.py`) once all actions are lowered.
-Omitted arguments are existentially quantified.
+Omitted arguments are existentially quantified. A name that several actions share gives the disjunction of their forms.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import TypeGuard
 
 from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.action_names import declared_name, find_actions, find_role_actions
 from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import TRUE, Completion
-from pyspec.lang.desugar.fairness import parameters
+from pyspec.lang.desugar.fairness import apply_by_role, parameters
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.access import qualified
@@ -32,10 +35,10 @@ _call = RULES[s.CallExpr]
 
 def note_actions(out: Lowered) -> None:
     """Register a signature for each action lowered so far, so that `enabled` can refer to it."""
+    out.names.actions = tuple(out.actions)
     for action in out.actions:
         params = tuple((name, value.type) for name, value in parameters(action, out.names).items())
-        short = action.name.removeprefix(f"{action.role}.")
-        decl = s.DefDecl(short, (), None, (), span=action.span)
+        decl = s.DefDecl(declared_name(action), (), None, (), span=action.span)
         out.names.functions[PREFIX + action.name] = FunctionSig(action.name, params, BOOL, decl, action.role)
 
 
@@ -69,7 +72,15 @@ def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
         raise error("E0432", "`taken` is about a step: it is allowed only where a prime is", e.span)
     (asked,) = e.args
     call = asked if isinstance(asked, s.CallExpr) else s.CallExpr(asked, (), span=asked.span)
-    sig, given = _action(call.func, env)
+    actions, node = _find(call.func, env)
+    tests = apply_by_role(actions, partial(_test, word, e.span, call, node, env))
+    return tests[0] if len(tests) == 1 else c.Op(BOOL, "or", tuple(tests), span=e.span)
+
+
+def _test(word: str, span: Span, call: s.CallExpr, node: c.Expr | None, env: Env, action: c.Action) -> c.Expr:
+    """`enabled` or `taken` of one action."""
+    sig = env.names.functions[PREFIX + action.name]
+    given = {env.names.roles[action.role].decl.self_name: node} if node is not None and action.role else {}
     given |= _arguments(sig, call, given, env)
     names = [name for name, _ in sig.params if name in given]
     full = f"{word} {sig.name}({', '.join(names)})"
@@ -77,36 +88,31 @@ def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     params = tuple((name, kinds[name]) for name in names)
     env.names.functions.setdefault(full, FunctionSig(sig.name, params, BOOL, sig.decl, sig.role))
     made = c.Call if word == "enabled" else c.Op
-    return made(BOOL, full, tuple(given[name] for name in names), span=e.span)
+    return made(BOOL, full, tuple(given[name] for name in names), span=span)
 
 
 def _fields(env: Env) -> tuple[str, ...]:
     return (*env.role.fields, *env.role.functions, *env.role.procedures) if env.role is not None else ()
 
 
-def _action(func: s.Expr, env: Env) -> tuple[FunctionSig, dict[str, c.Expr]]:
-    """Resolve the action in `enabled(...)`, and its node if one is given or implied."""
-    known = {n.removeprefix(PREFIX): f for n, f in env.names.functions.items() if n.startswith(PREFIX) and "(" not in n}
-    name = qualified(func, env)
-    if env.role is not None and env.self_expr is not None and name is not None:
-        own = _of_role(known, {env.role.name}, name)
-        if own is not None:
-            return own, {own.params[0][0]: env.self_expr} if own.params else {}
-    if name in known:
-        return known[name], {}
-    if isinstance(func, s.Attr):
-        node = infer(func.item, env)
-        roles = {r.name for r in env.names.roles.values() if isinstance(node.type, t.Sort) and r.sort == node.type}
-        found = _of_role(known, roles, func.name)
-        if found is not None:
-            return found, {env.names.roles[found.role or ""].decl.self_name: node}
+def _find(func: s.Expr, env: Env) -> tuple[tuple[c.Action, ...], c.Expr | None]:
+    """Resolve the actions in `enabled(...)`, and their node if one is given or implied."""
+    known = env.names.actions
     if not known:
         raise error("E0424", "`enabled` is only for properties and the functions they call", func.span)
-    raise error("E0424", f"there is no action `{name or '...'}`", func.span, closest(name or "", known))
-
-
-def _of_role(known: dict[str, FunctionSig], roles: set[str], short: str) -> FunctionSig | None:
-    return next((f for f in known.values() if f.role in roles and f.decl.name == short), None)
+    name = qualified(func, env)
+    here = env.role if env.self_expr is not None else None
+    if name is not None and here is not None and (own := find_role_actions(known, here.name, name)):
+        return own, env.self_expr
+    if name is not None and (named := find_actions(known, name)):
+        return named, None
+    if isinstance(func, s.Attr) and qualified(func.item, env) not in env.names.roles:
+        node = infer(func.item, env)
+        roles = [role.name for role in env.names.roles.values() if role.sort == node.type]
+        if played := tuple(action for role in roles for action in find_role_actions(known, role, func.name)):
+            return played, node
+    hint = closest(name or "", [action.name for action in known])
+    raise error("E0424", f"there is no action `{name or '...'}`", func.span, hint)
 
 
 def _arguments(sig: FunctionSig, call: s.CallExpr, given: dict[str, c.Expr], env: Env) -> dict[str, c.Expr]:
@@ -139,6 +145,7 @@ def add_functions(out: Lowered) -> None:
         completion = Completion(Unfolder(out.functions), {v.name: v.type for v in out.vars})
         made = [_function(name, sig, actions[sig.name], completion, out.names) for name, sig in forms.items()]
         out.functions.extend(made)
+    out.names.actions = ()
     for name in asked.keys() - forms.keys():
         del out.names.functions[name]
 

@@ -6,18 +6,23 @@ enabled, one of them is eventually taken.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import TypeVar
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.action_names import apply_where_typed, declared_name, find_actions, find_role_actions
 from pyspec.lang.core.typeops import article
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.names import Names, Role, short
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,21 +89,57 @@ def together(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
         role = out.names.roles[d.name] if isinstance(d, s.RoleDecl) else None
         for item in d.items if isinstance(d, s.RoleDecl) else (d,):
             if isinstance(item, s.FairDecl):
-                out.attempt(lambda i=item, r=role: found.append(_fairness(i, r, out)))  # type: ignore[misc]
+                out.attempt(lambda i=item, r=role: found.extend(_conditions(i, r, out)))  # type: ignore[misc]
     return tuple(found)
 
 
-def _fairness(d: s.FairDecl, role: Role | None, out: Lowered) -> Fairness:
-    """Lower one `fair A, B` declaration. In a role it applies to each node separately."""
-    members, kinds = [], dict[str, t.Type]()
-    for step in d.steps:
-        action = _action(step, role, out)
-        given = _given(step, action, role, out.names)
+def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -> list[T]:
+    """Lower a use of a shared name for each of its actions.
+
+    The arguments select the roles: in `time_out(c)` with a client c, no server is meant. Within a role
+    they must fit every action, so that no handler drops out.
+    """
+    by_role: dict[str | None, list[c.Action]] = {}
+    for action in actions:
+        by_role.setdefault(action.role, []).append(action)
+    groups = apply_where_typed(by_role.values(), lambda own: [lower(action) for action in own])
+    return [lowered for group in groups for lowered in group]
+
+
+#: An entry of `fair A, B`, one action that it names, and that action's value for each quantified name.
+_Use = tuple[s.FairStep, c.Action, dict[str, c.Expr]]
+
+
+def _conditions(d: s.FairDecl, role: Role | None, out: Lowered) -> list[Fairness]:
+    """Lower one `fair A, B` declaration. A shared name puts all its actions into the one condition.
+
+    A quantified name has one type, so actions that give it different types get a condition for each.
+    """
+    uses = [apply_by_role(_find(step, role, out), partial(_use, step, role, out.names)) for step in d.steps]
+    conditions = []
+    for kinds in dict.fromkeys(map(_kinds, uses[0])):
+        alike = [[use for use in of_step if _kinds(use) == kinds] for of_step in uses]
+        if all(alike):
+            conditions.append(_fairness(d, role, [use for of_step in alike for use in of_step]))
+    return conditions or [_fairness(d, role, [use for of_step in uses for use in of_step])]  # raises the mismatch
+
+
+def _use(step: s.FairStep, role: Role | None, names: Names, action: c.Action) -> _Use:
+    return step, action, _given(step, action, role, names)
+
+
+def _kinds(use: _Use) -> frozenset[tuple[str, t.Type]]:
+    return frozenset((name, value.type) for name, value in use[2].items())
+
+
+def _fairness(d: s.FairDecl, role: Role | None, members: list[_Use]) -> Fairness:
+    """One condition for these actions. In a role it applies to each node separately."""
+    kinds: dict[str, t.Type] = {}
+    for step, _, given in members:
         for name, value in given.items():
             if kinds.setdefault(name, value.type) != value.type:
                 message = f"`{name}` is {article(kinds[name])} before, and {article(value.type)} here"
                 raise error("E0426", message, step.span, "a name must have the same type in every action")
-        members.append((step, action, given))
     for step, _, given in members:
         missing = [name for name in kinds if name not in given]
         if missing:
@@ -113,14 +154,14 @@ def _text(step: s.FairStep) -> str:
     return step.action.name + (f"({', '.join(a.name for a in step.args)})" if step.args else "")
 
 
-def _action(step: s.FairStep, role: Role | None, out: Lowered) -> c.Action:
+def _find(step: s.FairStep, role: Role | None, out: Lowered) -> tuple[c.Action, ...]:
     name = step.action.name
-    known = {a.name: a for a in out.actions}
-    own = {a.name.removeprefix(f"{role.name}."): a for a in out.actions if a.role == role.name} if role else known
-    if name in own:
-        return own[name]
+    named = find_role_actions(out.actions, role.name, name) if role is not None else find_actions(out.actions, name)
+    if named:
+        return named
+    known = [declared_name(action) for action in out.actions if role is None or action.role == role.name]
     what = f"role {role.name} has no action" if role is not None else "there is no action"
-    raise error("E0203", f"{what} `{name}`", step.action.span, closest(name, own))
+    raise error("E0203", f"{what} `{name}`", step.action.span, closest(name, known))
 
 
 def parameters(action: c.Action, names: Names) -> dict[str, c.Expr]:

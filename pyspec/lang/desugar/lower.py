@@ -126,8 +126,8 @@ def lower_action(d: s.ActionDecl, role: Role | None, out: Lowered) -> None:
 
 
 def _unique(name: str, role: Role | None, out: Lowered, span: Span, numbered: bool = False) -> str:
-    """A unique name for an action. It is prefixed with the role if two roles use the same name."""
-    taken = {a.name for a in out.actions}
+    """A unique name for an action: see `core.action_names`. An action outside roles has no other name to take."""
+    taken = {a.name for a in out.actions} | (out.names.top_actions if role is not None else set())
     if name not in taken:
         return name
     if role is not None and f"{role.name}.{name}" not in taken:

@@ -36,7 +36,7 @@ def element_names(settings: tuple[s.SettingDecl, ...], names: Names) -> dict[str
                     )
                 out[item.name] = sort
         elif isinstance(d.value, s.Literal) and isinstance(d.value.value, int):
-            out |= {f"{sort.name}{i + 1}": sort for i in range(min(d.value.value, 64))}
+            out |= _numbered_elements(sort, d.value.value)
     return out
 
 
@@ -169,21 +169,46 @@ _SETTING: dict[str, Callable[[s.SettingDecl, Names], c.Setting]] = {
 
 def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[str, c.Model]) -> c.Model:
     """Build a model. With `from`, it starts with the base model's settings that it does not override."""
-    base: tuple[c.Setting, ...] = ()
-    inherited: dict[str, t.Sort] = {}
+    base = c.Model("", ())
     if d.base is not None:
         if d.base.name not in before:
             raise error("E0507", f"unknown model `{d.base.name}`", d.base.span, closest(d.base.name, before))
-        base = before[d.base.name].settings
-        inherited = {
-            e: k for x in base if x.elements for e in x.elements if isinstance(k := names.types.get(x.name), t.Sort)
-        }
-    settings, expects = settings_of(d.settings, names, inherited)
+        base = before[d.base.name]
+    settings, expects = settings_of(d.settings, names, _inherited_elements(base, names))
     expects = [replace(x, name=_property(x.name, x.span, properties)) if x.name else x for x in expects]
     _twice(settings)
     replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
-    kept = [x for x in base if (x.kind, x.name) not in replaced]
-    return c.Model(d.name, (*kept, *settings), tuple(expects), d.doc, span=d.span)
+    kept = [x for x in base.settings if (x.kind, x.name) not in replaced]
+    return c.Model(d.name, (*kept, *settings), _inherit_expects(base, settings, expects), d.doc, span=d.span)
+
+
+def _inherited_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:
+    """The names that a model gives to the elements of sorts: those it lists, or the default ones."""
+    elements: dict[str, t.Sort] = {}
+    for setting in base.settings:
+        sort = names.types.get(setting.name)
+        if setting.kind != "size" or not isinstance(sort, t.Sort):
+            continue
+        if setting.elements is not None:
+            elements |= dict.fromkeys(setting.elements, sort)
+        elif isinstance(setting.value, c.Lit) and isinstance(setting.value.value, int):
+            elements |= _numbered_elements(sort, setting.value.value)
+    return elements
+
+
+def _numbered_elements(sort: t.Sort, size: int) -> dict[str, t.Sort]:
+    return {f"{sort.name}{i + 1}": sort for i in range(min(size, 64))}
+
+
+def _inherit_expects(base: c.Model, settings: list[c.Setting], own: list[c.Expect]) -> tuple[c.Expect, ...]:
+    """A model's expectations, with those of its base that it does not replace.
+
+    Counts belong to one instance, so they are inherited only if no setting is added. A model with an `expect` line of
+    its own says all that it expects: that is how it withdraws an `expect violated`.
+    """
+    if own:
+        return tuple(own)
+    return tuple(expect for expect in base.expects if expect.kind == "violated" or not settings)
 
 
 def _property(name: str, span: Span, properties: list[str]) -> str:
@@ -209,6 +234,10 @@ def flaw_of(d: s.FlawDecl, names: Names, properties: list[str], models: dict[str
     violated = tuple(_property(name.name, name.span, properties) for name in d.violates)
     if d.model is not None and d.model.name not in models:
         raise error("E0507", f"unknown model `{d.model.name}`", d.model.span, closest(d.model.name, models))
-    settings, _ = settings_of(d.settings, names, {})
     model = d.model.name if d.model else None
+    base = models.get(model or "ci") or next(iter(models.values()), c.Model("", ()))
+    settings, expects = settings_of(d.settings, names, _inherited_elements(base, names))
+    if expects:
+        raise error("E0502", "a flaw cannot have an `expect`", expects[0].span, "list its properties after `violates`")
+    _twice(settings)
     return c.Flaw(d.name, violated, d.doc, model, tuple(settings), span=d.span)

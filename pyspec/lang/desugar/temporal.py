@@ -11,6 +11,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.core.ghosts import reads, walk
 from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
@@ -202,7 +203,7 @@ class _Formulas:
             hint = f"write {name}(STEP) or {name}(STEP, enabled = CONDITION)"
             raise error("E0432", f"`{name}` takes one predicate of steps", e.span, hint)
         step = e.args[0].func if isinstance(e.args[0], s.CallExpr) else e.args[0]
-        if isinstance(step, s.Name) and PREFIX + step.name in env.names.functions and _undeclared(step, env):
+        if isinstance(step, s.Name) and find_actions(env.names.actions, step.name) and _undeclared(step, env):
             raise error("E0432", f"`{step.name}` is an action", step.span, f"write {name}(taken({step.name}))")
         now = env.child()
         now.step = False

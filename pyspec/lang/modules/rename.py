@@ -75,7 +75,23 @@ def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     full = {name: f"{alias}.{name}" for d in decls for name in declared(d)}
     cases = frozenset(full[case] for case in known.cases.values())
     change = Renaming(full, {}, known.uses(lambda name: full.get(name, name)), given, cases)
+    change = replace(change, actions=_role_actions(decls, alias))
     return tuple(change.apply(d) for d in decls)
+
+
+def _role_actions(decls: Decls, alias: str) -> dict[str, str]:
+    """Each way to name an action of a role, with its full name. It must not come to mean the importer's actions too."""
+    messages = {d.name for d in decls if isinstance(d, s.MessageDecl)}
+    full: dict[str, str] = {}
+    for role in (d for d in decls if isinstance(d, s.RoleDecl)):
+        parts = role.name.split(".")
+        for item in role.items:
+            if isinstance(item, s.ActionDecl):
+                spellings = (".".join((*parts[:count], item.name)) for count in range(len(parts) + 1))
+                full |= {name: f"{alias}.{name}" for name in spellings}
+            elif isinstance(item, s.HandlerDecl) and item.message.name in messages:
+                full[f"{role.name}.on_{item.message.name}"] = f"{alias}.{role.name}.on_{alias}.{item.message.name}"
+    return full
 
 
 def behind_aliases(imported: Decls, own: Decls) -> Renaming:

@@ -110,7 +110,7 @@ class Renaming:
 
     `declared` maps a top-level name to its full name. `types` overrides that in type positions. `uses` maps a plain or
     dotted name (`Phase.working`, `v.counted`) to the expression that replaces it. `given` maps module parameters to
-    their arguments.
+    their arguments. `actions` maps the names of the actions of roles, bare and as `Role.action`, to their full names.
     """
 
     declared: Mapping[str, str] = field(default_factory=dict)
@@ -120,6 +120,7 @@ class Renaming:
     cases: frozenset[str] = frozenset()  # full names of cases of unions
     aliases: frozenset[str] = frozenset()  # module aliases, which are valid only before a dot
     unknown: Callable[[s.Name], None] | None = None  # called for a name that is neither declared nor local
+    actions: Mapping[str, str] = field(default_factory=dict)
 
     def apply(self, d: s.Decl) -> s.Decl:
         """A top-level declaration with its names replaced."""
@@ -312,6 +313,9 @@ class Renaming:
         if isinstance(e, s.CallExpr):
             args, named = self._visit(e.args, here), self._visit(e.named, here)
             return dataclasses.replace(e, func=self._action(e.func, here), args=args, named=named)
+        written = dotted(e) or ""
+        if written in self.actions and f"action {written}" not in here and written.partition(".")[0] not in here:
+            return s.Name(self.actions[written], span=e.span)
         if not isinstance(e, s.Name):
             aliased = isinstance(e, s.Attr) and isinstance(e.item, s.Name) and e.item.name in self.aliases
             return e if aliased else self._visit(e, here)

@@ -329,6 +329,7 @@ def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic]) -> Names:
     names.undeclared = {d.name: partial(declare_function, d, names, d.name, None) for d in functions}
     decls = _known(decls)
     names.variables = {name.name for d in decls if isinstance(d, s.VarDecl) for name in d.names}
+    names.top_actions = frozenset(d.name for d in decls if isinstance(d, s.ActionDecl))
     for model in (d for d in decls if isinstance(d, s.ModelDecl)):
         for setting in model.settings:
             if isinstance(setting.value, s.SetDisplay):

@@ -92,6 +92,8 @@ class Names:
     roles: dict[str, Role] = field(default_factory=dict)
     players: dict[str, str] = field(default_factory=dict)  # `role R of S`: R -> S
     messages: dict[str, Message] = field(default_factory=dict)
+    actions: tuple[c.Action, ...] = ()  # while properties are typed: those that `enabled` and `taken` can name
+    top_actions: frozenset[str] = frozenset()  # the names of the actions outside roles
     places: dict[str, Span] = field(default_factory=dict)
     own: dict[str, dict[str, Span]] = field(default_factory=dict)  # file -> unqualified name -> span of its declaration
     elements: dict[str, t.Sort] = field(default_factory=dict)  # names of sort elements (inside model blocks)

@@ -18,6 +18,8 @@ MOST_DEPTH = 4  # how many nested calls of a recursive function are explained
 
 def because(expr: core.Expr, scope: Scope) -> Lines:
     """Why a boolean expression has the value that it has."""
+    if _is_taken(expr):
+        return [_taken(expr, scope)]
     key = expr.op if isinstance(expr, core.Op) else type(expr)
     desugared = expr.written is not None and key in _WRITTEN_AS and not isinstance(expr.written, _WRITTEN_AS[key])
     return _plain(expr, scope) if desugared else _REASONS.get(key, _plain)(expr, scope)
@@ -32,6 +34,18 @@ _WRITTEN_AS: dict[object, type] = {
     core.LetExpr: syntax.LetIn,
     core.IfExpr: syntax.Ternary,
 }
+
+
+def _is_taken(expr: core.Expr) -> bool:
+    """Whether an expression was written as `taken(...)`. For a name that actions share, it is a disjunction."""
+    if isinstance(expr, core.Op) and expr.op == "or" and isinstance(expr.written, syntax.CallExpr):
+        return all(map(_is_taken, expr.args))
+    return isinstance(expr, core.Call) and expr.name.startswith("taken ")
+
+
+def _taken(expr: core.Expr, scope: Scope) -> str:
+    action = with_values(expr, scope.locals).removeprefix("taken(").removesuffix(")")
+    return f"this step is {'a' if _truth(expr, scope) else 'not a'} step of {action}"
 
 
 def _truth(expr: core.Expr, scope: Scope) -> bool:
@@ -170,7 +184,7 @@ def _values(expr: core.Expr, scope: Scope) -> Lines:
 
 
 def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[core.Expr]:
-    if isinstance(expr, core.Lit | core.Local | core.Domain):
+    if isinstance(expr, core.Lit | core.Local | core.Domain) or _is_taken(expr):
         return []
     open_ = bound & locals_in(expr)
     variable = any(isinstance(node, core.StateVar | core.Call) for node in _all(expr))

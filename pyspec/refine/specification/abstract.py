@@ -10,7 +10,9 @@ from pathlib import Path
 from pyspec.base import implementations
 from pyspec.base.user_modules import LoadError
 from pyspec.lang import core, load_spec
-from pyspec.lang.core.types import Bool
+from pyspec.lang.core.action_names import find_actions
+from pyspec.lang.core.types import Bool, Sort
+from pyspec.model.data.domains import member
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Rec, Value
@@ -62,6 +64,7 @@ class Abstract:
         self.instance: Instance = instantiate(plain, model, dict(sizes), searched=False)
         self.machine = Machine(self.instance)
         self.runners: dict[str, Runner] = {runner.name: runner for runner in self.machine.runners}
+        self._named: dict[str, tuple[core.Action, ...]] = {}
         self.attribute = {name: attribute for attribute, name in self.machine.State.NAMES.items()}
         messages = {info.type.name: info for info in self.instance.spec.messages}
         self.pools = {name: info.var for name, info in messages.items() if info.network == "set"}
@@ -108,6 +111,18 @@ class Abstract:
     def _properties(self, kind: str) -> tuple[tuple[str, frozenset[str]], ...]:
         found = [(one.name, self._reads(one.body)) for one in self.instance.spec.properties if one.kind == kind]
         return tuple([row for row in found if self.hears or row[1].isdisjoint(self.pools.values())])
+
+    def find_actions(self, name: str, args: tuple[Value, ...]) -> tuple[str, ...]:
+        """The keys in `runners` of the actions of a name that take these arguments. Raises KeyError for no action."""
+        if name not in self._named:
+            named = find_actions(self.instance.spec.actions, name)
+            # The checker itself passes keys of `runners`, so the action with exactly this key comes first.
+            self._named[name] = tuple(sorted(named, key=lambda action: action.name != name))
+        named = self._named[name]
+        if not named:
+            raise KeyError(name)
+        fitting = [action for action in named if _takes(action, args)] if len(named) > 1 else named
+        return tuple(action.name for action in fitting or named[:1])
 
     def pools_read(self, action: str) -> tuple[str, ...]:
         """The message pools that an action reads, not counting its own receive and sends."""
@@ -174,6 +189,14 @@ class Abstract:
     def property(self, name: str) -> core.Property:
         """A property by name."""
         return next(prop for prop in self.instance.spec.properties if prop.name == name)
+
+
+def _takes(action: core.Action, args: tuple[Value, ...]) -> bool:
+    """Whether the number of arguments is right, and each node among them is of the right sort."""
+    if len(args) != len(action.params):
+        return False
+    sorts = ((value, param.type) for value, param in zip(args, action.params, strict=True))
+    return all(member(value, kind) for value, kind in sorts if isinstance(kind, Sort))
 
 
 def _guarded(action: core.Action) -> core.Action:

@@ -125,8 +125,19 @@ class SpecCursor:
         """Takes an action of the specification, or raises Refused with the guard that is false.
 
         If the action is nondeterministic, `sends` selects the outcome that sends this message, and `where` filters
-        states.
+        states. Of several actions with this name, one that is possible is taken.
         """
+        refusals = []
+        for name in self.abstract.find_actions(action, args):
+            try:
+                return self._take(name, args, sends, where)
+            except Refused as refusal:
+                refusals.append(refusal)
+        raise refusals[0]
+
+    def _take(
+        self, action: str, args: tuple[Value, ...], sends: Rec | None, where: Callable[[Any], bool] | None
+    ) -> None:
         runner = self.abstract.runners[action]
         for value in args:
             if isinstance(value, Rec) and value._name in self.abstract.pools and not self.was_sent(value):
@@ -165,12 +176,17 @@ class SpecCursor:
 
     def can(self, action: str, *args: Value) -> bool:
         """Whether an action is enabled."""
-        return bool(self.abstract.machine.runs(self.abstract.runners[action], self.seen_by(action), args))
+        return any(self._outcomes(name, args)[1] for name in self.abstract.find_actions(action, args))
 
     def changes_nothing(self, action: str, *args: Value) -> bool:
         """Whether an action is enabled and leaves the state unchanged."""
+        outcomes = (self._outcomes(name, args) for name in self.abstract.find_actions(action, args))
+        unchanged = [after == [seen] for seen, after in outcomes if after]
+        return bool(unchanged) and all(unchanged)
+
+    def _outcomes(self, action: str, args: tuple[Value, ...]) -> tuple[State, list[State]]:
         seen = self.seen_by(action)
-        return self.abstract.machine.runs(self.abstract.runners[action], seen, args) == [seen]
+        return seen, self.abstract.machine.runs(self.abstract.runners[action], seen, args)
 
     def choose(self, why: str, **values: Value) -> None:
         """Assigns to variables that the mapping declares `free`. The report shows `why`."""
