@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import refusing_after
+from pyspec.base.scope import VerdictScope
+from pyspec.check.claims import claims_of
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report
 from pyspec.run.search.runner import Request, load, run
@@ -20,9 +23,9 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
     A property that runs out of time is incomplete, and so is the report; the other verdicts stand. If every property
     has a budget, the states are counted within the largest one.
     """
-    spec = load(request.path)
-    named = request.only
-    asked = [p for p in spec.properties if p.kind not in NOT_SEARCHED and (named is None or p.name in named)]
+    with refusing_after(request.max_seconds):
+        spec = load(request.path)
+    asked = claims_of(spec, request.only)
     apart = tuple(p.name for p in asked if p.name in budgets)
     if not apart:
         return run(request, progress, spec)
@@ -46,9 +49,6 @@ def _counts(request: Request, seconds: float, progress: ProgressLine | None, spe
     return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
 
 
-NOT_SEARCHED = frozenset({"assume", "hint", "terminal"})
-
-
 def _with_part(report: Report, part: Report, name: str) -> Report:
     found = [
         {**p, "seconds": part["seconds"], "stopped_by": part["stopped_by"]}
@@ -66,7 +66,25 @@ def _with_part(report: Report, part: Report, name: str) -> Report:
         "error_trace": report["error_trace"] or part["error_trace"],
         "cached": report["cached"] and part["cached"],
         "notes": [*report["notes"], note],
+        "expectations": [_with_verdict(expectation, name, found) for expectation in report["expectations"]],
+        **_with_scope(VerdictScope.from_json(report), VerdictScope.from_json(part), name).to_json(),
     }
+
+
+def _with_verdict(expectation: Report, name: str, verdicts: Sequence[Report]) -> Report:
+    """An expectation, compared again if it is that the separately searched property is violated."""
+    if expectation["what"] != f"violated {name}" or not verdicts:
+        return expectation
+    return {**expectation, "found": verdicts[0]["verdict"], "met": verdicts[0]["verdict"] == "violated"}
+
+
+def _with_scope(shared: VerdictScope, part: VerdictScope, name: str) -> VerdictScope:
+    """The lists of the shared search, with what the separate one says about its property."""
+    checked = [claim for claim in part.checked if claim.claim == name]
+    skipped = [claim for claim in shared.skipped if claim.claim != name]
+    skipped += [claim for claim in part.skipped if claim.claim == name]
+    assumed = dict.fromkeys((*shared.assumed, *part.assumed))
+    return VerdictScope((*shared.checked, *checked), tuple(assumed), tuple(skipped))
 
 
 _WORST = ("violated", "incomplete", "unknown", "holds")
