@@ -19,9 +19,8 @@ def select_actions(name: str, rule: Rule, text: MappingText, spec: core.Spec) ->
     if not reads_node or len({sorts[action.role] for action in actions if action.role}) < 2:
         return actions
     others = {other.rstrip("?*+").strip() for each in text.rules for step in each.steps for other in step} - {name}
-    of_one_role = [
-        named for other in others if len({a.role for a in (named := find_actions(spec.actions, other))}) == 1
-    ]
+    mentioned = [find_actions(spec.actions, other) for other in others]
+    of_one_role = [named for named in mentioned if len({action.role for action in named}) == 1]
     claimed = {action.name for named in of_one_role for action in named}
     acting = {action.role for named in of_one_role for action in named}
     # The role is the one of the log, else the one left by the rules for `Role.action`, else the one in other rules.

@@ -47,20 +47,25 @@ def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
     return [(text, predicate) for predicate, text in texts.items() if predicate != TRUE]
 
 
-def is_private(predicate: c.Expr, alias: str, consts: Mapping[str, c.ConstDecl], functions: list[c.Function]) -> bool:
+def is_private(
+    predicate: c.Expr, abstract: Abstract, consts: Mapping[str, c.ConstDecl], functions: list[c.Function]
+) -> bool:
     """Whether a predicate is only about constants that the abstract protocol keeps for itself, and about no sort.
 
     Then nothing in the refining protocol can make it true or false, so it stays an assumption.
     """
     bodies = {function.name: function.body for function in functions}
+    claim = abstract.decl.span
     seen: set[str] = set()
     left: list[object] = [predicate]
     while left:
         node = left.pop()
         if isinstance(node, t.Sort | c.StateVar):
             return False
+        if isinstance(node, c.Expr) and node.span.file == claim.file and node.span != claim:
+            return False  # a value from the mapping
         if isinstance(node, c.Const) and node.name not in seen:
-            if not node.name.startswith(f"{alias}."):
+            if not node.name.startswith(f"{abstract.alias}."):
                 return False
             seen.add(node.name)
             left.append(consts[node.name].type)

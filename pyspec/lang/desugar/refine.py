@@ -13,7 +13,7 @@ import dataclasses
 from collections.abc import Callable, Mapping
 from typing import TypeVar
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -29,6 +29,7 @@ from pyspec.lang.desugar.conformance import conj, fits
 from pyspec.lang.desugar.faults import crashes, network_faults
 from pyspec.lang.desugar.forging import forge_action, forgeable
 from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.desugar.namesakes import convert, find_namesake
 from pyspec.lang.desugar.obligations import Obligation, is_private, list_obligations
 from pyspec.lang.desugar.temporal_obligations import claim_assumptions, prepare_assumptions
 from pyspec.lang.modules.refined import Abstract
@@ -110,7 +111,16 @@ def _leave_out_ghosts(a: Abstract, below: Lowered, out: Lowered) -> None:
 
 def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered) -> c.Expr:
     """Type one entry of the mapping. It may use this protocol's variables and the abstract protocol's types."""
-    found = check(given.value, env, want, f"{a.alias}'s {given.name}")
+    what = f"{a.alias}'s {given.name}"
+    try:
+        found = check(given.value, env, want, what)
+    except SpecError as wrong:
+        try:
+            found = convert(
+                check(given.value, env, find_namesake(want, a.alias, out.names.types), what), want, given.span
+            )
+        except SpecError:
+            raise wrong from None
     for node in walk(found):
         if isinstance(node, c.StateVar) and node.name not in out.names.vars:
             raise error(
@@ -132,6 +142,8 @@ def _by_name(a: Abstract, name: str, full: str, kind: t.Type, out: Lowered) -> c
     mine = c.StateVar(value_type(same.type), same.name, span=span)
     if alike(same.type, kind):
         return mine
+    if alike(same.type, find_namesake(kind, a.alias, out.names.types)):
+        return convert(mine, kind, span)
     if isinstance(kind, t.Set) and isinstance(same.type, t.Set) and _same_message(kind.item, same.type.item):
         return _resent(mine, same.type.item, kind, span)
     message = f"refines {a.alias}: its `{name}` is {article(kind)}, here it is {article(same.type)}"
@@ -201,7 +213,7 @@ def _set_apart(required: list[Obligation], a: Abstract, below: Lowered) -> tuple
     obligations: list[Obligation] = []
     assumptions: list[c.Property] = []
     for text, predicate in required:
-        if is_private(predicate, a.alias, below.names.consts, below.functions):
+        if is_private(predicate, a, below.names.consts, below.functions):
             name = text.removeprefix("the assumption ").removesuffix(" holds").replace(" ", "_")
             assumptions.append(c.Property("assume", f"{a.alias}.{name}", predicate, span=a.decl.span))
         else:

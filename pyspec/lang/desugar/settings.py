@@ -236,8 +236,6 @@ def flaw_of(d: s.FlawDecl, names: Names, properties: list[str], models: dict[str
         raise error("E0507", f"unknown model `{d.model.name}`", d.model.span, closest(d.model.name, models))
     model = d.model.name if d.model else None
     base = models.get(model or "ci") or next(iter(models.values()), c.Model("", ()))
-    settings, expects = settings_of(d.settings, names, _inherited_elements(base, names))
-    if expects:
-        raise error("E0502", "a flaw cannot have an `expect`", expects[0].span, "list its properties after `violates`")
+    settings, _ = settings_of(d.settings, names, _inherited_elements(base, names))
     _twice(settings)
     return c.Flaw(d.name, violated, d.doc, model, tuple(settings), span=d.span)

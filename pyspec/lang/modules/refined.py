@@ -203,7 +203,7 @@ def _change(alias: str, other: Decls, given: Mapping[str, s.Expr], same: Iterabl
     arguments = {name: value for name, value in given.items() if name not in roles}
 
     def unknown(name: s.Name) -> None:
-        if name.name not in BUILTINS and name.name not in RESERVED:
+        if name.name not in BUILTINS and name.name not in RESERVED and name.name not in FAIRNESS:
             raise error("E0203", f"unknown name `{name.name}`", name.span, closest(name.name, known.names()))
 
     cases = frozenset(moved.get(case, case) for case in known.cases.values())
