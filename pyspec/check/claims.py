@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
@@ -47,6 +48,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
+    skipped += _unused_parts(instance)
     return VerdictScope(tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(result)))
 
 
@@ -68,6 +70,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
         skipped.append(SkippedClaim("the expect lines", "they are about `pyspec check`", excused=True))
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
+    skipped += _unused_parts(instance)
     return VerdictScope(tuple(checked), (), (*skipped, *_omissions(result)))
 
 
@@ -135,6 +138,18 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
     for name in dict.fromkeys(name for prop in liveness for name in prop.premises or ()):
         users = dict.fromkeys(written(prop.name) for prop in liveness if name in (prop.premises or ()))
         yield f"assumption {written(name)}, in {', '.join(users)}"
+
+
+def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
+    """The claims of imported protocols, and a common budget that is larger than the roles' own ones allow."""
+    for protocol, names in instance.spec.unimported:
+        yield SkippedClaim(f"{', '.join(names)} of {protocol}", "an import leaves out properties", excused=True)
+    budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
+    for fault in ("crashes", "byzantine"):
+        common = budgets.get(f"budget.{fault}", 0)
+        own = [value for name, value in budgets.items() if re.fullmatch(rf"budget\..+\.{fault}", name)]
+        if own and min(own) >= 0 and sum(own) < common:
+            yield SkippedClaim(f"{fault} = {common}", f"every role has a smaller budget of its own (`ROLE.{fault}`)")
 
 
 def _omissions(result: CheckResult) -> list[SkippedClaim]:

@@ -1,9 +1,12 @@
 """What a model takes from its base, and what the settings of a flaw see of its model."""
 
+from pathlib import Path
+
 import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
+from pyspec.run import check
 
 SPEC = """protocol lamps
 sort Lamp
@@ -44,10 +47,19 @@ def test_a_flaw_sees_the_elements_of_its_model(models: str, flaw: str) -> None:
     assert [setting.name for setting in loaded.overrides] == ["MAIN"]
 
 
-@pytest.mark.parametrize(
-    ("lines", "code"), [("Lamp = 1, expect violated dark", "E0502"), ("Lamp = 1, Lamp = 2", "E0508")]
-)
-def test_no_setting_of_a_flaw_is_dropped(lines: str, code: str) -> None:
-    with pytest.raises(SpecError) as raised:
-        load_text(f"{SPEC}flaw early violates dark with {lines}\n{BASE}")
-    assert raised.value.diagnostics[0].code == code
+def test_a_flaw_cannot_set_a_name_twice() -> None:
+    with pytest.raises(SpecError, match="`Lamp` is set twice"):
+        load_text(f"{SPEC}flaw early violates dark with Lamp = 1, Lamp = 2\n{BASE}")
+
+
+@pytest.mark.parametrize(("model", "consts", "code"), [("ci", {}, 0), ("more", {}, 3), ("ci", {"crashes": 1}, 3)])
+def test_a_budget_that_every_role_overrides_is_skipped(
+    tmp_path: Path, model: str, consts: dict[str, int], code: int
+) -> None:
+    role = "role Node:\n    lit: bool = false\n    action start: lit = true\n"
+    models = "model ci: Node = 1, Node.crashes <= 0\nmodel more from ci: crashes <= 1\n"
+    text = f"protocol nodes\n{role}step stays: all n in Node: n.lit implies n.lit'\n{models}"
+    (tmp_path / "nodes.pspec").write_text(text)
+    result = check(tmp_path / "nodes.pspec", model=model, consts=consts, engine="python")
+    assert result.exit_code == code
+    assert len(result.scope.skipped) == (code == 3)

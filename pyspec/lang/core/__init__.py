@@ -298,6 +298,8 @@ class Spec:
     models: tuple[Model, ...]
     roles: tuple[RoleInfo, ...] = ()
     messages: tuple[MessageInfo, ...] = ()
+    # Each imported protocol, with the names of its properties, which are not imported.
+    unimported: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     origin: Origin | None = field(default=None, compare=False, repr=False, kw_only=True)  # of a translation

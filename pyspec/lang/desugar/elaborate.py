@@ -187,6 +187,8 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
             out.attempt(partial(_add_model, d, out, known, models))
         elif isinstance(d, s.PropertyDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
+    # The first model is the default one, and that must not be a module's if the protocol has its own.
+    models = dict(sorted(models.items(), key=lambda named: named[1].span.file != linked.header.span.file))
     flaws: list[c.Flaw] = []
     for d in linked.decls:
         if isinstance(d, s.FlawDecl):
@@ -228,6 +230,7 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         roles=roles,
         messages=messages,
         refines=tuple(out.refines),
+        unimported=linked.unimported,
         files=linked.files,
         origin=linked.origin,
     )

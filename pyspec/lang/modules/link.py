@@ -23,6 +23,7 @@ from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 
 _MAX_BYTES = 4_000_000
+_NO_CLAIMS = ("assume", "hint", "terminal")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,16 +34,18 @@ class Linked:
     doc: str | None
     decls: tuple[s.Decl, ...]
     files: tuple[str, ...]
+    unimported: tuple[tuple[str, tuple[str, ...]], ...] = dataclasses.field(default=(), kw_only=True)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
 
 
 @dataclasses.dataclass(frozen=True)
 class Files:
-    """The files that were read for one specification, in order."""
+    """The files that were read for one specification, in order, and the claims of each imported protocol."""
 
     names: list[str]
     texts: Texts
+    unimported: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -127,13 +130,16 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
         )
     decls = _expand(main, Path(main.path), files, ())
     abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
-    return Linked(header, header.doc or doc, decls, tuple(files.names), abstracts)
+    return Linked(
+        header, header.doc or doc, decls, tuple(files.names), abstracts, unimported=tuple(files.unimported.items())
+    )
 
 
 def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
     """Read the protocol that a `refines` names."""
-    found = find_protocol(d, path)
-    return abstract(d, found, _expand(files.open(found, d.span), found, files, ()), decls)
+    found = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
+    apart = dataclasses.replace(files, unimported={})
+    return abstract(d, found, _expand(files.open(found, d.span), found, apart, ()), decls)
 
 
 def _header(file: s.File) -> tuple[s.Header | None, str | None]:
@@ -145,6 +151,7 @@ def _header(file: s.File) -> tuple[s.Header | None, str | None]:
 def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> tuple[s.Decl, ...]:
     """The declarations of a file and of what it imports, each name with the meaning that it has in its own file."""
     own = tuple(d for d in file.decls if not isinstance(d, s.Import | s.Header | s.DocDecl))
+    _refuse_repeated(file)
     imports = [d for d in file.decls if isinstance(d, s.Import)]
     if not imports:
         return own
@@ -165,6 +172,16 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
         if not isinstance(d, s.Header | s.DocDecl)
     )
     return tuple(chain.from_iterable(in_order))
+
+
+def _refuse_repeated(file: s.File) -> None:
+    """A second `network` line would silently replace the first."""
+    networks = [d for d in file.decls if isinstance(d, s.NetworkDecl)]
+    for network in networks[1:]:
+        if network.words != networks[0].words:
+            raise error(
+                "E0201", "the network is declared twice", network.span, "give a message its own kind with `via`"
+            )
 
 
 def _parameters_of(file: s.File) -> tuple[s.Decl, ...]:
@@ -197,12 +214,27 @@ def _import(
     if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{found.name} is not a module: a module begins with `module NAME`", d.span)
     decls = _expand(file, found, files, above)
+    if header.kind != "module" and (claims := _name_claims(decls)):
+        files.unimported[header.name] = claims
     if header.kind != "module":
         return _behaviour(decls, {one.name for one in own if isinstance(one, s.FlawDecl)})
     given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
     if d.alias:
         return under_alias(decls, d.alias, given)
     return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls
+
+
+def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
+    """The names of the properties that a search of these declarations decides."""
+    names = []
+    for d in decls:
+        if isinstance(d, s.RefinesDecl):
+            names.append(f"refines_{d.other.rpartition('.')[2]}")
+        elif isinstance(d, s.DeadlockDecl):
+            names.append("deadlock_free")
+        elif isinstance(d, s.LivenessDecl | s.PropertyDecl) and getattr(d, "kind", "") not in _NO_CLAIMS:
+            names.append(d.name)
+    return tuple(names)
 
 
 def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
@@ -215,10 +247,12 @@ def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]
 def _arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:
     """The parameters of a module, each with the argument that the import gives."""
     known = {p.name for p in header.params}
-    given: dict[str, s.Expr] = {a.name: a.value for a in d.args if isinstance(a, s.NamedArg)}
     plain = [a for a in d.args if not isinstance(a, s.NamedArg)]
-    for param, value in zip(header.params, plain, strict=False):
-        given[param.name] = value
+    given: dict[str, s.Expr] = {param.name: value for param, value in zip(header.params, plain, strict=False)}
+    for named in (a for a in d.args if isinstance(a, s.NamedArg)):
+        if named.name in given:
+            raise error("E0116", f"the parameter `{named.name}` of module {header.name} is given twice", named.span)
+        given[named.name] = named.value
     wrong = [n for n in given if n not in known]
     if wrong or len(plain) > len(header.params):
         raise error(

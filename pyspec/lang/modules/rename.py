@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
+from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.resolved import Member, TopLevel
 from pyspec.lang.modules.scopes import Renaming
@@ -71,6 +72,12 @@ def vocabulary(decls: Iterable[s.Decl]) -> Vocabulary:
 
 def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     """Declarations with `alias.` before every name that they declare."""
+    for d in decls:
+        if isinstance(d, s.RefinesDecl):  # its mapping would find the importer's variables and sorts by name
+            hint = "import the module without `as`, or move the line to the protocol"
+            raise error("E0422", f"a module with `refines` cannot be imported as `{alias}`", d.span, hint)
+    # The module's network is for its own messages. Left in, it would become the default for the importer's.
+    decls = tuple(d for d in with_network(decls) if not isinstance(d, s.NetworkDecl))
     known = vocabulary(decls)
     full = {name: f"{alias}.{name}" for d in decls for name in declared(d)}
     cases = frozenset(full[case] for case in known.cases.values())
@@ -142,6 +149,12 @@ def one_network(own: Decls, parts: list[Decls]) -> tuple[Decls, list[Decls]]:
     stated = [with_network(part) for part in (own, *parts)]
     if any(isinstance(d, s.NetworkDecl) for d in own):
         stated[1:] = [tuple(d for d in part if not isinstance(d, s.NetworkDecl)) for part in stated[1:]]
+    elif any(isinstance(d, s.MessageDecl) and d.via is None for part in stated for d in part):
+        networks = [d for part in stated for d in part if isinstance(d, s.NetworkDecl)]
+        for network in networks:
+            if network.words != networks[0].words:  # the order of the imports would decide
+                hint = "write `network KIND` in the importing file"
+                raise error("E0201", "the imported files declare different networks", network.span, hint)
     return stated[0], stated[1:]
 
 
