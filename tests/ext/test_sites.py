@@ -210,3 +210,10 @@ def test_wrong_blocks(site: Path, argument: str, options: dict[str, str], says: 
 def test_the_source_of_a_property_of_the_library(tmp_path: Path) -> None:
     source = Block("two_phase_commit", {"property": "consistent"}, tmp_path, tmp_path).source()
     assert source.startswith("invariant consistent")
+
+
+def test_the_source_of_a_shared_name_has_every_action(tmp_path: Path) -> None:
+    handlers = "    on Tick: n = 1\n    on Tick: n = 2\n"
+    (tmp_path / "s.pspec").write_text(f"protocol s\nmessage Tick\nrole Node:\n    n: 0..2 = 0\n{handlers}")
+    for name in ("on Tick", "Node.on_Tick"):
+        assert Block("s.pspec", {"action": name}, tmp_path, tmp_path).source() == "on Tick: n = 1\n\non Tick: n = 2"

@@ -254,3 +254,21 @@ def test_try_disabled_is_refused_where_it_could_find_nothing(tmp_path: Path) -> 
         run(tmp_path, LOCK, type("Blind", (), {"acquire": lambda self, c: None}), try_disabled=True)
     with pytest.raises(TypeError, match="aquire"):
         run(tmp_path, LOCK, Careful, try_disabled=["aquire"])
+
+
+@pytest.mark.parametrize("order", [("Client", "Server"), ("Server", "Client")])
+def test_a_method_drives_every_action_of_its_name_that_has_no_method_of_its_own(
+    tmp_path: Path, order: tuple[str, str]
+) -> None:
+    roles = "".join(f"role {name}:\n    done: bool = false\n    action expire: done = true\n" for name in order)
+    calls = set()
+
+    class Nodes:
+        def expire(self, node: Any) -> None:
+            calls.add(f"any {node}")
+
+        def Client_expire(self, node: Any) -> None:
+            calls.add(f"client {node}")
+
+    run(tmp_path, f"protocol s\n{roles}model ci: Client = 1, Server = 1\n", Nodes)
+    assert calls == {"any Server1", "client Client1"}
