@@ -198,6 +198,13 @@ def test_a_member_that_the_abstract_enum_lacks_is_an_error(tmp_path: Path) -> No
     assert not check(instantiate(load_spec(path))).ok
 
 
+def test_majorities_further_up_a_chain_are_an_obligation(tmp_path: Path) -> None:
+    top = "sort Node\nvar signed: set[Node] = {}\naction sign(q: set[Node]):\n    when majority(q)\n    signed = q"
+    low = f"{FIRST_NODE}{SIGN}refines high\nmodel ci: Node = 3, BOSS = Node1"
+    path = write(tmp_path, f"sort Node\nquorum Q of Node\n{SIGN}refines top", low, top=top)
+    assert "exactly if it is a majority" in reason(path)
+
+
 def test_an_imported_assumption_is_an_obligation(tmp_path: Path) -> None:
     base = f"const N: int = 2\nassume small: N <= 2\n{COUNT}"
     path = write(tmp_path, "import base", f"const N: int = 3\n{COUNT}refines high", base=base)

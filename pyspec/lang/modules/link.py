@@ -16,7 +16,7 @@ from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
-from pyspec.lang.modules.refined import Abstract, abstract, find_protocol
+from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, uses_majority
 from pyspec.lang.modules.rename import behind_aliases, closed, one_network, side_by_side, under_alias
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
@@ -139,7 +139,23 @@ def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, .
     """Read the protocol that a `refines` names."""
     found = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
     apart = dataclasses.replace(files, unimported={})
-    return abstract(d, found, _expand(files.open(found, d.span), found, apart, ()), decls)
+    other = _expand(files.open(found, d.span), found, apart, ())
+    made = abstract(d, found, other, decls)
+    if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {found}):
+        return dataclasses.replace(made, counts_majorities=True)
+    return made
+
+
+def _refines_majorities(decls: tuple[s.Decl, ...], files: Files, seen: set[Path]) -> bool:
+    """Whether a protocol further up the chain of refinements uses `majority`."""
+    for claim in (d for d in decls if isinstance(d, s.RefinesDecl)):
+        path = find_protocol(claim, Path(claim.span.file))
+        if path not in seen:
+            seen.add(path)
+            above = _expand(files.open(path, claim.span), path, files, ())
+            if uses_majority(above) or _refines_majorities(above, files, seen):
+                return True
+    return False
 
 
 def _header(file: s.File) -> tuple[s.Header | None, str | None]:

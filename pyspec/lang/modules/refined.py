@@ -51,7 +51,8 @@ class Quorums:
 class Abstract:
     """The abstract protocol: its declarations under the prefix `alias.`, and the mapping of its variables.
 
-    `settings` has the names that its models and flaws set, and `counts_majorities` says whether it uses `majority`.
+    `settings` has the names that its models and flaws set, and `counts_majorities` says whether it, or a
+    protocol that it refines, uses `majority`.
     """
 
     alias: str
@@ -88,9 +89,13 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     stand_ins = {name: s.Name(name, span=d.span) for name in same} | given
     replaced = tuple(item for x in other for item in _list_replaced(x, stand_ins, change))
     settings = frozenset(line.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for line in x.settings)
-    counts = any(isinstance(node, s.CallExpr) and node.func == s.Name("majority") for node in _nodes(other))
     decls = (Refined(span=d.span), *moved)
-    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, counts)
+    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, uses_majority(other))
+
+
+def uses_majority(decls: Decls) -> bool:
+    """Whether the declarations call `majority`."""
+    return any(isinstance(node, s.CallExpr) and node.func == s.Name("majority") for node in _nodes(decls))
 
 
 def _refuse_repeated(mapping: tuple[s.NamedArg, ...]) -> None:
