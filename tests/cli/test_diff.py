@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
 
 BODY = "const MAX: int = 2\nvar n: 0..9 = 0\naction up:\n    when n < MAX\n    n += 1\n"
 OLD = f"protocol p\n{BODY}invariant small: n <= 2\n"
@@ -85,6 +86,15 @@ def test_a_sort_of_another_size(diff: Any) -> None:
     assert diff(text + "2\n", text + "3\n", "-c N=3").code == 0
 
 
+def test_running_out_of_time_before_a_search_is_undecided(diff: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(*arguments: object) -> None:
+        raise OutOfTime
+
+    monkeypatch.setattr("pyspec.model.instances.instance.instantiate", interrupt)
+    done = diff(OLD, OLD, "--max-seconds 100")
+    assert done.code == 3 and "E0912" in done.err
+
+
 def test_markdown(diff: Any) -> None:
     done = diff(OLD, LONGER, "--markdown")
     assert done.code == 1 and done.out.startswith("## new.pspec: The versions differ.\n")
@@ -120,6 +130,16 @@ def test_imports_are_read_from_the_revision(pyspec_command: Any) -> None:
     done = pyspec_command(line)
     assert (done.code, done.json["no_longer_possible"]["trace"]["length"]) == (1, 2)
     assert done.json["old"]["file"] == "HEAD:specs/p.pspec"
+
+
+@needs_git
+def test_a_tla_model_is_read_from_the_revision(pyspec_command: Any) -> None:
+    module = "---- MODULE M ----\nVARIABLE b\nInit == b = TRUE\nNext == b' = ~b\nTyped == b \\in BOOLEAN\n====\n"
+    commit({"specs/M.tla": module, "specs/M.cfg": "INIT Init\nNEXT Next\nINVARIANT Typed\n"})
+    line = "diff specs/M.tla --base HEAD --engine python --json"
+    assert pyspec_command(line).code == 0
+    Path("specs/M.cfg").write_text("INIT Init\nNEXT Next\n")
+    assert changes(pyspec_command(line)) == [("Typed", "holds", None)]
 
 
 @needs_git

@@ -86,6 +86,11 @@ BROKEN = {
         f"{FIRST_NODE}{SIGN}refines high\nmodel ci: Node = 3, BOSS = Node1",
         "exactly if it is a majority",
     ),
+    "quorums that are not more than half": (
+        f"sort Node\nquorum Q of Node\n{SIGN}invariant most: signed == {{}} or 2 * len(signed) > len(Node)",
+        f"{FIRST_NODE}{SIGN}refines high\nmodel ci: Node = 3, BOSS = Node1",
+        "exactly if it is a majority",
+    ),
     "too many Byzantine nodes": (
         f"quorum Q of Node: byzantine\n{FAULTY}",
         f"quorum Q of Node\n{FAULTY}refines high\nmodel ci: Node = 3, byzantine = 1",

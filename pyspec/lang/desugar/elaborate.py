@@ -233,4 +233,5 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         unimported=linked.unimported,
         files=linked.files,
         origin=linked.origin,
+        assumptions=tuple(out.assumptions.items()),
     )

@@ -94,8 +94,19 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
 
 
 def uses_majority(decls: Decls) -> bool:
-    """Whether the declarations call `majority`."""
-    return any(isinstance(node, s.CallExpr) and node.func == s.Name("majority") for node in _nodes(decls))
+    """Whether the declarations call `majority`, or compare with half of a size, which a proof takes for the same."""
+    return any(_is_call(node, "majority") or _compares_with_half(node) for node in _nodes(decls))
+
+
+def _is_call(node: s.Node, *functions: str) -> bool:
+    return isinstance(node, s.CallExpr) and isinstance(node.func, s.Name) and node.func.name in functions
+
+
+def _compares_with_half(node: s.Node) -> bool:
+    inside = list(_nodes(node)) if isinstance(node, s.Compare) else []
+    products = (part for part in inside if isinstance(part, s.Binary) and part.op in ("*", "//"))
+    by_two = any(s.Literal(2) in (product.left, product.right) for product in products)
+    return by_two and sum(_is_call(part, "len", "count") for part in inside) >= 2
 
 
 def _refuse_repeated(mapping: tuple[s.NamedArg, ...]) -> None:
