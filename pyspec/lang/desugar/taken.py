@@ -33,8 +33,9 @@ def expand_taken(out: Lowered) -> None:
         params, body = over_arguments(sig, action, out.names, partial(_arrives, completion, following, action.span))
         params += tuple((one.name, one.type) for one in following.values())
         out.functions.append(c.Function(name, params, BOOL, body, f"Whether {sig.name} is taken.", span=action.span))
-    out.properties[:] = [replace(p, body=_called(p.body, out), second=_called(p.second, out)) for p in out.properties]
-    out.assumptions = {name: _called(formula, out) for name, formula in out.assumptions.items()}
+    out.properties[:] = [
+        replace(p, body=replace_taken(p.body, out), second=replace_taken(p.second, out)) for p in out.properties
+    ]
 
 
 def _arrives(completion: Completion, following: Values, span: Span, block: c.Block) -> c.Expr:
@@ -46,13 +47,14 @@ def _arrives(completion: Completion, following: Values, span: Span, block: c.Blo
     return op("and", BOOL, span, changed, *(same[v] for v in same if v not in written), runs) if written else FALSE
 
 
-def _called(node: Any, out: Lowered) -> Any:
+def replace_taken(node: Any, out: Lowered) -> Any:
+    """Replace each `taken` in an expression by a call of the function that `expand_taken` adds."""
     if isinstance(node, tuple):
-        return tuple(_called(one, out) for one in node)
+        return tuple(replace_taken(one, out) for one in node)
     if is_taken(node):
         variables = (c.StateVar(value_type(v.type), v.name, span=node.span) for v in out.vars)
         following = tuple(c.Prime(v.type, v, span=node.span) for v in variables)
         return c.Call(BOOL, node.op, node.args + following, span=node.span, written=node.written)
     if not isinstance(node, c.Expr | c.Gen):
         return node
-    return replace(node, **{f.name: _called(getattr(node, f.name), out) for f in fields(node)})
+    return replace(node, **{f.name: replace_taken(getattr(node, f.name), out) for f in fields(node)})

@@ -14,7 +14,7 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import FALSE, Completion
 from pyspec.lang.desugar.enabled import is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.lower import Lowered, op
-from pyspec.lang.desugar.taken import expand_taken
+from pyspec.lang.desugar.taken import expand_taken, replace_taken
 from pyspec.lang.desugar.temporal import put_under
 from pyspec.lang.modules.refined import Abstract
 
@@ -41,11 +41,12 @@ def claim_assumptions(
     span = abstract.decl.span
     differs = (op("ne", BOOL, span, value, c.Prime(value.type, value, span=span)) for value in mapping.values())
     changes = op("or", BOOL, span, FALSE, *differs)
+    own = {name: replace_taken(formula, out) for name, formula in out.assumptions.items()}
     claims = []
     for name, formula in below.assumptions.items():
-        body = _change_steps(mapped(formula), partial(_ignore_stuttering, changes))
+        body = _change_steps(mapped(replace_taken(formula, below)), partial(_ignore_stuttering, changes))
         title = f"refines_{abstract.alias}_{abstract.own_name(name)}"
-        claims.append(put_under(c.Property("temporal", title, body, span=span), out.assumptions))
+        claims.append(put_under(c.Property("temporal", title, body, span=span), own))
     return claims
 
 
