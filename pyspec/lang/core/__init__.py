@@ -302,6 +302,7 @@ class Spec:
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
+    imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs
     origin: Origin | None = field(default=None, compare=False, repr=False, kw_only=True)  # of a translation
     #: The temporal assumptions by name, as they are written. Engines read them in the properties that use them.
     assumptions: tuple[tuple[str, Expr], ...] = field(default=(), compare=False, repr=False, kw_only=True)

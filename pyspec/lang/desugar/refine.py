@@ -28,6 +28,7 @@ from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.conformance import conj, fits
 from pyspec.lang.desugar.faults import crashes, network_faults
 from pyspec.lang.desugar.forging import forge_action, forgeable
+from pyspec.lang.desugar.imported_models import mentions_crashes
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.desugar.namesakes import convert, find_namesake
 from pyspec.lang.desugar.obligations import Obligation, is_private, list_obligations
@@ -275,9 +276,8 @@ def _faults(a: Abstract, below: Lowered, out: Lowered) -> None:
 
 def _may_crash(role: Role, a: Abstract, below: Lowered) -> bool:
     """Whether the abstract protocol mentions crashes of a role. If not, its proof and its models have none."""
-    granted = not a.settings.isdisjoint(("crashes", f"{a.own_name(role.name)}.crashes"))
-    fields = (below.names.vars[name] for name in role.fields.values())
-    return granted or role.separate_restart or any(var.stable and not var.ghost for var in fields)
+    budgets = {name if name == "crashes" else f"{a.alias}.{name}" for name in a.settings}
+    return mentions_crashes(role.name, below.names.vars.values(), budgets)
 
 
 def _plain(name: str) -> str:
