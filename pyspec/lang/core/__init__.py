@@ -269,14 +269,15 @@ class Refines:
     """A `refines OTHER with abstract = expr, ...` declaration, kept for explaining counterexamples.
 
     `mapping` gives each abstract variable (by its prefixed name) in terms of this protocol. `steps` gives each abstract
-    action as a predicate over the locals `X_before` and `X_after`. The check itself is the property `refines_OTHER`.
+    action as a predicate over the locals `X_before` and `X_after`. `obligations` has what OTHER assumes, each in words
+    and as a predicate on initial states. The check itself is the property `refines_OTHER`.
     """
 
     other: str
     mapping: tuple[tuple[str, Expr], ...]
     steps: tuple[tuple[str, Expr], ...] = ()
     span: Span = field(default=NOWHERE, compare=False, repr=False)
-    unproved_steps: tuple[str, ...] = field(default=(), compare=False, repr=False)  # crashes that OTHER's proof lacks
+    obligations: tuple[tuple[str, Expr], ...] = ()
 
 
 @dataclass(frozen=True)
@@ -297,6 +298,8 @@ class Spec:
     models: tuple[Model, ...]
     roles: tuple[RoleInfo, ...] = ()
     messages: tuple[MessageInfo, ...] = ()
+    # Each imported protocol, with the names of its properties, which are not imported.
+    unimported: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
@@ -16,7 +16,7 @@ from pyspec.lang.core.substitute import reading
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
-from pyspec.lang.desugar.imported_models import type_imported_models, unmentioned_crashes
+from pyspec.lang.desugar.imported_models import type_imported_models
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
     Lowered,
@@ -110,10 +110,14 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
         raise SpecError(found)
     out.names.constant_calls |= names.constant_calls
     lower_byzantine(below, ())
-    prop, refines = refinement(a, below, out)
-    out.properties.append(prop)
-    out.refines.append(replace(refines, unproved_steps=unmentioned_crashes(a.alias, a.settings, below)))
-    _adopt_functions((prop.body, prop.second), below, out)
+    properties, refines = refinement(a, below, out)
+    for prop in properties:
+        if any(prop.name == known.name for known in out.properties):
+            hint = "a protocol refines another one once; for a second mapping, import this protocol in another file"
+            raise error("E0201", f"property `{prop.name}` is declared twice", a.decl.span, hint)
+    out.properties += properties
+    out.refines.append(refines)
+    _adopt_functions(tuple(part for prop in properties for part in (prop.body, prop.second)), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():
         if not name.startswith("budget."):
@@ -145,13 +149,12 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     note_actions(out)
     for name in functions:
         out.attempt(partial(lower_function, name, out))
-    assumptions = out.assumptions
     temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
     for one in temporal:
-        out.attempt(partial(lower_assumption, one, decls, out, assumptions))
+        out.attempt(partial(lower_assumption, one, decls, out, out.assumptions))
     for d in decls:
         if isinstance(d, s.LivenessDecl):
-            out.attempt(partial(lower_liveness, d, out, assumptions))
+            out.attempt(partial(lower_liveness, d, out, out.assumptions))
         elif type(d) in _TOP and d not in temporal:
             out.attempt(partial(_TOP[type(d)], d, out))
     out.attempt(lambda: add_functions(out))
@@ -188,6 +191,8 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
             out.attempt(partial(_add_model, d, out, known, models))
         elif isinstance(d, s.PropertyDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
+    # The first model is the default one, and that must not be a module's if the protocol has its own.
+    models = dict(sorted(models.items(), key=lambda named: named[1].span.file != linked.header.span.file))
     flaws: list[c.Flaw] = []
     for d in linked.decls:
         if isinstance(d, s.FlawDecl):
@@ -229,6 +234,7 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         roles=roles,
         messages=messages,
         refines=tuple(out.refines),
+        unimported=linked.unimported,
         files=linked.files,
         origin=linked.origin,
         assumptions=tuple(out.assumptions.items()),

@@ -9,7 +9,6 @@ from dataclasses import replace
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
-from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.desugar.settings import BUDGETS, model_of
 from pyspec.lang.typing.names import Names
 
@@ -47,11 +46,3 @@ def mentions_crashes(role: str, variables: Iterable[c.Var], budgets: Container[s
 def is_crash(action: c.Action) -> bool:
     """Whether an action is the crash of a node."""
     return action.kind == "fault" and action.name.rpartition(".")[2] == "crash"
-
-
-def unmentioned_crashes(alias: str, settings: Iterable[str], abstract: Lowered) -> tuple[str, ...]:
-    """The crash actions of a refined protocol that its own proof leaves out. `settings` are those of its models."""
-    budgets = {name if name == "crashes" else f"{alias}.{name}" for name in settings}
-    crashes = (action for action in abstract.actions if is_crash(action))
-    left_out = (action for action in crashes if not mentions_crashes(action.role or "", abstract.vars, budgets))
-    return tuple(action.name.removeprefix(f"{alias}.") for action in left_out)

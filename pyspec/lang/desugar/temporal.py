@@ -11,6 +11,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.core.ghosts import reads, walk
 from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
@@ -47,13 +48,17 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
     body = _Formulas(out, assumptions).formula(d.body, env, None)
     if not is_temporal(body):
         raise error("E0430", "a liveness property needs a temporal operator", d.body.span, "write `eventually ...`")
-    if used:
-        assumed = op(ASSUMING, BOOL, d.span, *(assumptions[name] for name in used))
-        made = c.Property("temporal", d.name, body, assumed, params, d.doc, span=d.span, premises=used)
-    else:
-        kind, first, second = _shape(body)
-        made = c.Property(kind, d.name, first, second, params, d.doc, span=d.span)
-    out.properties.append(made)
+    claim = c.Property("temporal", d.name, body, None, params, d.doc, span=d.span)
+    out.properties.append(put_under(claim, {name: assumptions[name] for name in used}))
+
+
+def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Property:
+    """A temporal property under these assumptions. Without any, it gets the kind of its shape."""
+    if assumptions:
+        assumed = op(ASSUMING, BOOL, claim.span, *assumptions.values())
+        return replace(claim, second=assumed, premises=tuple(assumptions))
+    kind, first, second = _shape(claim.body)
+    return replace(claim, kind=kind, body=first, second=second)
 
 
 def _shape(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
@@ -198,7 +203,7 @@ class _Formulas:
             hint = f"write {name}(STEP) or {name}(STEP, enabled = CONDITION)"
             raise error("E0432", f"`{name}` takes one predicate of steps", e.span, hint)
         step = e.args[0].func if isinstance(e.args[0], s.CallExpr) else e.args[0]
-        if isinstance(step, s.Name) and PREFIX + step.name in env.names.functions and _undeclared(step, env):
+        if isinstance(step, s.Name) and find_actions(env.names.actions, step.name) and _undeclared(step, env):
             raise error("E0432", f"`{step.name}` is an action", step.span, f"write {name}(taken({step.name}))")
         now = env.child()
         now.step = False

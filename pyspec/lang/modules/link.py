@@ -16,13 +16,14 @@ from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
-from pyspec.lang.modules.refined import Abstract, abstract, find_protocol
+from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, uses_majority
 from pyspec.lang.modules.rename import behind_aliases, closed, one_network, side_by_side, under_alias
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 
 _MAX_BYTES = 4_000_000
+_NO_CLAIMS = ("assume", "hint", "terminal")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +34,7 @@ class Linked:
     doc: str | None
     decls: tuple[s.Decl, ...]
     files: tuple[str, ...]
+    unimported: tuple[tuple[str, tuple[str, ...]], ...] = dataclasses.field(default=(), kw_only=True)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
     imported_models: tuple[s.ModelDecl, ...] = ()
@@ -40,10 +42,11 @@ class Linked:
 
 @dataclasses.dataclass(frozen=True)
 class Files:
-    """The files that were read for one specification, in order."""
+    """The files that were read for one specification, in order, and the claims of each imported protocol."""
 
     names: list[str]
     texts: Texts
+    unimported: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -130,13 +133,31 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     decls = tuple(d for d in expanded if not _is_imported_model(d))
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
-    return Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
+    linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
+    return dataclasses.replace(linked, unimported=tuple(files.unimported.items()))
 
 
 def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
     """Read the protocol that a `refines` names."""
-    found = find_protocol(d, path)
-    return abstract(d, found, _expand(files.open(found, d.span), found, files, ()), decls)
+    found = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
+    apart = dataclasses.replace(files, unimported={})
+    other = _expand(files.open(found, d.span), found, apart, ())
+    made = abstract(d, found, other, decls)
+    if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {found}):
+        return dataclasses.replace(made, counts_majorities=True)
+    return made
+
+
+def _refines_majorities(decls: tuple[s.Decl, ...], files: Files, seen: set[Path]) -> bool:
+    """Whether a protocol further up the chain of refinements uses `majority`."""
+    for claim in (d for d in decls if isinstance(d, s.RefinesDecl)):
+        path = find_protocol(claim, Path(claim.span.file))
+        if path not in seen:
+            seen.add(path)
+            above = _expand(files.open(path, claim.span), path, files, ())
+            if uses_majority(above) or _refines_majorities(above, files, seen):
+                return True
+    return False
 
 
 def _header(file: s.File) -> tuple[s.Header | None, str | None]:
@@ -148,6 +169,7 @@ def _header(file: s.File) -> tuple[s.Header | None, str | None]:
 def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> tuple[s.Decl, ...]:
     """The declarations of a file and of what it imports, each name with the meaning that it has in its own file."""
     own = tuple(d for d in file.decls if not isinstance(d, s.Import | s.Header | s.DocDecl))
+    _refuse_repeated(file)
     imports = [d for d in file.decls if isinstance(d, s.Import)]
     if not imports:
         return own
@@ -168,6 +190,16 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
         if not isinstance(d, s.Header | s.DocDecl)
     )
     return tuple(chain.from_iterable(in_order))
+
+
+def _refuse_repeated(file: s.File) -> None:
+    """A second `network` line would silently replace the first."""
+    networks = [d for d in file.decls if isinstance(d, s.NetworkDecl)]
+    for network in networks[1:]:
+        if network.words != networks[0].words:
+            raise error(
+                "E0201", "the network is declared twice", network.span, "give a message its own kind with `via`"
+            )
 
 
 def _parameters_of(file: s.File) -> tuple[s.Decl, ...]:
@@ -200,6 +232,8 @@ def _import(
     if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{found.name} is not a module: a module begins with `module NAME`", d.span)
     decls = _expand(file, found, files, above)
+    if header.kind != "module" and (claims := _name_claims(decls)):
+        files.unimported[header.name] = claims
     if header.kind != "module":
         flaws = {one.name for one in own if isinstance(one, s.FlawDecl)}
         return (*_behaviour(decls, flaws), *_imported_models(decls, header.name))
@@ -207,6 +241,19 @@ def _import(
     if d.alias:
         return under_alias(decls, d.alias, given)
     return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls
+
+
+def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
+    """The names of the properties that a search of these declarations decides."""
+    names = []
+    for d in decls:
+        if isinstance(d, s.RefinesDecl):
+            names.append(f"refines_{d.other.rpartition('.')[2]}")
+        elif isinstance(d, s.DeadlockDecl):
+            names.append("deadlock_free")
+        elif isinstance(d, s.LivenessDecl | s.PropertyDecl) and getattr(d, "kind", "") not in _NO_CLAIMS:
+            names.append(d.name)
+    return tuple(names)
 
 
 def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
@@ -237,10 +284,12 @@ def _is_imported_model(d: s.Decl) -> bool:
 def _arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:
     """The parameters of a module, each with the argument that the import gives."""
     known = {p.name for p in header.params}
-    given: dict[str, s.Expr] = {a.name: a.value for a in d.args if isinstance(a, s.NamedArg)}
     plain = [a for a in d.args if not isinstance(a, s.NamedArg)]
-    for param, value in zip(header.params, plain, strict=False):
-        given[param.name] = value
+    given: dict[str, s.Expr] = {param.name: value for param, value in zip(header.params, plain, strict=False)}
+    for named in (a for a in d.args if isinstance(a, s.NamedArg)):
+        if named.name in given:
+            raise error("E0116", f"the parameter `{named.name}` of module {header.name} is given twice", named.span)
+        given[named.name] = named.value
     wrong = [n for n in given if n not in known]
     if wrong or len(plain) > len(header.params):
         raise error(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
+from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.resolved import Member, TopLevel
 from pyspec.lang.modules.scopes import Renaming
@@ -71,11 +72,33 @@ def vocabulary(decls: Iterable[s.Decl]) -> Vocabulary:
 
 def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     """Declarations with `alias.` before every name that they declare."""
+    for d in decls:
+        if isinstance(d, s.RefinesDecl):  # its mapping would find the importer's variables and sorts by name
+            hint = "import the module without `as`, or move the line to the protocol"
+            raise error("E0422", f"a module with `refines` cannot be imported as `{alias}`", d.span, hint)
+    # The module's network is for its own messages. Left in, it would become the default for the importer's.
+    decls = tuple(d for d in with_network(decls) if not isinstance(d, s.NetworkDecl))
     known = vocabulary(decls)
     full = {name: f"{alias}.{name}" for d in decls for name in declared(d)}
     cases = frozenset(full[case] for case in known.cases.values())
     change = Renaming(full, {}, known.uses(lambda name: full.get(name, name)), given, cases)
+    change = replace(change, actions=_role_actions(decls, alias))
     return tuple(change.apply(d) for d in decls)
+
+
+def _role_actions(decls: Decls, alias: str) -> dict[str, str]:
+    """Each way to name an action of a role, with its full name. It must not come to mean the importer's actions too."""
+    messages = {d.name for d in decls if isinstance(d, s.MessageDecl)}
+    full: dict[str, str] = {}
+    for role in (d for d in decls if isinstance(d, s.RoleDecl)):
+        parts = role.name.split(".")
+        for item in role.items:
+            if isinstance(item, s.ActionDecl):
+                spellings = (".".join((*parts[:count], item.name)) for count in range(len(parts) + 1))
+                full |= {name: f"{alias}.{name}" for name in spellings}
+            elif isinstance(item, s.HandlerDecl) and item.message.name in messages:
+                full[f"{role.name}.on_{item.message.name}"] = f"{alias}.{role.name}.on_{alias}.{item.message.name}"
+    return full
 
 
 def behind_aliases(imported: Decls, own: Decls) -> Renaming:
@@ -126,6 +149,12 @@ def one_network(own: Decls, parts: list[Decls]) -> tuple[Decls, list[Decls]]:
     stated = [with_network(part) for part in (own, *parts)]
     if any(isinstance(d, s.NetworkDecl) for d in own):
         stated[1:] = [tuple(d for d in part if not isinstance(d, s.NetworkDecl)) for part in stated[1:]]
+    elif any(isinstance(d, s.MessageDecl) and d.via is None for part in stated for d in part):
+        networks = [d for part in stated for d in part if isinstance(d, s.NetworkDecl)]
+        for network in networks:
+            if network.words != networks[0].words:  # the order of the imports would decide
+                hint = "write `network KIND` in the importing file"
+                raise error("E0201", "the imported files declare different networks", network.span, hint)
     return stated[0], stated[1:]
 
 

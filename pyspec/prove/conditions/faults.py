@@ -11,10 +11,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from pyspec.lang import core
-from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.imported_models import is_crash, mentions_crashes
 from pyspec.model.instances.given import all_settings
-from pyspec.model.instances.walk import rewritten
 
 
 def never_crash(spec: core.Spec) -> tuple[str, ...]:
@@ -52,25 +50,7 @@ def without_crashes(spec: core.Spec) -> core.Spec:
     kept = [action for action in spec.actions if not (is_crash(action) and action.role in never)]
     if never_disconnect(spec):
         kept = [action for action in kept if not (action.kind == "fault" and action.name.startswith("disconnect"))]
-    if len(kept) < len(spec.actions):
-        spec = replace(spec, actions=tuple(kept))
-    return _without_abstract_crashes(spec)
-
-
-def _without_abstract_crashes(spec: core.Spec) -> core.Spec:
-    """Forbids a refinement to use the crashes that the proof of the abstract protocol leaves out. Otherwise both proofs
-    would succeed, and the abstract invariants could still be false here."""
-    forbidden = [step for refines in spec.refines for name, step in refines.steps if name in refines.unproved_steps]
-    if not forbidden or not any(map(is_crash, spec.actions)):
-        return spec
-
-    def forbid(expr: core.Expr) -> core.Expr | None:
-        return core.Lit(BOOL, False, span=expr.span) if expr in forbidden else None
-
-    properties = (
-        replace(prop, body=rewritten(prop.body, forbid)) if prop.kind == "refines" else prop for prop in spec.properties
-    )
-    return replace(spec, properties=tuple(properties))
+    return replace(spec, actions=tuple(kept)) if len(kept) < len(spec.actions) else spec
 
 
 __all__ = ["excluded_faults", "never_crash", "never_disconnect", "without_crashes"]
