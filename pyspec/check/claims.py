@@ -49,7 +49,9 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
     skipped += _unused_parts(instance)
-    return VerdictScope(tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(result)))
+    return VerdictScope(
+        tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
+    )
 
 
 def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int) -> VerdictScope:
@@ -71,7 +73,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
     skipped += _unused_parts(instance)
-    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(result)))
+    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(instance, result)))
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -152,6 +154,7 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
             yield SkippedClaim(f"{fault} = {common}", f"every role has a smaller budget of its own (`ROLE.{fault}`)")
 
 
-def _omissions(result: CheckResult) -> list[SkippedClaim]:
+def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     omitted = [warning for warning in result.warnings if warning.code == NOT_TRANSLATED]
-    return [SkippedClaim(str(warning.span), warning.message) for warning in omitted]
+    unapplied = instance.spec.origin.unapplied if instance.spec.origin else ()
+    return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]
