@@ -25,6 +25,8 @@ BUDGETS = {
     "interrupt": "the search was interrupted",
     "disk": "the disk is full",
 }
+#: More names than these would not fit on the line of a result.
+MOST_NAMES = 4
 NOT_NAMED = "not named with --property"
 
 
@@ -145,7 +147,8 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
 def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
     """The claims of imported protocols, and a common budget that is larger than the roles' own ones allow."""
     for protocol, names in instance.spec.unimported:
-        yield SkippedClaim(f"{', '.join(names)} of {protocol}", "an import leaves out properties", excused=True)
+        listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
+        yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     for fault in ("crashes", "byzantine"):
         common = budgets.get(f"budget.{fault}", 0)
