@@ -100,7 +100,13 @@ def _may_have_ended_early(result: CheckResult) -> bool:
 
 
 def _with_sizes(extent: str, instance: Instance) -> str:
-    sizes = describe_constants(instance)
+    budgets = [
+        f"{name.removeprefix('budget.')} <= {value}"
+        for name, value in instance.constants.items()
+        if name.startswith("budget.") and isinstance(value, int) and value >= 0  # a negative budget is not set
+    ]
+    flaws = [f"flaw {name}" for name in instance.flaws]
+    sizes = ", ".join(filter(None, (describe_constants(instance), *budgets, *flaws)))
     return f"{extent}, with {sizes}" if sizes else extent
 
 
@@ -154,7 +160,8 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         common = budgets.get(f"budget.{fault}", 0)
         own = [value for name, value in budgets.items() if re.fullmatch(rf"budget\..+\.{fault}", name)]
         if own and min(own) >= 0 and sum(own) < common:
-            yield SkippedClaim(f"{fault} = {common}", f"every role has a smaller budget of its own (`ROLE.{fault}`)")
+            reason = f"every role has a smaller budget of its own (`ROLE.{fault}`)"
+            yield SkippedClaim(f"{fault} = {common}", reason)
 
 
 def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:

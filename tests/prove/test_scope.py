@@ -56,12 +56,13 @@ def test_laws_alone_name_what_is_left_out(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("suggest", [False, True])
-def test_nothing_to_prove_is_no_pass_among_other_files(tmp_path: Path, suggest: bool) -> None:
+def test_a_file_without_invariants_claims_none_among_other_files(tmp_path: Path, suggest: bool) -> None:
     written(tmp_path, "protocol idle\nvar n: 0..1 = 0\naction set_n: n = 1\nreachable one: n == 1\nmodel ci\n", "idle")
     written(tmp_path, LAMP)
     result = run.prove(tmp_path, search=False, threads=1, suggest=suggest)
-    assert result.exit_code == 3
-    assert [omission.claim for omission in result.skipped if not omission.excused] == ["idle.proof: the proof"]
+    assert result.ok
+    assert ("idle.proof: one", True) in [(omission.claim, omission.excused) for omission in result.skipped]
+    assert {claim.claim for claim in result.checked if claim.claim.startswith("idle")} <= {"idle.proof: evaluation"}
     assert "lamp.proof: assumption some" in result.to_json()["assumed"]
 
 

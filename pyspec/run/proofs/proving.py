@@ -16,9 +16,7 @@ from pyspec.run.proofs.request import Asked as Asked
 from pyspec.run.proofs.scope import (
     CLAIMS,
     MAY_BE_VACUOUS,
-    NOTHING_TO_PROVE,
     excuse_capacities,
-    has_claims,
     left_out,
     of_translation,
     unexcused_claims,
@@ -82,8 +80,6 @@ def _scope(report: Report, result: ProofResult, whole: core.Spec, spec: core.Spe
 
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
     skipped += of_translation(spec)
-    if not has_claims(spec):
-        skipped.append(NOTHING_TO_PROVE)
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
@@ -475,8 +471,6 @@ def _conclusion(report: Report) -> Line:
     if names["not inductive"]:
         return Line(f"not inductive: {', '.join(map(plain, names['not inductive']))}{cached}", "bold red")
     unchecked = unexcused_claims(report)
-    if unchecked == [NOTHING_TO_PROVE.claim] and report["verdict"] in ("proved", "inductive"):
-        return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if report["exit_code"] != exits.OK:
         open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
         if not open_ and MAY_BE_VACUOUS.claim not in unchecked:

@@ -18,17 +18,7 @@ if TYPE_CHECKING:
 
 #: The kinds of properties that a proof can cover.
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
-NOTHING_TO_PROVE = SkippedClaim("the proof", "there is no invariant, lemma, step property, law or assertion")
 MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
-
-
-def has_claims(spec: core.Spec) -> bool:
-    """Whether there is something to prove, other than that expressions can be evaluated."""
-    from pyspec.lang.core import Assert
-    from pyspec.model.instances.walk import nodes
-
-    asserts = any(isinstance(node, Assert) for action in spec.actions for node in nodes(action))
-    return asserts or any(prop.kind in CLAIMS for prop in spec.properties)
 
 
 def left_out(whole: core.Spec, kept: core.Spec, option: str) -> list[SkippedClaim]:
@@ -50,6 +40,8 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | N
     from pyspec.prove.conditions.coverage import BEYOND_CAPACITY
 
     if searched is None or searched.verdict != "holds" or searched.stopped_by or searched.error or searched.partial:
+        return tuple(skipped)
+    if searched.limited or searched.viewed:  # the proof covers the states that these hide
         return tuple(skipped)
     unreachable = SkippedClaim(BEYOND_CAPACITY, f"a complete search of model {searched.model} met none", excused=True)
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)

@@ -175,5 +175,5 @@ def test_a_folder_is_searched_for_specifications_only(command: Command) -> None:
 def test_commands_warn_of_a_comparison_that_tlc_refuses(command: Command, verb: str) -> None:
     write("Kinds", 'VARIABLE x\nInit == x = 0\nNext == x # "done" /\\ x\' = 1')
     found = command(f"{verb} Kinds.tla")
-    assert found.code == (3 if verb.startswith("prove") else 0)  # there is nothing to prove
+    assert found.code == 0
     assert "Kinds.tla:4:9: warning W0720" in found.out
