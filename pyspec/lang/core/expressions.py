@@ -230,7 +230,8 @@ class SeqLit(Expr):
 
 @tree_node
 class MapLit(Expr):
-    """Every key once, given as constant expressions."""
+    """A map with these keys and values, which are all evaluated first. A key that is repeated or outside the key type
+    is an evaluation error. So is one that is missing, except in a map to an option, which has `none` there."""
 
     items: tuple[tuple[Expr, Expr], ...]
 

@@ -95,7 +95,7 @@ def _map(e: s.MapDisplay, env: Env, want: Want) -> c.Expr:
     keys, key = items_of(tuple(k for k, _ in e.items), env, wanted.key if wanted else None)
     values, value = items_of(tuple(v for _, v in e.items), env, wanted.value if wanted else None)
     items = tuple(zip(keys, values, strict=True))
-    return map_literal(wanted, items, env, e.span) if wanted else c.MapLit(t.Map(key, value), items, span=e.span)
+    return map_literal(wanted or t.Map(key, value), items, env, e.span)
 
 
 def _comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:

@@ -27,6 +27,7 @@ from pyspec.lang.typing.infer import (
     optional,
     pair,
 )
+from pyspec.lang.typing.key_ranges import differ_in_keys
 from pyspec.lang.typing.messaging import in_network
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.narrowing import implied, under_prime
@@ -159,7 +160,7 @@ def _membership(left: s.Expr, right: s.Expr, env: Env, span: Span) -> c.Expr:
     both = join(x.type, item)
     if both is None:
         raise error("E0304", f"{article(x.type)} is never in {article(holder.type)}", span)
-    if not same(item, both):
+    if not same(item, both) or differ_in_keys(item, both):
         holder = lift_items(holder, both)
     kind = {t.Set: "set.in", t.Bag: "bag.in", t.Seq: "seq.in"}[type(holder.type)]
     return op(kind, BOOL, span, coerce(x, both, left.span), holder)

@@ -18,6 +18,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, article, join, same
 from pyspec.lang.typing import partial_maps
+from pyspec.lang.typing.key_ranges import convert_keys
 from pyspec.lang.typing.names import Env
 
 #: Node class -> its rule.
@@ -127,8 +128,9 @@ def check(e: s.Expr, env: Env, want: t.Type, what: str = "") -> c.Expr:
 def coerce(x: c.Expr, want: t.Type, span: Span, what: str = "") -> c.Expr:
     """Convert an expression to the type `want`, lifting it to an option if needed. Raises SpecError if that fails."""
     if same(x.type, want):
-        return x
+        return convert_keys(x, want, span)
     if isinstance(want, t.Option) and same(x.type, want.item):
+        x = convert_keys(x, want.item, span)
         return c.Op(t.Option(x.type), "some", (x,), span=span)
     if isinstance(want, (t.Set, t.Seq)) and type(x.type) is type(want) and _lifts(x.type.item, want.item):
         return lift_items(x, want.item)
@@ -150,7 +152,7 @@ _ELEMENT = "of"
 def lift_items(x: c.Expr, item: t.Type) -> c.Expr:
     """Lift a collection of T to a collection of T?."""
     if same(x.type.item, item):  # type: ignore[attr-defined]
-        return x
+        return convert_keys(x, type(x.type)(item), x.span)  # type: ignore[call-arg]
     if isinstance(x, (c.SetLit, c.BagLit, c.SeqLit)):
         kind: Any = type(x.type)
         return type(x)(kind(item), tuple(coerce(i, item, i.span) for i in x.items), span=x.span)

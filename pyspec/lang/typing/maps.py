@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.map_keys import key_text, key_texts
 from pyspec.lang.core.typeops import BOOL, article, same, value_type
 from pyspec.lang.typing import partial_maps
 from pyspec.lang.typing.binders import Bound, bind_all, condition, with_lets
 from pyspec.lang.typing.copies import Lets
-from pyspec.lang.typing.infer import Want, coerce, element_type, infer, needs_context, op
+from pyspec.lang.typing.infer import NeedsContext, Want, coerce, element_type, infer, needs_context, op
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.partial_maps import has_integers, is_partial
 from pyspec.lang.typing.written_types import check_key
@@ -21,18 +22,56 @@ _VARYING = c.StateVar | c.Local
 
 
 def map_literal(of: t.Map, items: tuple[tuple[c.Expr, c.Expr], ...], env: Env, span: Span) -> c.Expr:
-    """A map with these keys and values. If it may have missing keys, they are stored one by one in an empty map."""
-    if not is_partial(of) or _has_every_key(of.key, [key for key, _ in items]):
+    """A map with these keys and values. Raises SpecError for keys that are wrong in every evaluation."""
+    keys = [key for key, _ in items]
+    _refuse_repeated_keys(keys)
+    if not is_partial(of):
+        _refuse_missing_keys(of, keys, span)
+    distinct = len(keys) == 1 or None not in map(key_text, keys)
+    if not is_partial(of) or not distinct or _has_every_key(of.key, keys):
         return c.MapLit(of, items, span=span)
-    found = partial_maps.empty(of, env, span)
+    filled = partial_maps.empty(of, env, span)
     for key, value in items:
-        found = op("map.update", of, span, found, key, value)
-    return found
+        filled = op("map.update", of, span, filled, key, value)
+    return filled
 
 
 def _has_every_key(of: t.Type, keys: list[c.Expr]) -> bool:
     size = len(of.members) if isinstance(of, t.Enum) else 2 if of == BOOL else None
-    return len(keys) == len({key for key in keys if isinstance(key, c.Lit)}) == size
+    return len(keys) == size
+
+
+def _refuse_repeated_keys(keys: list[c.Expr]) -> None:
+    seen: set[str | c.Expr] = set()
+    for key in keys:
+        text = key_text(key)
+        if (text or key) in seen:
+            what = f"the key `{text}`" if text else "this key"
+            raise error("E0314", f"{what} is given twice", key.span, "a map literal has each key once")
+        seen.add(text or key)
+
+
+def _refuse_missing_keys(of: t.Map, keys: list[c.Expr], span: Span) -> None:
+    """Raises NeedsContext for a missing key, since the other operand may yet show that this is a map to an option."""
+    wanted = key_texts(of.key)
+    if wanted is None:
+        return
+    given = [key_text(key) for key in keys]
+    outside = set(given) - {None, *wanted}
+    for key, text in zip(keys, given, strict=True):
+        if text in outside:
+            raise error("E0314", f"`{text}` is not a key of {article(of)}", key.span)
+    if len(keys) > len(wanted):
+        raise error("E0314", f"this map has {len(keys)} keys, but its key type has only {len(wanted)} values", span)
+    if len(keys) == len(wanted):
+        return
+    if None in given:
+        message = f"this map has only {len(keys)} of the {len(wanted)} keys of its type"
+    else:
+        missing = [f"`{text}`" for text in wanted if text not in given]
+        message = f"this map has no value for {', '.join(missing[:5])}{', ...' if missing[5:] else ''}"
+    hint = "give every key a value, or make it a map to an option, which may have missing keys"
+    raise NeedsContext([Diagnostic("E0314", message, span, hint)])
 
 
 def map_comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:

@@ -10,7 +10,7 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "overflow": ("E0602", "integer arithmetic overflowed 64 bits"),
     "division": ("E0603", "division by zero"),
     "index": ("E0604", "an index is outside the sequence, enum or sort"),
-    "key": ("E0605", "a map key is outside the key type"),
+    "key": ("E0605", "a map key is outside the key type, missing or repeated"),
     "none": ("E0606", "`!` was applied to none"),
     "empty": ("E0607", "min, max, first, last, only or choose found no (or no single) element"),
     "capacity": ("E0608", "a sequence, set, bag or network grew past its capacity"),

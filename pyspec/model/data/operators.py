@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import TypeVar
 
 from pyspec.lang.core import types as ty
-from pyspec.model.data.domains import LISTABLE, values_of
+from pyspec.model.data.domains import LISTABLE, describe, values_of
 from pyspec.model.data.domains import domain as domain
 from pyspec.model.data.domains import fits as fits
 from pyspec.model.data.errors import EvaluationError
@@ -217,6 +217,21 @@ def replaced(items: Items, index: int, value: Value) -> Items:
 
 
 # ------------------------------------------------------------------------------ maps, records, options
+
+
+def entries(pairs: Iterable[tuple[Value, Value]], of: ty.Map) -> dict[Value, Value]:
+    """The entries of a map literal, in the order of the keys. Only a map to an option may leave out keys."""
+    given: dict[Value, Value] = {}
+    for key, value in pairs:
+        if key in given:
+            raise EvaluationError("key", f"this map has the key {show(key)} twice")
+        if key not in domain(of.key):
+            raise EvaluationError("key", f"{show(key)} is not a key of {describe(of)}")
+        given[key] = value
+    missing = [key for key in values_of(of.key) if key not in given]
+    if missing and not isinstance(of.value, ty.Option):
+        raise EvaluationError("key", f"this map has no value for {show(missing[0])}")
+    return {key: given.get(key) for key in values_of(of.key)}
 
 
 def look(items: Map, key: Value) -> Value:

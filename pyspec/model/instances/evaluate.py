@@ -207,6 +207,12 @@ def _all(items: tuple[core.Expr, ...], scope: Scope) -> tuple[Value, ...]:
     return tuple(evaluate(item, scope) for item in items)
 
 
+def _map_lit(expr: core.MapLit, scope: Scope) -> Value:
+    assert isinstance(expr.type, ty.Map)
+    pairs = [(evaluate(key, scope), evaluate(value, scope)) for key, value in expr.items]
+    return Map(operators.entries(pairs, expr.type))
+
+
 def _op(expr: core.Op, scope: Scope) -> Value:
     if expr.op in LAZY:
         return LAZY[expr.op](expr, scope)
@@ -240,7 +246,7 @@ EXPRESSIONS: dict[type, Callable[..., Value]] = {
     core.SetLit: lambda expr, scope: frozenset(_all(expr.items, scope)),
     core.BagLit: lambda expr, scope: Bag(_all(expr.items, scope)),
     core.SeqLit: lambda expr, scope: _all(expr.items, scope),
-    core.MapLit: lambda expr, scope: Map((evaluate(k, scope), evaluate(v, scope)) for k, v in expr.items),
+    core.MapLit: _map_lit,
     core.Call: _call,
 }
 

@@ -1,17 +1,22 @@
 """Symmetry analysis: which sorts may be permuted, and how a permutation acts on a value.
 
 A sort is symmetric if it is unordered, no constant distinguishes its elements, and nothing depends on the order in
-which they are visited. If that is not obvious, the sort is not reduced, and a note says why.
+which they are visited. If that is not obvious, the sort is not reduced, and a note says why. That includes whether
+a loop or a fold fails to evaluate. Quantifiers that may fail keep the symmetry: see `pyspec.check.renaming`.
 """
 
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import cardinality
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
+from pyspec.model.instances.bounds import FAR, bounds, item_type
+from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.walk import bodies, locals_in, nodes, parts, sorts_in
 
 Permutation = Mapping[Atom, Atom]
@@ -28,8 +33,10 @@ def symmetric_sorts(
     sorts = {name: sort for name, sort in sorts.items() if not sort.ordered and len(sort.elements or ()) > 1}
     telling = (core.Lit, core.Choose, core.Fold, core.For)
     everything = [one for root in (*bodies(spec), *extra) if sorts for one in nodes(root) if isinstance(one, telling)]
+    failures = Failures(spec)
     for name, sort in sorts.items():
-        reason = next(filter(None, (_named(one, sort) or _order(one, name) for one in everything)), None)
+        reasons = (_named(node, sort) or _order(node, name) or _failure(node, name, failures) for node in everything)
+        reason = next(filter(None, reasons), None)
         if reason is None:
             good.append(name)
         else:
@@ -58,6 +65,11 @@ def _sorts_of(value: Value) -> set[str]:
     return set().union(*map(_sorts_of, value)) if isinstance(value, tuple | frozenset | Bag) else set()
 
 
+def is_ordered_by(domain: core.Expr, sorts: Iterable[str]) -> bool:
+    """Whether a permutation of these sorts can change the order in which a domain is visited."""
+    return any(_over(domain, name) for name in sorts)
+
+
 def _over(domain: core.Expr, name: str) -> bool:
     """Whether the order in which this domain is visited depends on the positions of the sort's elements."""
     return isinstance(domain.type, ty.Set) and name in sorts_in(domain.type.item)
@@ -75,10 +87,43 @@ def _order(node: object, name: str) -> str | None:
     return None
 
 
+def _failure(node: object, name: str, failures: Failures) -> str | None:
+    """The reason if a fold or loop, whose result does not depend on the order, may fail in some orders only."""
+    if isinstance(node, core.Fold) and _over(node.domain, name) and _may_fail_in_some_order(node, failures):
+        return f"whether `fold` at {node.span} fails may depend on the order of its elements"
+    if isinstance(node, core.For) and _over(node.domain, name):
+        # A false guard ends the run before the later iterations, one of which might have failed.
+        guarded = any(isinstance(part, core.When) for part in nodes(node))
+        if guarded and any(map(failures.may_fail, node.body)):
+            return f"whether `for` at {node.span} fails may depend on the order of its elements"
+    return None
+
+
+def _may_fail_in_some_order(fold: core.Fold, failures: Failures) -> bool:
+    """For a fold that commutes: whether the accumulator can make it skip a failing term, or overflow on the way."""
+    step = fold.body
+    if isinstance(step, core.IfExpr):
+        step = step.other if _is_local(step.then, fold.acc) else step.then
+    assert isinstance(step, core.Op) and isinstance(fold.domain.type, ty.Set)
+    position = next(index for index, part in enumerate(step.args) if _is_local(part, fold.acc))
+    if step.op in ("and", "or"):
+        return any(map(failures.may_fail, step.args[position + 1 :]))
+    if step.op not in ("add", "mul"):
+        return False
+    term = bounds(step.args[1 - position], {fold.var: item_type(fold.domain)})
+    if term is None:
+        return step.op == "mul"
+    # Partial results that only grow, or only shrink, overflow exactly if the whole result does.
+    low, high = term
+    count = cardinality(fold.domain.type.item)
+    if step.op == "add":
+        return low < 0 < high and max(-low, high) * count > FAR
+    return low < 1 and math.log2(max(-low, high, 1)) * count > math.log2(FAR) / 2
+
+
 # ------------------------------------------------------------------------------- obviously order-independent
 
-#: Operators that are associative and commutative (errors aside: which overflow is met first does not change the
-#: verdict).
+#: Operators that are associative and commutative, errors aside.
 _COMMUTATIVE = {"add", "mul", "and", "or", "set.union", "set.inter", "bag.add", "min2", "max2"}
 
 

@@ -9,7 +9,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import describe
+from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.instances.symmetry import is_ordered_by
 from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, printable, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import ActionWriter, headed
@@ -39,9 +41,13 @@ class Generated:
         return module.place(start, end)
 
 
-def generate(instance: Instance) -> Generated:
-    """The Python source of an instance."""
-    return ModuleWriter(instance).run()
+def generate(instance: Instance, permuted: tuple[str, ...] = ()) -> Generated:
+    """The Python module of an instance. A quantifier over the `permuted` sorts that may fail visits every element."""
+    writer = ModuleWriter(instance)
+    if permuted:
+        failures = Failures(instance.spec)
+        writer.writer.visits_all = lambda node: is_ordered_by(node.domain, permuted) and failures.may_fail(node.body)
+    return writer.run()
 
 
 HEAD = """

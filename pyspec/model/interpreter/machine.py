@@ -45,10 +45,15 @@ class Runner:
 
 
 class Machine:
-    """The reference interpreter for an instance. `only` limits the generated properties, which makes loading faster."""
+    """The reference interpreter for an instance. `only` limits the generated properties, which makes loading faster.
 
-    def __init__(self, instance: Instance, only: Collection[str] | None = None) -> None:
-        self.instance, self._only = instance, only
+    `permuted` names the sorts of a search with symmetry, which needs more errors: see `pyspec.check.renaming`.
+    """
+
+    def __init__(self, instance: Instance, only: Collection[str] | None = None, permuted: tuple[str, ...] = ()) -> None:
+        self.instance = instance
+        self._only = only
+        self._permuted = permuted
         self.generated: Generated = self._generate()
         self._file = f"<model of {instance.spec.name} {instance.model.name}>"
         self._space = self._load()
@@ -71,7 +76,7 @@ class Machine:
         spec = self.instance.spec
         kept = tuple(p for p in spec.properties if self._only is None or p.name in self._only or p.kind == "terminal")
         try:
-            return generate(replace(self.instance, spec=replace(spec, properties=kept)))
+            return generate(replace(self.instance, spec=replace(spec, properties=kept)), self._permuted)
         except RecursionError:
             raise error("E0712", f"{self.instance.spec.name} nests expressions or statements too deeply") from None
 

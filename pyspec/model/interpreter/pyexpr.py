@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pyspec.lang import core
 from pyspec.lang.core import operators
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.data.domains import describe, needs_check
 from pyspec.model.data.domains import member as is_member
 from pyspec.model.instances.bounds import small
@@ -28,10 +29,13 @@ class Writer:
     def __init__(self, names: Naming, types: TypeTable, stateful: frozenset[str], state: str = "state") -> None:
         self.names, self.types, self.stateful, self.state = names, types, stateful, state
         self.cycle: tuple[str, ...] = ()  # of the function that is being written
+        self.visits_all: Callable[[core.Quant], bool] = lambda quantifier: False  # even after it is decided
 
     def at(self, state: str) -> Writer:
         """A writer that reads another state."""
-        return type(self)(self.names, self.types, self.stateful, state)
+        other = type(self)(self.names, self.types, self.stateful, state)
+        other.visits_all = self.visits_all
+        return other
 
     def expr(self, expr: core.Expr, level: int = 0) -> Code:
         """An expression, in parentheses if it binds less tightly than `level`."""
@@ -118,10 +122,13 @@ def _let(self: Writer, expr: core.LetExpr) -> Code:
 def _quant(self: Writer, expr: core.Quant) -> Code:
     gens = []
     inner: core.Expr = expr
-    while isinstance(inner, core.Quant) and inner.kind == expr.kind:
+    whole = self.visits_all(expr)
+    while isinstance(inner, core.Quant) and inner.kind == expr.kind and self.visits_all(inner) == whole:
         gens.append(text(f"for {self.local(inner.var)} in ", self.items(inner.domain)))
         inner = inner.body
     name = "all" if expr.kind == "all" else "any"
+    if whole:
+        return listed(f"{name}([", [self.expr(inner), *gens], "])", "")
     return listed(f"{name}(", [self.expr(inner), *gens], ")", "")
 
 
@@ -212,6 +219,9 @@ def _set(self: Writer, expr: core.SetLit) -> Code:
 
 
 def _map(self: Writer, expr: core.MapLit) -> Code:
+    if not has_each_key_once(expr):
+        pairs = listed("[", [_tuple(self, pair) for pair in expr.items], "]")
+        return call("Map", call("rt.entries", pairs, self.types.name(expr.type, "map_type"), span=expr.span))
     return text("Map(", listed("{", [text(self.expr(k), ": ", self.expr(v)) for k, v in expr.items], "}"), ")")
 
 

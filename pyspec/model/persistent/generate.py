@@ -13,6 +13,7 @@ from dataclasses import replace
 from pyspec.base.nodes import tree_node
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.generate import Generated, ModuleWriter
@@ -68,7 +69,7 @@ class FastWriter(Writer):
         if isinstance(expr, core.Field) and isinstance(expr.item.type, ty.Record):
             names = [name for name, _ in expr.item.type.fields]
             return text(super().expr(expr.item, 20), f"._values[{names.index(expr.name)}]")
-        if isinstance(expr, core.MapLit):
+        if isinstance(expr, core.MapLit) and has_each_key_once(expr):
             return call("rt.cells", listed("{", [text(self.expr(k), ": ", self.expr(v)) for k, v in expr.items], "}"))
         if isinstance(expr, core.Op) and expr.op == "seq.concat":
             return call("rt.concat", *self.all(expr.args))

@@ -13,6 +13,7 @@ from pyspec.model.data.domains import cardinality, describe, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.symmetry import is_ordered_by
 from pyspec.model.instances.walk import expressions
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
@@ -297,11 +298,16 @@ def quant(em: Em, e: core.Quant) -> V:
     done = em.fresh("done")
     with over(em, e.domain) as item, em.bound(e.var, em.named(item)):
         start = len(em.out)
+        errors = em.errors
         lines, cond = captured(em, e.body)
+        leave = f"goto {done};"
+        if em.errors != errors and is_ordered_by(e.domain, em.permuted):
+            # In another state of this class a failing element may come first: see pyspec.check.renaming.
+            leave = f"if (!cx->g->o.symmetry) {leave}"
         guards = open_early_guards(em, e)
         em.out += lines
         em.kept(em.out, start)
-        decided = f"if ({'' if stop else '!'}({cond.text})) {{ {out.text} = {int(stop)}; goto {done}; }}"
+        decided = f"if ({'' if stop else '!'}({cond.text})) {{ {out.text} = {int(stop)}; {leave} }}"
         em.line(decided + "}" * guards)
     em.line(f"{done}:;")
     return out

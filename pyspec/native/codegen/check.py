@@ -35,11 +35,16 @@ class Checks:
         em = self.em
         goal = prop.kind == "reachable"
         part = part_of(em, [prop.body])
+        head = len(em.out)
+        errors = em.errors
         em.line(f"if (changed & {read_mask(em, prop.body)}ULL && undecided(cx, {number})) {{{em.mark(prop.name)}")
         if part is not None:
             declared, known = look_up(em, part.key("packed"))
             em.line(f"{declared} if (!{known}) {{")
         em.line(f"if ({'' if goal else '!'}({truth(em, prop.body)})) found_here(cx, {number}, s);")
+        if goal and em.tuned and em.errors != errors:
+            # It is evaluated in the whole level that reaches it, or the order of the states could hide an error.
+            em.out[head] = em.out[head].replace("undecided(", "undecided_before_this_level(")
         if part is not None:
             em.line("else if (entry) memcpy(entry, key, sizeof key); }")
         em.line("}")

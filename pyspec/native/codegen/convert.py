@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from pyspec.base.source import Span
-from pyspec.native.codegen.emitter import Em, V
+from pyspec.native.codegen.emitter import KINDS, Em, V
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
@@ -16,6 +16,17 @@ def convert(em: Em, value: V, to: Dom, span: Span) -> V:
     if value.dom == to:
         return value
     return _CONVERT[to.__class__](em, value, to, span)
+
+
+def as_key(em: Em, key: V, dom: Dom, span: Span) -> V:
+    """Converts a value to a map's key domain. A value outside it is a key error instead of a range error."""
+    if key.dom == dom:
+        return key
+    with em.capture() as lines:
+        value = convert(em, key, dom, span)
+    text = f"fail(cx, {KINDS['range']}, {em.span(span)})"
+    em.out += [line.replace(text, f"fail(cx, {KINDS['key']}, {em.span(span)})") for line in lines]
+    return value
 
 
 def holds_all(to: Dom, dom: Dom) -> bool:

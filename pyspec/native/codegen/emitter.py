@@ -74,6 +74,7 @@ class Em:
     def __init__(self, spec: core.Spec, rules: Rules, operators: Rules, tuned: bool = True) -> None:
         self.spec, self.rules, self.operators = spec, rules, operators
         self.tuned = tuned  # if false, the text is that of release 0.2.0, and serves only for its key: see keys.py
+        self.permuted: tuple[str, ...] = ()  # the sorts that a search may reduce by symmetry
         self.types = Types()
         self.vars = {v.name: _cell(v, f"v{i}") for i, v in enumerate(spec.vars)}
         self.functions = {f.name: f for f in spec.functions}

@@ -83,6 +83,7 @@ class Model:
         self._successors: dict[frozenset[str], str] = {}
         self.view_words = 0
         sorts = instance.symmetric if symmetry else ()
+        self.em.permuted = sorts if tuned else ()
         # With a view there is no well-defined state graph: the edges depend on which state was seen first.
         self.lively = lively(self.spec) if instance.view is None else ()
         self.symmetry = Symmetry(self.em, self.layout, [instance.sort(name) for name in sorts])

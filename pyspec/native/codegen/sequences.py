@@ -8,8 +8,8 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.native.codegen.bind import append, over, start_set
 from pyspec.native.codegen.common import Emit, args_of, equal
-from pyspec.native.codegen.convert import convert, copy_cells, each, is_some, make_some, some_item
-from pyspec.native.codegen.emitter import KINDS, Em, V, captured, emit
+from pyspec.native.codegen.convert import as_key, convert, copy_cells, each, is_some, make_some, some_item
+from pyspec.native.codegen.emitter import Em, V, captured, emit
 from pyspec.native.codegen.expressions import choose_branch
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
@@ -116,17 +116,6 @@ def update(em: Em, e: core.Op) -> V:
     out = copy_cells(em, whole, wide) if wide.loose else em.temp(wide, whole.text)
     em.line(f"{out.text}.e[{at}] = {em.cell(convert(em, value, wide.item, e.span))};")  # type: ignore[attr-defined]
     return out
-
-
-def as_key(em: Em, key: V, dom: Dom, span: Span) -> V:
-    """Converts a value to a map's key domain. A value outside it is a key error instead of a range error."""
-    if key.dom == dom:
-        return key
-    with em.capture() as lines:
-        value = convert(em, key, dom, span)
-    text = f"fail(cx, {KINDS['range']}, {em.span(span)})"
-    em.out += [line.replace(text, f"fail(cx, {KINDS['key']}, {em.span(span)})") for line in lines]
-    return value
 
 
 def map_at(em: Em, e: core.Op) -> V:

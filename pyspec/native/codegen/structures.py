@@ -7,8 +7,9 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as t
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.native.codegen.cases import decided
-from pyspec.native.codegen.convert import convert, empty_set, get_part, make_prod
+from pyspec.native.codegen.convert import as_key, convert, empty_set, get_part, make_none, make_prod
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
@@ -141,7 +142,30 @@ def map_lit(em: Em, e: core.MapLit) -> V:
     pairs = [(emit(em, k), em.named(emit(em, v))) for k, v in e.items]
     item = d.join_all([v.dom for _, v in pairs], d.item_of(e.type.value))
     out = em.declare(d.DMap(key, item))
+    if not has_each_key_once(e):
+        _fill_checked(em, e, out, pairs)
+        return out
     for k, v in pairs:
         at = em.types.code(key, convert(em, k, key, e.span).text)
         em.line(f"{out.text}.e[{at}] = {em.cell(convert(em, v, item, e.span))};")
     return out
+
+
+def _fill_checked(em: Em, e: core.MapLit, out: V, pairs: list[tuple[V, V]]) -> None:
+    """Stores the entries of a literal with computed keys. If they differ and are as many as the type's, none lacks."""
+    dom = out.dom
+    assert isinstance(dom, d.DMap)
+    if isinstance(dom.item, d.DOpt):
+        none = em.cell(em.temp(dom.item, make_none(em, dom.item)))
+        cell = em.fresh("i")
+        em.line(f"for (int {cell} = 0; {cell} < {dom.size}; {cell}++) {out.text}.e[{cell}] = {none};")
+    elif len(pairs) != dom.size:
+        em.line(em.fail("key", e.span))
+    places: list[str] = []
+    for key, value in pairs:
+        place = em.fresh("at")
+        em.line(f"U {place} = {em.types.code(dom.key, as_key(em, em.named(key), dom.key, e.span).text)};")
+        if places:
+            em.fail_if(" || ".join(f"{place} == {earlier}" for earlier in places), "key", e.span)
+        places.append(place)
+        em.line(f"{out.text}.e[{place}] = {em.cell(convert(em, value, dom.item, e.span))};")

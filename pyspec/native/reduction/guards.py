@@ -6,8 +6,10 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data.domains import member, needs_check
+from pyspec.model.instances.failures import is_ruled_out
 from pyspec.model.instances.walk import locals_in, parts
 from pyspec.native.reduction.accesses import Accesses, Mode, Names, is_literal, operands
 
@@ -94,4 +96,6 @@ def may_fail(expr: core.Expr) -> bool:
     """Whether a node may end in an evaluation error."""
     if (args := operands(expr, "map.at")) and isinstance(args[0].type, ty.Map):
         return needs_check(args[0].type.key) or not isinstance(args[0].type.key, ty.Sort | ty.Enum | ty.Tuple)
-    return bool(OPERATORS[expr.op].fails) if isinstance(expr, core.Op) else not isinstance(expr, _TOTAL)
+    if isinstance(expr, core.Op):
+        return bool(error_kinds(expr)) and (bool(OPERATORS[expr.op].fails) or not is_ruled_out(expr))
+    return not isinstance(expr, _TOTAL)

@@ -207,6 +207,8 @@ FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transitio
 
 #define wanted(cx, property) ((cx)->g->wanted[property])
 #define undecided(cx, property) (wanted(cx, property) && !(cx)->g->found[property].set)
+#define undecided_before_this_level(cx, property) \
+    (undecided(cx, property) || (wanted(cx, property) && (cx)->g->found[property].level == (cx)->g->level))
 #endif
 
 #endif

@@ -6,10 +6,13 @@ quantifier's body must be defined for every element, although real evaluation ma
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.failures import error_kinds
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.instances.bounds import item_type, narrowed
 from pyspec.model.instances.walk import nodes, parts
 from pyspec.prove.encoding import order
@@ -44,7 +47,9 @@ def _partial(e: Encoder, node: object) -> bool:
         of = node.type
         assert isinstance(of, ty.Record)
         return not all(plain(kind) or isinstance(kind, ty.Seq) for _, kind in of.fields) or _has_range(of)
-    return isinstance(node, core.Choose | core.CaseField | core.CaseExpr)
+    if isinstance(node, core.MapLit):
+        return not has_each_key_once(node)
+    return isinstance(node, core.Expr) and bool(error_kinds(node))
 
 
 def _any_key(of: ty.Type) -> bool:
@@ -137,6 +142,20 @@ def _map_comp(e: Encoder, expr: core.MapComp, env: Env) -> Truth:
     return each_key(e.u, "all", key_type, lambda key: defined(e, expr.body, env.bind(expr.var, key, key_type)))
 
 
+def _map_lit(e: Encoder, expr: core.MapLit, env: Env) -> Truth:
+    parts_defined = _strict(e, expr, env)
+    if has_each_key_once(expr):
+        return parts_defined
+    of = expr.type
+    assert isinstance(of, ty.Map)
+    keys = [e.value(key, env) for key, _ in expr.items]
+    conditions = [parts_defined, *(fits(e.u, of.key, key) for key in keys)]
+    conditions += [neg(equal(e.u, key, other)) for key, other in itertools.combinations(keys, 2)]
+    if not isinstance(of.value, ty.Option):
+        conditions.append(each_key(e.u, "all", of.key, lambda wanted: disj(equal(e.u, wanted, key) for key in keys)))
+    return conj(conditions)
+
+
 def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
     domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
     cond = expr.cond
@@ -206,6 +225,7 @@ _RULES: dict[type, Callable[..., Truth]] = {
     core.SetComp: _set_comp,
     core.SeqComp: _set_comp,
     core.MapComp: _map_comp,
+    core.MapLit: _map_lit,
     core.Choose: _choose,
     core.Fold: _fold,
     core.Call: _call,

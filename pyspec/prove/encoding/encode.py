@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import declared_name, recursive
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
@@ -273,6 +274,16 @@ def _map_comp(e: Encoder, expr: core.MapComp, env: Env) -> MapVal:
     return MapVal(key_type, lambda key: e.value(expr.body, env.bind(expr.var, key, key_type)))
 
 
+def _map_lit(e: Encoder, expr: core.MapLit, env: Env) -> MapVal:
+    of = expr.type
+    assert isinstance(of, ty.Map)
+    pairs = tuple((e.value(key, env), e.value(value, env)) for key, value in expr.items)
+    if isinstance(of.value, ty.Option) and not has_each_key_once(expr):
+        # `lookup` gives the last value to every key that no earlier entry has.
+        pairs += ((pairs[0][0], lift(e.u, of.value, None)),)
+    return lookup(e.u, of.key, pairs)
+
+
 def _choose(e: Encoder, expr: core.Choose, env: Env) -> Val:
     domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
 
@@ -416,9 +427,7 @@ EXPRESSIONS: dict[type, Callable[..., Val]] = {
     core.SetLit: lambda e, expr, env: literal_set(e.u, expr.type.item, _all(e, expr.items, env)),
     core.BagLit: lambda e, expr, env: literal_bag(e.u, expr.type.item, _all(e, expr.items, env)),
     core.SeqLit: lambda e, expr, env: literal_seq(e.u, expr.type.item, _all(e, expr.items, env)),
-    core.MapLit: lambda e, expr, env: lookup(
-        e.u, expr.type.key, tuple((e.value(k, env), e.value(v, env)) for k, v in expr.items)
-    ),
+    core.MapLit: _map_lit,
     core.Call: _call,
 }
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.instances.symmetry import commutes
 from pyspec.model.instances.walk import locals_in
 from pyspec.tla.export import layout as tla
@@ -172,6 +173,16 @@ def _map_comprehension(expr: core.MapComp, scope: Scope) -> Doc:
     return tla.function(name, keys, inner(expr.body))
 
 
+def _map_literal(expr: core.MapLit, scope: Scope) -> Doc:
+    of = expr.type
+    assert isinstance(of, ty.Map)
+    table = values.table([(scope(key), scope(value)) for key, value in expr.items])
+    if has_each_key_once(expr):
+        return table
+    helper = "SomeKeys" if isinstance(of.value, ty.Option) else "AllKeys"
+    return scope.module.helper(helper, table, tla.number(len(expr.items)), values.type_set(of.key, scope, True))
+
+
 def in_sequence(domain: core.Expr, scope: Scope) -> Doc:
     """A sequence, or the elements of a set in canonical order."""
     return (
@@ -257,6 +268,6 @@ EXPRESSIONS: dict[type, Callable[..., Doc]] = {
     core.SetLit: lambda expr, scope: tla.listed("{", map(scope, expr.items), "}"),
     core.BagLit: lambda expr, scope: values.bag([scope(item) for item in expr.items], scope.module),
     core.SeqLit: _tuple,
-    core.MapLit: lambda expr, scope: values.table([(scope(key), scope(value)) for key, value in expr.items]),
+    core.MapLit: _map_literal,
     core.Call: _call,
 }

@@ -86,6 +86,14 @@ Checked(x, S) == IF x \in S THEN x ELSE Assert(FALSE, <<"out of range", x>>)
 \* k, which must be a key of f. EXCEPT alone would ignore any other.
 Key(f, k) == IF k \in DOMAIN f THEN k ELSE Assert(FALSE, <<"no such key or index", k>>)
 
+\* f, which was written with n keys. They must be the elements of K, each once.
+AllKeys(f, n, K) == IF DOMAIN f = K /\ Cardinality(K) = n THEN f ELSE Assert(FALSE, <<"a missing or repeated key", f>>)
+
+\* f, which was written with n different keys in K, and None for the other elements of K.
+SomeKeys(f, n, K) ==
+    IF DOMAIN f \subseteq K /\ Cardinality(DOMAIN f) = n THEN [k \in K |-> IF k \in DOMAIN f THEN f[k] ELSE $None]
+    ELSE Assert(FALSE, <<"a wrong or repeated key", f>>)
+
 \* True, unless x is undefined. This makes TLC evaluate a definition even if nothing uses it.
 Defined(x) == x = x
 

@@ -15,6 +15,7 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.data.domains import cardinality, domain, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Map, ordered
@@ -248,7 +249,7 @@ class Translator(Values):
                 return Members(self.gathered(self._comprehension(expr, env)))
             case core.MapComp(type=ty.Map(key=keys)):
                 return Table({key: self.value(expr.body, env | {expr.var: key}) for key in _listed(keys)})
-            case core.MapLit():
+            case core.MapLit() if has_each_key_once(expr):
                 return Table({value(key): value(cell) for key, cell in expr.items})
             case core.Choose():
                 return self._chosen(expr, env)
