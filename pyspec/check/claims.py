@@ -9,6 +9,7 @@ from pyspec.check.beyond import SAFETY
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
+from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
 
@@ -64,11 +65,14 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
         else:
             checked.append(_checked(prop, instance, "sampled", extent))
     checked.append(CheckedClaim(EVALUATION, "sampled", extent))
+    if result.limited and not any(action.fired for action in result.actions):
+        skipped.append(SkippedClaim("every step", "no run took one, since runs began beyond the limit"))
     if instance.model.expects:
         skipped.append(SkippedClaim("the expect lines", "they are about `pyspec check`", excused=True))
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
-    return VerdictScope(tuple(checked), (), (*skipped, *_omissions(result)))
+    assumed = forging_assumptions(p for p in instance.spec.properties if p.kind not in LIVENESS)
+    return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(result)))
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -121,9 +125,10 @@ def _written_names(instance: Instance) -> list[str]:
 
 
 def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
-    """Fairness and temporal assumptions, if liveness was asked for. Those about constants are evaluated instead."""
+    """Forged messages, and for liveness the fairness and temporal assumptions. Those about constants are evaluated."""
     spec = instance.spec
     written = spec.origin.name if spec.origin else str
+    yield from forging_assumptions(p for p in spec.properties if written(p.name) in searched)
     liveness = [p for p in spec.properties if p.kind in LIVENESS and written(p.name) in searched]
     if not liveness:
         return

@@ -5,6 +5,8 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.check import search
+from pyspec.check.claims import scope_of_search
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.text import explanation
@@ -181,3 +183,54 @@ def test_forging_is_a_step_of_a_refined_protocol(tmp_path: Path, abstract_waits:
     (tmp_path / "base.pspec").write_text(f"protocol base\n{body}{wait * abstract_waits}{late}")
     text = f"protocol p\n{body}{wait}{late}refines base\nreachable r: exists v in Voter: v.late\n"
     assert violated(f"{text}model ci: Voter = 2, byzantine = 1\n", None, str(tmp_path / "p.pspec")) == set()
+
+
+ACKS = """protocol acks
+message Ack(level: 1..2) from Node
+byzantine role Node:
+    done: bool = false
+    action acknowledge: send Ack(2)
+    action finish:
+        when not done and exists m in network.Ack: m.level == 2
+        done = true
+def heard(level: 1..2): exists m in network.Ack: m.level >= level
+def finished(): exists n in Node: n.done
+model ci: Node = 2, byzantine = 1
+"""
+
+
+@pytest.mark.parametrize(
+    ("predicate", "relies"),
+    [
+        ("finished() implies heard(2)", True),
+        ("heard(1) implies finished()", False),
+        ("heard(2) == heard(1)", True),
+        ("finished() or enabled(finish)", False),
+    ],
+)
+def test_an_invariant_and_always_agree(predicate: str, relies: bool) -> None:
+    outcomes = set()
+    for claim in ("invariant p: {}", "liveness p: always ({})", "liveness p: not eventually not ({})"):
+        instance = instantiate(load_text(f"{ACKS}{claim.format(predicate)}\n"))
+        result = search.check(instance)
+        outcomes.add((result.verdict, scope_of_search(instance, result).assumed))
+    assert outcomes == {("holds", ("every forged Ack message counts as sent, in p",)) if relies else ("violated", ())}
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "liveness p: heard(2) leads to heard(1)",
+        "liveness p: not heard(1) leads to not heard(2)",
+        "liveness p: (always heard(2)) implies (always heard(1))",
+        "assume quiet: always not heard(1)\nliveness p: always not heard(2)",
+    ],
+)
+def test_a_tautology_holds(claim: str) -> None:
+    assert violated(f"{ACKS}{claim}\n") == set()
+
+
+def test_staying_silent_is_no_step_in_a_temporal_formula() -> None:
+    changes = "(exists v in Voter: v.voted' != v.voted or v.done' != v.done)"
+    text = f"{VOTES}liveness each: always {changes}\nliveness no_other: not eventually not {changes}\n"
+    assert violated(text, "all_votes") == PROGRESS

@@ -170,6 +170,8 @@ class Property:
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     premises: tuple[str, ...] = field(default=(), compare=False, repr=False)  # premises that the prover tries first
+    #: The message types whose forged messages all count as sent in it, where they may be what makes it true.
+    counted_as_sent: tuple[str, ...] = field(default=(), compare=False, repr=False)
 
 
 @tree_node

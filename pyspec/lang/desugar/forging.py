@@ -20,6 +20,7 @@ from pyspec.lang.core.ghosts import reads
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.desugar.invariance import conjuncts, is_invariance
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, channel_at, forged, placeholder, store
 from pyspec.lang.typing.names import Env, Message
@@ -41,17 +42,35 @@ def forged_by_steps(out: Lowered) -> list[Message]:
     messages = forgeable(out)
     polarity = Polarity(out.functions, messages)
     found = {name for action in out.actions for name, grows in polarity.of_action(action) if not grows}
-    for formula in (x for p in out.properties if p.kind in PROGRESS for x in _claims(p)):
-        signs = polarity.of(formula)
-        found |= {name for name, grows in signs if (name, not grows) in signs}
+    for prop in out.properties:
+        if prop.kind in PROGRESS:
+            found |= _read_both_ways(prop, polarity)
     return [m for name, m in messages.items() if name in found or m.network == "fifo"]
 
 
-def _claims(prop: c.Property) -> tuple[c.Expr | None, ...]:
-    """The parts of a property for which the worst case of forged messages is chosen separately."""
-    if prop.kind == "temporal" and prop.second is not None:
-        return (op("implies", BOOL, prop.span, prop.second, prop.body),)
-    return prop.body, prop.second
+def _read_both_ways(prop: c.Property, polarity: Polarity) -> set[str]:
+    """The message types of which a claim of progress has no worst case, since it reads their presence and absence.
+
+    All parts of a claim must see the same messages: both sides of `leads to`, and a formula and its assumptions.
+    """
+
+    def signs_of(formulas: Iterable[c.Expr | None], negated: bool = False) -> set[tuple[str, bool]]:
+        return {(name, grows != negated) for formula in formulas for name, grows in polarity.of(formula)}
+
+    invariances: list[c.Expr] = []
+    assumed = set[tuple[str, bool]]()
+    if prop.kind == "leads_to":
+        signs = signs_of([prop.body], negated=True) | signs_of([prop.second])
+    elif prop.kind == "temporal":
+        invariances = [part for part in conjuncts(prop.body) if is_invariance(part, polarity)]
+        assumed = signs_of([prop.second], negated=True)
+        signs = assumed | signs_of(part for part in conjuncts(prop.body) if part not in invariances)
+    else:
+        signs = signs_of([prop.body])
+    # An invariance sees every forged message. An assumption sees none where they would make it false.
+    withheld = {name for name, grows in assumed if grows}
+    both = {name for name, grows in signs if (name, not grows) in signs}
+    return both | {name for name, grows in signs_of(invariances) if (name, not grows) in assumed or name in withheld}
 
 
 def fault_name(name: str, out: Lowered) -> str:

@@ -4,7 +4,8 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 
 - Fairness requires a step only while an unaided one is enabled. Any step that is taken counts, aided or not.
 - If only aided steps remain, the fault `stay_silent` disables them, and the engines find an ordinary deadlock.
-- A property ignores forged messages where they would make it true.
+- A claim of progress ignores forged messages where they would make it true. An invariant, also one written
+  `always p`, sees them all, and records those that it relies on in `Property.counted_as_sent`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import children
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
-from pyspec.lang.core.temporal import FAIRNESS, is_temporal
+from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
@@ -34,8 +35,9 @@ from pyspec.lang.desugar.forging import (
     nobody,
     resolve,
 )
+from pyspec.lang.desugar.invariance import is_invariance, rewrite_conjuncts
 from pyspec.lang.desugar.lower import Lowered, op
-from pyspec.lang.typing.messaging import byzantine_nodes
+from pyspec.lang.typing.messaging import byzantine_nodes, placeholder
 from pyspec.lang.typing.names import Message
 
 #: The variable that `stay_silent` sets.
@@ -83,6 +85,7 @@ class _Silence:
 
     def __init__(self, out: Lowered, implicit: list[Message]) -> None:
         self.out, self.nobody = out, nobody(implicit)
+        self.messages = {placeholder(message): message.record.name for message in implicit}
         self.unfolder = Unfolder(out.functions)
         self.polarity = Polarity(out.functions, self.nobody)
         self.completion = Completion(self.unfolder, {v.name: v.type for v in out.vars})
@@ -98,14 +101,29 @@ class _Silence:
         if prop.kind == "leads_to" and prop.second is not None:
             return replace(prop, body=self._withheld(prop.body, False), second=self._withheld(prop.second, True))
         if prop.kind == "temporal":
-            body = self._unaided_fairness(self._withheld(prop.body, True))
+            body = self._unaided_fairness(rewrite_conjuncts(prop.body, self._worst_conjunct))
             assumed = prop.second and self._unaided_fairness(self._withheld(prop.second, False))
-            return replace(prop, body=body, second=assumed)
+            return replace(prop, body=body, second=assumed, counted_as_sent=self._relied_on(body))
         if prop.kind in PROGRESS:
             return replace(prop, body=self._withheld(prop.body, True))
         if prop.kind in ("invariant", "lemma", "step", "initially"):
-            return replace(prop, body=self._withheld(prop.body, True, self.polarity.through(prop.body, PREFIX)))
+            body = self._without_aid_in_enabled(prop.body)
+            return replace(prop, body=body, counted_as_sent=self._relied_on(body))
         return prop
+
+    def _worst_conjunct(self, formula: c.Expr) -> c.Expr:
+        if is_invariance(formula, self.polarity):
+            return self._without_aid_in_enabled(formula)
+        return self._withheld(formula, True)
+
+    def _without_aid_in_enabled(self, formula: c.Expr) -> c.Expr:
+        return self._withheld(formula, True, self.polarity.through(formula, PREFIX))
+
+    def _relied_on(self, formula: c.Expr) -> tuple[str, ...]:
+        """The message types whose forged messages count as sent in a formula, and may be what makes it true."""
+        # A new analysis, since rewriting may have added copies of recursive functions.
+        signs = Polarity(self.out.functions, self.nobody).of(formula) if self.nobody else frozenset()
+        return tuple(message for name, message in self.messages.items() if (name, True) in signs)
 
     def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
         signs = self.polarity.of(formula)
@@ -239,7 +257,7 @@ class _Silence:
         ]
         out.actions.append(c.Action(fault_name("stay_silent", out), (), body, "fault", span=span))
         out.vars.append(c.Var(SILENT, BOOL, FALSE, span=span))
-        out.properties[:] = [_unless_silent(p, silent) if p.kind == "step" else p for p in out.properties]
+        out.properties[:] = [_unless_silent(p, silent) for p in out.properties]
 
     def _has_step(self, action: c.Action) -> c.Expr:
         def exists(body: c.Expr, p: c.Param) -> c.Expr:
@@ -257,8 +275,31 @@ def _some(conditions: list[c.Expr], span: Span) -> c.Expr:
 
 
 def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
-    """Exempt the step `stay_silent` from a step property."""
-    return replace(prop, body=op("or", BOOL, prop.body.span, c.Prime(BOOL, silent, span=prop.body.span), prop.body))
+    """Exempt the step `stay_silent` from a property: it is no step of the protocol, and counts as stuttering.
+
+    No step follows it, so it is the only one after which `silent` is true. `eventually always` ignores a single step.
+    """
+
+    def exempt(step: c.Expr) -> c.Expr:
+        return op("or", BOOL, step.span, c.Prime(BOOL, silent, span=step.span), step)
+
+    def exclude(step: c.Expr) -> c.Expr:
+        return op("and", BOOL, step.span, op("not", BOOL, step.span, c.Prime(BOOL, silent, span=step.span)), step)
+
+    def rewrite(formula: c.Expr) -> c.Expr:
+        if not is_temporal(formula):
+            return formula
+        if isinstance(formula, c.Quant):
+            return replace(formula, body=rewrite(formula.body))
+        assert isinstance(formula, c.Op)
+        if formula.op in (OR_STUTTER, CHANGING):
+            return replace(formula, args=((exempt if formula.op == OR_STUTTER else exclude)(formula.args[0]),))
+        # Fairness says when it is enabled, and asks for infinitely many steps, so one step does not matter to it.
+        return formula if formula.op in FAIRNESS else replace(formula, args=tuple(map(rewrite, formula.args)))
+
+    if prop.kind == "temporal":
+        return replace(prop, body=rewrite(prop.body), second=prop.second and rewrite(prop.second))
+    return replace(prop, body=exempt(prop.body)) if prop.kind == "step" else prop
 
 
 def _sender(stmt: c.Assign) -> c.Expr | None:
