@@ -7,6 +7,7 @@ import math
 
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
+from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.symmetry import Permutation, permutations, permute
 from pyspec.model.interpreter.machine import Machine
 
@@ -19,7 +20,7 @@ class Canonical:
 
     def __init__(self, machine: Machine, symmetry: bool) -> None:
         self._machine = machine
-        self.sorts = _affordable(machine) if symmetry else ()
+        self.sorts = affordable_sorts(machine.instance) if symmetry else ()
         self._by = _combined(machine, self.sorts)
         self._met: set[Value] = set()
 
@@ -41,15 +42,16 @@ class Canonical:
             self._met.add(permute(key, by))
 
 
-def _affordable(machine: Machine) -> tuple[str, ...]:
+def affordable_sorts(instance: Instance) -> tuple[str, ...]:
+    """The symmetric sorts that the Python search reduces."""
     chosen: list[str] = []
     total = 1
-    sizes = {name: len(machine.instance.sort(name).elements or ()) for name in machine.instance.symmetric}
+    sizes = {name: len(instance.sort(name).elements or ()) for name in instance.symmetric}
     for name in sorted(sizes, key=lambda name: sizes[name]):
         total *= math.factorial(sizes[name])
         if total <= MOST:
             chosen.append(name)
-    return tuple(name for name in machine.instance.symmetric if name in chosen)
+    return tuple(name for name in instance.symmetric if name in chosen)
 
 
 def _combined(machine: Machine, sorts: tuple[str, ...]) -> list[Permutation]:

@@ -7,11 +7,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
 
+from pyspec.check.cut_runs import obligations_of_form, within_limit
 from pyspec.check.fair import Fair, Label
 from pyspec.check.liveness import UNFAIR, Graph, Lasso, counterexample, never_ending, shortest
 from pyspec.check.ltl_formulas import Case, TooLarge
 from pyspec.check.ltl_problem import Atoms, unknown, with_overlaps
-from pyspec.check.ltl_product import Product
+from pyspec.check.ltl_product import Products
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
@@ -77,6 +78,7 @@ class Explored:
             labels = [self._label(label, strong) for label, strong in fair]
             if after not in self._number and not self.machine.within_limits(after):
                 blocked += labels
+                self.graph.at_limit.add(source)
                 self._beyond.append((source, after))
                 continue
             target = self._add(after)
@@ -104,7 +106,25 @@ class Explored:
         trace = self.violation(prop)
         if trace is not None:
             return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
-        return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+        result = PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+        return self._within_limit(prop, result) if self.graph.at_limit else result
+
+    def _within_limit(self, prop: core.Property, result: PropertyResult) -> PropertyResult:
+        """The verdict of a fixed form that has no counterexample."""
+        arguments = list(itertools.product(*(values_of(kind) for _, kind in prop.params)))
+
+        def row(atom: int) -> list[bool]:
+            side = self.machine.second if atom % 2 else self.machine.holds
+            return self._row("state", partial(side, prop.name, args=arguments[atom // 2]))
+
+        try:
+            return within_limit(result, obligations_of_form(prop.kind, len(arguments)), self._products(row))
+        except TooLarge as large:
+            return unknown(prop, f"liveness: {large}")
+
+    def _products(self, row: Callable[[int], list[bool]]) -> Products:
+        positions = {edge: at for at, edge in enumerate((*self.steps, *((s, s) for s in range(len(self.states)))))}
+        return Products(self.graph, positions, cache(lambda atom: int.from_bytes(bytes(row(atom)))))
 
     def _temporal(self, prop: core.Property, evidence: str) -> PropertyResult:
         instance = self.machine.instance
@@ -119,14 +139,14 @@ class Explored:
             for atom, number in atoms.found.items()
         )
         machine = Machine(replace(instance, spec=replace(instance.spec, properties=tests)))
-        positions = {edge: at for at, edge in enumerate((*self.steps, *((s, s) for s in range(len(self.states)))))}
-        row = cache(lambda atom: int.from_bytes(bytes(self._row(kinds[atom], partial(machine.holds, f"atom{atom}")))))
+        products = self._products(lambda atom: self._row(kinds[atom], partial(machine.holds, f"atom{atom}")))
 
         def find(case: Case) -> tuple[list[State], int] | None:
-            found = Product(self.graph, positions, row, case).lasso()
+            found = products.lasso(case)
             return None if found is None else ([self.states[number] for number in found.states], found.loop)
 
-        return with_overlaps(problem.decide(self.machine, find, evidence), prop, lambda _: self._alike)
+        result = problem.decide(self.machine, find, evidence, products if self.graph.at_limit else None)
+        return with_overlaps(result, prop, lambda _: self._alike)
 
     def _row(self, kind: str, holds: Callable[..., bool]) -> list[bool]:
         """An atom on each step, and then on the stuttering step of each state. Raises Undefined."""

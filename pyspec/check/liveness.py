@@ -34,7 +34,7 @@ class Graph:
 
     A label is the number of a fairness condition, or UNFAIR; a step with two labels has two edges. `blocked[s]` holds
     the labels of steps that leave the explored part. `excused[s]` holds labels that do not count as enabled in s,
-    although a step with one of them counts as taken.
+    although a step with one of them counts as taken. `at_limit` holds the states with any step that leaves.
     """
 
     initial: list[int] = field(default_factory=list)
@@ -43,6 +43,7 @@ class Graph:
     weak: set[int] = field(default_factory=set)
     strong: set[int] = field(default_factory=set)
     excused: dict[int, set[int]] = field(default_factory=dict)
+    at_limit: set[int] = field(default_factory=set)
 
     def enabled(self, state: int) -> set[int]:
         """The fair steps that can be taken in a state."""

@@ -43,6 +43,11 @@ def is_plain(f: Formula) -> bool:
     return f.op not in ("until", "release") and all(map(is_plain, f.args))
 
 
+def is_safety(f: Formula) -> bool:
+    """Whether a formula has no `until`, so that a run which violates it has a prefix that shows it."""
+    return f.op != "until" and all(map(is_safety, f.args))
+
+
 def flattened(op: str, f: Formula) -> tuple[Formula, ...]:
     """The conjuncts ("and") or disjuncts ("or") of a formula."""
     return f.args if f.op == op else (f,)

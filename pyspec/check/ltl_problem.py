@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
 from pyspec.check import ltl_formulas as ltl
+from pyspec.check.cut_runs import Obligation, Runs, within_limit
 from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
@@ -25,6 +26,7 @@ from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.safety import is_fairness
 from pyspec.model.instances.walk import locals_in
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult
@@ -47,11 +49,15 @@ class Atom(NamedTuple):
 
 @dataclass(frozen=True)
 class Claim:
-    """A property for some values of its parameters. `premise` is the left side if it is an implication."""
+    """A property for some values of its parameters. `premise` is the left side if it is an implication.
+
+    `conclusion` is the right side then, and otherwise the whole formula.
+    """
 
     values: tuple[Value, ...]
     formula: Formula
     premise: Formula
+    conclusion: Formula
 
 
 @dataclass(frozen=True)
@@ -62,8 +68,11 @@ class Problem:
     assumed: Formula
     claims: tuple[Claim, ...]
 
-    def decide(self, machine: Machine, find: Find, evidence: str) -> PropertyResult:
-        """The verdict. A counterexample is confirmed by the interpreter; assumptions must be satisfiable."""
+    def decide(self, machine: Machine, find: Find, evidence: str, limited: Runs | None = None) -> PropertyResult:
+        """The verdict. A counterexample is confirmed by the interpreter; assumptions must be satisfiable.
+
+        `limited` has the searches of the graph if a limit cut off one of its steps.
+        """
         prop = self.prop
 
         def run(*formulas: Formula) -> tuple[Sequence[State], int] | None:
@@ -76,14 +85,23 @@ class Problem:
                     return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
             premise = ltl.joined("or", (claim.premise for claim in self.claims)) if self.claims else ltl.TRUE
             vacuous = premise != ltl.TRUE and run(premise) is None
-            if self.assumed != ltl.TRUE and (vacuous or premise == ltl.TRUE) and run() is None:
+            # Some behaviour satisfies fairness, if not within the limit; `within_limit` decides whether that matters.
+            satisfiable = self.assumed == ltl.TRUE or bool(limited and prop.second and is_fairness(prop.second))
+            if not satisfiable and (vacuous or premise == ltl.TRUE) and run() is None:
                 within = " within the limit" if "limit" in evidence else ""
                 return unknown(prop, f"no fair behaviour{within} satisfies the assumptions: {', '.join(prop.premises)}")
             if vacuous:
                 evidence += ", but vacuously: no fair behaviour satisfies the left side of `implies`"
+            result = PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+            return result if limited is None else within_limit(result, self._obligations(), limited)
         except TooLarge as problem:
             return unknown(prop, f"liveness: {problem}")
-        return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+
+    def _obligations(self) -> Iterator[Obligation]:
+        """The claims that need fair runs. A safety formula is decided on all prefixes, by `pyspec.check.prefixes`."""
+        for claim in self.claims:
+            if not ltl.is_safety(claim.formula):
+                yield Obligation(ltl.joined("and", (self.assumed, claim.premise)), claim.conclusion)
 
 
 def unknown(prop: core.Property, why: str) -> PropertyResult:
@@ -134,9 +152,11 @@ class Atoms:
         claims = []
         for values in itertools.product(*(values_of(kind) for _, kind in prop.params)):
             bound = {name: core.Lit(value_type(kind), v) for (name, kind), v in zip(prop.params, values, strict=True)}
-            sides = operands(prop.body, "implies")
+            sides = operands(prop.body, "implies") if is_temporal(prop.body) else ()
             premise = self._formula(sides[0], bound) if sides else ltl.TRUE
-            claims.append(Claim(values, self._formula(prop.body, bound), premise))
+            # The right side may be undefined where a constant left side is false.
+            conclusion = ltl.TRUE if premise == ltl.FALSE else self._formula(sides[1] if sides else prop.body, bound)
+            claims.append(Claim(values, ltl.joined("or", (ltl.negation(premise), conclusion)), premise, conclusion))
         return Problem(prop, assumed, tuple(claims))
 
     def _formula(self, e: core.Expr, bound: Bound) -> Formula:

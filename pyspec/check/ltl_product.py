@@ -7,9 +7,12 @@ request that has no response in the component are cut, and what remains is searc
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from functools import cache
 
+from pyspec.check.cut_runs import CONTINUES, INITIAL, LEAVES
 from pyspec.check.liveness import Graph, Lasso, components, cycle_through, fair_parts
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge, truth
 from pyspec.check.ltl_tableau import START, Tableau
@@ -46,14 +49,51 @@ class Product:
         for state in self.base.initial:
             self._node(state, START, None)
         for node, (state, owed) in enumerate(self.nodes):  # the list grows: breadth first
-            stutter = self.positions[state, state]
-            if self.may_stop[stutter] and self._step(owed, stutter)[1] and not self.base.enabled(state):
+            if self._accepts_stuttering(state, owed) and not self.base.enabled(state):
                 return self._lasso([node])
             self._expand(node, state, owed)
         nearest = min(self._accepting(), key=min, default=None)
         if nearest is None:
             return None
         return self._lasso(cycle_through(self.graph, min(nearest), nearest, self._required(nearest)))
+
+    def is_cut(self, ends: bytes) -> bool:
+        """Whether some run satisfies the case if it stutters forever in one of `ends` that has a step beyond."""
+        self._build()
+        last = ((state, owed) for state, owed in self.nodes if ends[state] and state in self.base.at_limit)
+        return any(itertools.starmap(self._accepts_stuttering, last))
+
+    def survey(self) -> bytes:
+        """The flags of `pyspec.check.cut_runs` for each state. Raises TooLarge."""
+        self._build()
+        sources: list[list[int]] = [[] for _ in self.nodes]  # found first, since `_accepting` cuts edges
+        for node, edges in enumerate(self.graph.edges):
+            for _, target in edges:
+                sources[target].append(node)
+        continuing = set[int]().union(*self._accepting())
+        leaving = set()
+        for node, (state, owed) in enumerate(self.nodes):
+            if self._accepts_stuttering(state, owed) and not self.base.enabled(state):
+                continuing.add(node)
+            if state in self.base.at_limit and self._step(owed, self.positions[state, state])[0]:
+                leaving.add(node)
+        flags = bytearray(len(self.base.edges))
+        for state in self.base.initial:
+            flags[state] = INITIAL
+        for flag, targets in ((CONTINUES, continuing), (LEAVES, leaving)):
+            for node in _reaching(targets, sources):
+                flags[self.nodes[node][0]] |= flag
+        return bytes(flags)
+
+    def _build(self) -> None:
+        for state in self.base.initial:
+            self._node(state, START, None)
+        for node, (state, owed) in enumerate(self.nodes):  # the list grows
+            self._expand(node, state, owed)
+
+    def _accepts_stuttering(self, state: int, owed: int) -> bool:
+        stutter = self.positions[state, state]
+        return bool(self.may_stop[stutter]) and self._step(owed, stutter)[1]
 
     def _node(self, state: int, owed: int, parent: int | None) -> int:
         number = self._numbers.setdefault((state, owed), len(self.nodes))
@@ -119,3 +159,38 @@ class Product:
             prefix.append(node)
             node = self.parents[node]
         return Lasso(tuple(self.nodes[node][0] for node in (*reversed(prefix), *cycle)), len(prefix))
+
+
+def _reaching(targets: set[int], sources: list[list[int]]) -> set[int]:
+    """The nodes from which one of the targets can be reached."""
+    reaching = set(targets)
+    todo = list(targets)
+    while todo:
+        fresh = set(sources[todo.pop()]) - reaching
+        reaching |= fresh
+        todo += fresh
+    return reaching
+
+
+@dataclass(frozen=True)
+class Products:
+    """The searches in the products of one graph. The fields are the arguments of `Product`."""
+
+    graph: Graph
+    positions: Mapping[Edge, int]
+    row: Callable[[int], int]
+
+    def lasso(self, case: Case) -> Lasso | None:
+        """A fair run that satisfies a case, or None."""
+        return self._product(case).lasso()
+
+    def survey(self, case: Case) -> bytes:
+        """The flags of each state."""
+        return self._product(case).survey()
+
+    def is_cut(self, case: Case, ends: bytes) -> bool:
+        """Whether a run that is cut off in one of `ends` satisfies a case."""
+        return self._product(case).is_cut(ends)
+
+    def _product(self, case: Case) -> Product:
+        return Product(self.graph, self.positions, self.row, case)

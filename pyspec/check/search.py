@@ -16,12 +16,14 @@ from typing import Any
 from pyspec.base.deadline import seconds_left
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check import laws
-from pyspec.check.canonical import Canonical
+from pyspec.check.canonical import Canonical, affordable_sorts
 from pyspec.check.graph import LIVENESS, Explored, Undefined
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
 from pyspec.check.out_of_time import search_in_time
+from pyspec.check.prefixes import with_prefixes
+from pyspec.check.renaming import REPEATED, evaluated_properties, find_failures, rename
 from pyspec.lang import core
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
@@ -31,7 +33,7 @@ from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
 from pyspec.model.traces.trace import Failing, Trace
-from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_state
+from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_state, unless_empty
 
 #: Kinds of properties whose verdict a search of states and steps gives; liveness is decided on the whole graph.
 SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "deadlock_free")
@@ -82,14 +84,15 @@ class Search:
     """One run of the search."""
 
     def __init__(self, instance: Instance, options: SearchOptions = USUAL) -> None:
-        self.machine = Machine(instance)
         self.instance, self.only, self.keep_going = instance, options.only, options.keep_going
         self.progress, only = options.progress, options.only
         self.whole, self.partial = options.whole or only is None, False
         self.budget = Budget(options.max_states, options.max_seconds)
         wanted = [p for p in instance.spec.properties if only is None or p.name in only]
         self.lively = any(p.kind in LIVENESS for p in wanted)
-        self.canonical = Canonical(self.machine, options.symmetry and not self.lively)
+        symmetry = options.symmetry and not self.lively
+        self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
+        self.canonical = Canonical(self.machine, symmetry)
         self.invariants = [p for p in wanted if p.kind in ("invariant", "lemma")]
         self.steps = [p for p in wanted if p.kind in core.STEP_KINDS]
         self.starts = [p for p in wanted if p.kind == "initially"]
@@ -100,6 +103,7 @@ class Search:
         self.links: dict[State, Link] = {}
         self.outside: set[State] = set()
         self.found: dict[str, Finding] = {}
+        self.earlier: set[str] = set()  # the properties that were decided before this level
         self.error: Finding | None = None
         self.fired = {action.name: 0 for action in instance.spec.actions}
         self.untested = [one for p in (*self.invariants, *self.steps) for one in antecedents(p)]
@@ -122,6 +126,7 @@ class Search:
                     break
                 if following:
                     self.depth += 1
+                self.earlier = set(self.found)
                 if self._bad() or self._decided():
                     self._check(following)
                     self.partial = bool(following) and not self._bad()
@@ -197,12 +202,13 @@ class Search:
 
     def _check_property(self, prop: core.Property, decisive: bool, finding: Finding) -> None:
         """Evaluate an undecided property, and record the finding if its value is `decisive`."""
-        if prop.name in self.found:
+        # A goal is evaluated in the whole level that reaches it, or the order of the states could hide an error.
+        if prop.name in (self.earlier if prop.kind == "reachable" else self.found):
             return
         assert finding.state is not None
         try:
             if self.machine.holds(prop.name, finding.state, finding.after) == decisive:
-                self.found[prop.name] = finding
+                self.found.setdefault(prop.name, finding)
         except EvaluationError as problem:
             self._failed(Finding(finding.state, finding.runner, finding.args, finding.after, problem))
 
@@ -297,14 +303,40 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
     search = Search(instance, options)
     search.run()
     result = _Report(search).result()
-    if instance.view is None or not search.lively:
+    if search.canonical.sorts and search.error is not None:
+        return _confirm_error(search, search.error, result) or _repeat_without_symmetry(instance, options, result)
+    if not search.lively:
         return result
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         left = None if options.max_seconds is None else options.max_seconds - spent
         return check(whole, options, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=False)
 
+    if instance.view is None:
+        return with_prefixes(instance, result, again)
     return with_liveness(instance, tuple(p.name for p in search.wanted if p.kind in LIVENESS), result, again)
+
+
+def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> CheckResult | None:
+    """The result with a run that shows the error of a search with symmetry; None if no renaming of its run does."""
+    assert finding.error is not None
+    machine = Machine(search.instance)
+    steps = result.error_trace.steps if result.error_trace is not None else ()
+    states = [step.state for step in steps if step.state is not None]
+    action = finding.runner.name if finding.runner is not None and finding.after is None else None
+    evaluated = evaluated_properties(search.instance.spec, search.only)
+    properties = [prop for prop in evaluated if prop.name not in search.earlier]
+    for run in rename(machine, states, search.canonical.sorts):
+        for failure in find_failures(machine, run, action, properties):
+            if (failure.error.kind, failure.error.span) == (finding.error.kind, finding.error.span):
+                return replace(result, error=diagnostic_of(failure.error), error_trace=failure.trace(machine, run))
+    return None
+
+
+def _repeat_without_symmetry(instance: Instance, options: SearchOptions, first: CheckResult) -> CheckResult:
+    left = None if options.max_seconds is None else options.max_seconds - first.seconds
+    result = check(instance, options, symmetry=False, max_seconds=left)
+    return replace(result, seconds=first.seconds + result.seconds, notes=(*result.notes, REPEATED))
 
 
 class _Report:
@@ -321,7 +353,7 @@ class _Report:
         properties += tuple(laws.decide(search.instance, search.only, self.machine))
         spec = search.instance.spec
         failure = diagnostic_of(self.undefined.problem) if self.undefined else self._error()
-        return CheckResult(
+        result = CheckResult(
             protocol=spec.name,
             model=search.instance.model.name,
             engine="python",
@@ -342,6 +374,7 @@ class _Report:
             viewed=search.instance.view is not None,
             partial=search.partial,
         )
+        return unless_empty(result)
 
     def _property(self, prop: core.Property) -> PropertyResult:
         if prop.kind in LIVENESS:

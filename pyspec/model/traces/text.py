@@ -12,6 +12,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.safety import safety_part
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import because, explain
 from pyspec.model.traces.printing import with_values
@@ -106,18 +107,28 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
 
 def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, failing: Failing) -> list[str]:
     """The part of a temporal formula that a lasso violates, and the assumptions that it satisfies."""
-    if trace.loop_start is None:
-        return []
     machine, found = Machine(instance, only=()), Explanation()
     states = [machine.state(state.values()) for state in trace.states()]
     if failing.params:
         found.lines.append(f"with {', '.join(f'{name} = {show(value)}' for name, value in failing.params)}:")
+    if trace.loop_start is None:
+        return [*found.lines, *_prefix_lines(Run(machine, states, len(states) - 1), prop, failing)]
     run = Run(machine, states if trace.loop_start == len(trace) else states[:-1], trace.loop_start)
     if run.values(prop.body, dict(failing.params))[0]:  # a saved trace, after the specification has changed
         return []
     run.why(prop.body, dict(failing.params), 0, found)
     assumed = [f"the run satisfies the assumptions: {', '.join(prop.premises)}"] * bool(prop.premises)
     return [*found.lines, *assumed, *advice(trace, prop, found.goal, machine)]
+
+
+def _prefix_lines(run: Run, prop: core.Property, failing: Failing) -> list[str]:
+    """Why every run that begins like this one violates a temporal formula."""
+    refuted = safety_part(prop.body)
+    explanation = Explanation()
+    if not run.values(refuted, dict(failing.params))[0]:
+        run.why(refuted, dict(failing.params), 0, explanation)
+        explanation.lines.append("no continuation of this run can satisfy the property")
+    return explanation.lines
 
 
 def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:

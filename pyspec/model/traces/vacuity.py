@@ -1,4 +1,4 @@
-"""Vacuity detection: finds implications in properties whose left side is never true."""
+"""Vacuity detection: finds implications whose left side is never true, and searches without a state."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.traces.result import CheckResult, PropertyResult, overall
 
 BOOL = ty.Bool()
 
@@ -35,6 +36,21 @@ def no_initial_state(spec: core.Spec) -> Diagnostic:
     places = [cond.span for cond in spec.init_where] + [var.span for var in spec.vars if var.choices is not None]
     hint = "no values of the variables satisfy `init where`, or a variable has an empty set to start from"
     return Diagnostic("E0715", "there is no initial state", places[0] if places else spec.vars[0].span, hint)
+
+
+def unless_empty(result: CheckResult) -> CheckResult:
+    """The result of a search, in which nothing holds if every initial state is beyond the limit: no step was tried."""
+    if result.distinct or not result.limited:
+        return result
+
+    def revise(prop: PropertyResult) -> PropertyResult:
+        if prop.verdict != "holds" or prop.kind in ("law", "initially", "reachable"):
+            return prop
+        return dataclasses.replace(prop, verdict="unknown", evidence="every initial state is beyond the limit")
+
+    properties = tuple(map(revise, result.properties))
+    verdict = overall([result.verdict, "unknown"], failed=False, stopped=False)
+    return dataclasses.replace(result, verdict=verdict, properties=properties, warnings=())
 
 
 def antecedents(prop: core.Property) -> list[Antecedent]:

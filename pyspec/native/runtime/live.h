@@ -57,7 +57,7 @@ static void live_edge(Cx *cx) {
     if (N_STEP_ATOMS) live_atoms(cx);
     if (LIVE_STEPS && s >= 0) live_step(cx, l->slot[s]);
     if (!FAIR[cx->item]) {
-        if (s >= 0 || N_STEP_ATOMS) live_add(l, s >= 0 ? l->slot[s] : BLOCKED, UNFAIR);
+        live_add(l, s >= 0 ? l->slot[s] : BLOCKED, UNFAIR);
         return;
     }
     for (int i = 0; i < cx->labels; i++) /* one edge for each fairness condition */

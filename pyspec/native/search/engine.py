@@ -15,6 +15,8 @@ from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.out_of_time import search_in_time
+from pyspec.check.prefixes import with_prefixes
+from pyspec.check.renaming import REPEATED, UnconfirmedError
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
@@ -125,6 +127,8 @@ def _check(
             result = with_overflows(
                 result, options, ready.made.drained, lambda how, row: _search(instance, how, ready, row, began)[0]
             )
+    except UnconfirmedError:
+        return _repeat_without_symmetry(instance, options, fallback, time.perf_counter() - began)
     except (CannotEmit, CannotBuild) as problem:
         if folder or not fallback:
             raise
@@ -134,15 +138,29 @@ def _check(
     except OSError as problem:
         raise _unwritten(problem) from None
     result = replace(result, warnings=(*result.warnings, restart)) if restart else result
-    if not lively or instance.view is None:
+    if not lively:
         return result
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         left = asked.max_seconds and max(asked.max_seconds - spent, 0.001)
         second = replace(asked, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=False)
-        return check(whole, replace(second, checkpoint=None, resume=None))
+        return check(
+            whole, replace(second, checkpoint=None, resume=None), fallback=fallback or instance.view is not None
+        )
 
+    if instance.view is None:
+        return with_prefixes(instance, result, again)
     return with_liveness(instance, tuple(p.name for p in liveness.wanted(instance, asked.only)), result, again)
+
+
+def _repeat_without_symmetry(instance: Instance, options: SearchOptions, fallback: bool, spent: float) -> CheckResult:
+    """Searches again from the start. That search is not saved, since the folder belongs to the one with symmetry."""
+    if options.checkpoint and options.ranks is None:
+        discard(Path(options.checkpoint))
+    left = options.max_seconds and max(options.max_seconds - spent, 0.001)
+    second = replace(options, symmetry=False, max_seconds=left, checkpoint=None, resume=None)
+    result = _check(instance, second, fallback, None)
+    return replace(result, seconds=spent + result.seconds, notes=(*result.notes, REPEATED))
 
 
 def _unwritten(problem: OSError) -> SpecError:

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
 
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
+from pyspec.check.cut_runs import obligations_of_form, within_limit
 from pyspec.check.graph import LIVENESS, Explored
 from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_problem import unknown, with_overlaps
@@ -69,15 +70,14 @@ def decide(
         return []
     if not complete or instance.view is not None:
         return undecided(props)
-    evidence = exhaustive(limited=limited, viewed=False)
     try:
-        return _natively(instance, props, search, evidence, budget)
+        return _natively(instance, props, search, limited, budget)
     except NoGraph as problem:
         why, late = str(problem), isinstance(problem, OutOfTime)
     if late or search.progress().distinct > LARGEST:
         return [unknown(p, f"liveness: {why}") for p in props]
     explored = Explored(Machine(instance))
-    return [explored.verdict(p, evidence) for p in props]
+    return [explored.verdict(p, exhaustive(limited=limited, viewed=False)) for p in props]
 
 
 def after_reduction(props: list[core.Property], search: Search, budget: Budget) -> list[PropertyResult]:
@@ -121,8 +121,9 @@ def _graph(props: list[core.Property], search: Search, budget: Budget) -> FairGr
 
 
 def _natively(
-    instance: Instance, props: list[core.Property], search: Search, evidence: str, budget: Budget
+    instance: Instance, props: list[core.Property], search: Search, limited: bool, budget: Budget
 ) -> list[PropertyResult]:
+    evidence = exhaustive(limited=limited, viewed=False)
     numbered = {one.prop.name: one for one in search.made.lively}
     spare = budget.bytes() - _memory(search)
     with _graph(props, search, budget) as graph:
@@ -131,11 +132,19 @@ def _natively(
 
         def verdict(prop: core.Property) -> PropertyResult:
             one = numbered[prop.name]
-            if one.problem is None:
-                return _result(prop, lambda _: lassos.violation(one), evidence)
-            products = Products(graph, one.slots, spare, budget.enough)
+            products = Products(graph, _slots(one), spare, budget.enough)
             try:
-                found = one.problem.decide(lassos.machine, lambda case: lassos.run(products.lasso(case)), evidence)
+                if one.problem is None:
+                    found = _result(prop, lambda _: lassos.violation(one), evidence)
+                    return (
+                        within_limit(found, obligations_of_form(prop.kind, one.count), products) if limited else found
+                    )
+                found = one.problem.decide(
+                    lassos.machine,
+                    lambda case: lassos.run(products.lasso(case)),
+                    evidence,
+                    products if limited else None,
+                )
                 return with_overlaps(found, prop, partial(graph.alike, search.made.actions))
             except NoGraph as problem:
                 if isinstance(problem, OutOfTime) or graph.distinct > LARGEST:  # keep the other verdicts
@@ -143,6 +152,13 @@ def _natively(
                 raise
 
         return list(map(verdict, props))
+
+
+def _slots(one: Lively) -> Mapping[int, tuple[str, int]]:
+    """The row of each atom of a property. Those of a fixed form are numbered as in `obligations_of_form`."""
+    if one.problem is not None:
+        return one.slots
+    return {atom: ("second" if atom % 2 else "state", one.first + atom // 2) for atom in range(2 * one.count)}
 
 
 class Lassos:

@@ -13,7 +13,7 @@ from pyspec.check.search import diagnostic_of
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
-from pyspec.model.traces.vacuity import no_initial_state
+from pyspec.model.traces.vacuity import no_initial_state, unless_empty
 from pyspec.native.search import liveness
 from pyspec.native.search.compiled import Compiled
 from pyspec.native.search.library import STOPS, Progress, Search
@@ -50,11 +50,11 @@ def outcome(
         results += tuple(liveness.undecided(lively))
     results += tuple(laws.decide(instance, wanted))
     failure = search.finding(len(made.properties) + 1)
-    problem = traces.error(failure) if failure else undefined
+    problem = traces.error(failure, wanted) if failure else undefined
     nothing = state.generated == 0 and problem is None and state.stop not in STOPS
     error = problem[0] if problem else no_initial_state(instance.spec) if nothing else None
     fired, cover = search.counters()
-    return CheckResult(
+    result = CheckResult(
         protocol=instance.spec.name,
         model=instance.model.name,
         engine="native",
@@ -80,6 +80,7 @@ def outcome(
         viewed=instance.view is not None,
         partial=partial,
     )
+    return unless_empty(result)
 
 
 def _budget(options: SearchOptions, seconds: float) -> liveness.Budget:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import ctypes as c
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any
 
@@ -24,7 +25,8 @@ from pyspec.native.search.fairgraph import (
     Paths,
 )
 
-ROWS = {"state": 0, "step": 1, "enabled": 2}
+ROWS = {"state": 0, "step": 1, "enabled": 2, "second": 3}
+RESULTS = {"open": P, "build": I64, "decide": I64, "survey": I64, "stopped": N, "state": N, "parent": N}
 NODE_BYTES, EDGE_BYTES = 90, 15  # with the spare room of growing arrays
 WORD = 64  # the most bits of a letter, and of a state of the automaton
 Transitions = c.CFUNCTYPE(c.c_int, U64, U64, c.POINTER(U64))
@@ -40,6 +42,8 @@ class _Automaton(c.Structure):
         ("response", c.POINTER(c.c_char_p)),
         ("plains", c.c_int),
         ("pairs", c.c_int),
+        ("whole", c.c_int),
+        ("ends", c.c_char_p),
     )
 
 
@@ -54,7 +58,7 @@ class Products:
         self, graph: FairGraph, slots: Mapping[int, tuple[str, int]], memory: int, enough: Callable[[], bool]
     ) -> None:
         self.graph, self.lib, self.slots, self.memory, self.enough = graph, graph.lib, slots, memory, enough
-        for name, kind in (("open", P), ("build", I64), ("decide", I64), ("stopped", N), ("state", N), ("parent", N)):
+        for name, kind in RESULTS.items():
             getattr(self.lib, f"product_{name}").restype = kind
         self._size = sum(graph.size()) // 8 + 1  # of a row, in bytes
         self._row = lru_cache(maxsize=64)(self._atom)
@@ -70,6 +74,27 @@ class Products:
 
     def lasso(self, case: Case) -> Lasso | None:
         """A fair run that satisfies a case, or None. Raises NoGraph or TooLarge."""
+        with self._product(case) as (product, responses, untils):
+            return self._search(product, responses, untils)
+
+    def survey(self, case: Case) -> bytes:
+        """The flags of `pyspec.check.cut_runs` for each state. Raises NoGraph or TooLarge."""
+        flags = c.create_string_buffer(self.graph.size()[0])
+        with self._product(case, whole=True) as (product, _, _):
+            if fault := self.lib.product_survey(product.handle, flags):
+                raise NoGraph(FAULTS[fault])
+        return flags.raw
+
+    def is_cut(self, case: Case, ends: bytes) -> bool:
+        """Whether some run satisfies the case if it stutters forever in one of `ends` that has a step beyond."""
+        with self._product(case, ends=ends) as (product, _, _):
+            return bool(self.lib.product_stopped(product.handle) != ANY)
+
+    @contextmanager
+    def _product(
+        self, case: Case, whole: bool = False, ends: bytes | None = None
+    ) -> Iterator[tuple[Paths, list[bytes], int]]:
+        """Builds a product. Yields it with the rows of the responses, and the bits of the `until` subformulas."""
         tableau, raised = Tableau(case.rest), list[BaseException]()
         if max(len(tableau.plain), len(tableau.owed)) > WORD:
             raise NoGraph(f"its automaton has more than {WORD} subformulas")
@@ -92,11 +117,11 @@ class Products:
         values = {f: self._values(f) for f in distinct}
         rows = [(c.c_char_p * len(group))(*(values[f] for f in group)) for group in groups]
         may_stop, counts = self._values(case.may_stop()), (len(tableau.plain), len(case.pairs))
-        automaton = _Automaton(Transitions(transitions), tableau.untils, may_stop, *rows, *counts)
+        automaton = _Automaton(Transitions(transitions), tableau.untils, may_stop, *rows, *counts, whole, ends)
         product = Paths(self.lib, P(self.lib.product_open(self.graph.handle, c.byref(automaton), U64(START))))
         try:
             self._build(product, room, raised)
-            return self._search(product, [values[pair.response] for pair in case.pairs], tableau.untils)
+            yield product, [values[pair.response] for pair in case.pairs], tableau.untils
         finally:
             self.lib.product_close(product.handle)
 

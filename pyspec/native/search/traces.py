@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from functools import cached_property, partial
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.check.renaming import UnconfirmedError, evaluated_properties, find_failures, rename
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
+from pyspec.model.traces.replay import EngineDisagreement, replay
 from pyspec.model.traces.trace import Trace
 from pyspec.native.codegen.emitter import KINDS
 from pyspec.native.codegen.layout import Known, decode_state
@@ -19,7 +21,7 @@ from pyspec.native.search.library import Finding, Search
 
 if TYPE_CHECKING:
     from pyspec.model.data.state import State
-    from pyspec.model.interpreter.machine import Machine, Runner
+    from pyspec.model.interpreter.machine import Machine
 
 
 class Traces:
@@ -89,17 +91,28 @@ class Traces:
 
     # ---------------------------------------------------------------------------------------- errors
 
-    def error(self, finding: Finding) -> tuple[Diagnostic, Trace | None]:
-        """An evaluation error with its trace. The interpreter must hit an error of the same kind in the same state."""
-        for states in self._runs_to_error(finding):
-            trace = replay(self.machine, states) if states else None
-            for problem, runner, args in self._problems(finding, states):
-                if KINDS[problem.kind] == finding.kind:
-                    if trace is not None and runner is not None:
-                        trace = trace.followed_by(runner.name, step_of(runner, args, None).args)
-                    return _diagnostic(problem), trace
-        place = self.made.spans[finding.span]
-        raise EngineDisagreement(f"only native code hits an evaluation error of kind {finding.kind} at {place}")
+    def error(self, finding: Finding, only: tuple[str, ...] | None = None) -> tuple[Diagnostic, Trace | None]:
+        """An evaluation error with its trace. The interpreter must hit an error of the same kind in the same state.
+
+        With symmetry it may do so in a renaming of the state. Raises UnconfirmedError if it does not.
+        """
+        from pyspec.check.search import diagnostic_of
+
+        made = self.made
+        in_action = 0 <= finding.action < len(made.actions) and not finding.words
+        action = made.actions[finding.action] if in_action else None
+        properties = evaluated_properties(self.instance.spec, only)
+        if made.symmetry:  # an error in what the search no longer evaluates would confirm nothing
+            decisions = ((prop, self.search.finding(number)) for number, prop in enumerate(made.properties))
+            earlier = {prop.name for prop, decision in decisions if decision and decision.level < finding.level}
+            properties = [prop for prop in properties if prop.name not in earlier]
+        for run in self._runs_to_error(finding):
+            for states in rename(self.machine, run, made.symmetry):
+                for failure in find_failures(self.machine, states, action, properties):
+                    if KINDS[failure.error.kind] == finding.kind:
+                        return diagnostic_of(failure.error), failure.trace(self.machine, states)
+        message = f"only native code hits an evaluation error of kind {finding.kind} at {made.spans[finding.span]}"
+        raise UnconfirmedError(message) if made.symmetry else EngineDisagreement(message)
 
     def _runs_to_error(self, finding: Finding) -> Iterator[list[State]]:
         """Yields candidate runs to an error. For an error at the start, these are the empty run and each
@@ -107,51 +120,5 @@ class Traces:
         for run in self.runs(finding):
             yield [self.state(words) for words in run]
         if finding.starting:
-            yield from ([state] for state in self.machine.initial())
-
-    def _problems(
-        self, finding: Finding, states: list[State]
-    ) -> Iterator[tuple[EvaluationError, Runner | None, tuple[object, ...]]]:
-        """The evaluation errors that the interpreter hits at the end of a run."""
-        if not states:
-            yield from ((p, None, ()) for p in _raised(self.machine.initial))
-            return
-        if 0 <= finding.action < len(self.made.actions) and not finding.words:
-            runner = next(one for one in self.machine.runners if one.name == self.made.actions[finding.action])
-            yield from self._of_action(runner, states[-1])
-        for prop in self.instance.spec.properties:
-            yield from ((p, None, ()) for p in _raised(partial(self._evaluate, prop, states)))
-        yield from ((p, None, ()) for p in _raised(lambda: self.machine.within_limits(states[-1])))
-
-    def _of_action(
-        self, runner: Runner, state: State
-    ) -> Iterator[tuple[EvaluationError, Runner | None, tuple[object, ...]]]:
-        args: tuple[object, ...] = ()
-        try:
-            for args in self.machine.each_arguments(runner, state):
-                for _ in self.machine.each_run(runner, state, args):
-                    pass
-        except EvaluationError as problem:
-            yield problem, runner, args
-
-    def _evaluate(self, prop: core.Property, states: list[State]) -> None:
-        if prop.kind in core.STEP_KINDS:
-            if len(states) > 1:
-                self.machine.holds(prop.name, states[-2], states[-1])
-            elif prop.second is not None:
-                self.machine.second(prop.name, states[-1])
-        elif prop.kind in ("invariant", "lemma", "reachable", "terminal", *["initially"] * (len(states) == 1)):
-            self.machine.holds(prop.name, states[-1])
-
-
-def _diagnostic(problem: EvaluationError) -> Diagnostic:
-    from pyspec.check.search import diagnostic_of
-
-    return diagnostic_of(problem)
-
-
-def _raised(work: Callable[[], object]) -> Iterator[EvaluationError]:
-    try:
-        work()
-    except EvaluationError as problem:
-        yield problem
+            with suppress(EvaluationError):  # then the empty run has shown another error
+                yield from ([state] for state in self.machine.initial())

@@ -178,8 +178,8 @@ FN int live_all(const Live *l, N s, int marks) { return (l->mark[s] & marks) == 
 
 #define MOST_PENDING ((U)1 << 20)
 
-/* Marks the nearest fair component among the reached states (part 1). Returns 1, 0 if there is none, or a fault. */
-static int live_fair(Live *l, N *reached, N m, int must) {
+/* Marks every fair component among the reached states (part 1). Returns 0 or a fault. */
+static int live_all_fair(Live *l, N *reached, N m, int must) {
     Pending *todo = calloc(MOST_PENDING, sizeof(Pending));
     if (!todo) return L_MEMORY;
     U todos = 1;
@@ -196,6 +196,12 @@ static int live_fair(Live *l, N *reached, N m, int must) {
     }
     while (todos) if (todo[--todos].state != reached) free(todo[todos].state);
     free(todo);
+    return fault;
+}
+
+/* Marks the nearest fair component among the reached states (part 1). Returns 1, 0 if there is none, or a fault. */
+static int live_fair(Live *l, N *reached, N m, int must) {
+    int fault = live_all_fair(l, reached, m, must);
     if (fault) return fault;
     N i = 0;
     while (i < m && !live_all(l, reached[i], M_FAIR | (must ? M_MUST : 0))) i++;

@@ -6,7 +6,8 @@
 #include "../graph.h"
 
 #define MOST_SUCCESSORS 1024
-enum { ROW_STATE, ROW_STEP, ROW_ENABLED };
+enum { ROW_STATE, ROW_STEP, ROW_ENABLED, ROW_SECOND };
+enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4 }; /* as in pyspec/check/cut_runs.py */
 
 /* Writes the successors of an automaton state on a letter. Returns twice their number, plus 1 if the state accepts the letter
  * repeated forever; or -1. */
@@ -19,6 +20,8 @@ typedef struct {
     U untils;
     Row may_stop, *plain, *request, *response;
     int plains, pairs;
+    int whole; /* build all of the product, even if a run may stop in it */
+    const uint8_t *ends; /* if set, a run stops exactly in these states, one byte each, where it has a step beyond the limit */
 } Automaton;
 
 typedef struct {
@@ -39,8 +42,8 @@ FN void row_set(uint8_t *row, U at, int bit) { row[at >> 3] |= (uint8_t)(bit << 
 /* Sets the bits of the positions at which an atom is true. */
 API void liveness_row(const Live *l, int kind, U atom, uint8_t *row) {
     for (N s = 0; s < l->n; s++) {
-        int here = kind == ROW_STATE && live_holds(l, 0, atom, s);
-        for (U e = l->edge[s]; kind != ROW_STATE && e < l->edge[s + 1]; e++) {
+        int here = (kind == ROW_STATE || kind == ROW_SECOND) && live_holds(l, kind == ROW_SECOND, atom, s);
+        for (U e = l->edge[s]; (kind == ROW_STEP || kind == ROW_ENABLED) && e < l->edge[s + 1]; e++) {
             int bit = row_at(l->payload + e * l->stride, atom);
             if (kind == ROW_STEP) row_set(row, e, bit);
             else here |= bit;
@@ -127,25 +130,42 @@ static N product_node(Product *p, N state, U owed, N parent) {
     return l->n - 1;
 }
 
+static int at_limit(const Live *l, N s) {
+    for (U e = l->edge[s]; e < l->edge[s + 1]; e++)
+        if (l->target[e] == BLOCKED) return 1;
+    return 0;
+}
+
+static int at_rest(const Live *l, N s) {
+    for (U e = l->edge[s]; e < l->edge[s + 1]; e++)
+        if (l->label[e] != UNFAIR && l->strong[l->label[e]] != BREAKS) return 0;
+    return 1;
+}
+
+/* Whether an accepted run may stutter forever in a node. */
+static int product_may_stop(Product *p, Node node) {
+    const Live *base = p->base;
+    if (p->a.ends ? !p->a.ends[node.state] || !at_limit(base, node.state) : !at_rest(base, node.state)) return 0;
+    U stutter = base->edges + node.state;
+    return row_at(p->a.may_stop, stutter) && product_move(p, node.owed, stutter).stops;
+}
+
 /* Adds the edges of a node, and notes if a run may stutter in it forever. */
 static void product_expand(Product *p, N i) {
     const Live *base = p->base;
     Live *l = &p->graph;
     Node from = p->node[i];
-    int due = 0;
     l->edge[i] = l->edges;
     for (U e = base->edge[from.state]; e < base->edge[from.state + 1]; e++) {
         uint16_t label = base->label[e];
         int fair = label != UNFAIR && base->strong[label] != BREAKS;
         Transition m = base->target[e] == BLOCKED ? (Transition){0} : product_move(p, from.owed, e);
-        due |= fair;
         p->position = (N)e;
         for (int k = 0; k < m.count; k++) live_add(l, product_node(p, base->target[e], p->successor[m.at + (U)k], i), label);
         if (fair && !m.count) live_add(l, BLOCKED, label); /* enabled, although the automaton does not allow it */
     }
     l->edge[i + 1] = l->edges;
-    U stutter = base->edges + from.state;
-    if (!due && row_at(p->a.may_stop, stutter) && product_move(p, from.owed, stutter).stops) p->stopped = i;
+    if (!p->a.whole && product_may_stop(p, from)) p->stopped = i;
 }
 
 /* ------------------------------------------------------------------------------------------------- acceptance */
@@ -223,6 +243,56 @@ API I product_decide(Product *p) {
     free(all);
     while (first < l->n && !(l->mark[first] & M_FAIR)) first++;
     return found < 0 ? (I)found : (I)first;
+}
+
+/* Whether a step from a node leaves the limit, and the automaton has not yet refused the run. */
+static int product_leaves(Product *p, Node node) {
+    return at_limit(p->base, node.state) && product_move(p, node.owed, p->base->edges + node.state).count > 0;
+}
+
+/* Gives a flag to every node from which one with the flag can be reached. `from[first[t]..first[t + 1])` lead to t. */
+static void product_spread(Live *l, const U *first, const N *from, uint8_t *flags, int flag) {
+    N count = 0;
+    for (N i = 0; i < l->n; i++)
+        if (flags[i] & flag) l->stack[count++] = i;
+    while (count) {
+        N t = l->stack[--count];
+        for (U e = first[t]; e < first[t + 1]; e++)
+            if (!(flags[from[e]] & flag)) { flags[from[e]] |= (uint8_t)flag; l->stack[count++] = from[e]; }
+    }
+}
+
+/* Adds flags to the states of the graph, from a whole product: CONTINUES if a fair, accepted run passes through the state,
+ * and LEAVES if a run through it can leave the limit before it is refused. Returns 0 or a fault. */
+API I product_survey(Product *p, uint8_t *states) {
+    Live *l = &p->graph;
+    U *first = calloc((size_t)l->n + 2, sizeof(U));
+    N *from = malloc((l->edges + 1) * sizeof(N)), *all = malloc(((size_t)l->n + 1) * sizeof(N));
+    uint8_t *flags = calloc((size_t)l->n + 1, 1);
+    int fault = first && from && all && flags && NEW(mark, l->n) && live_prepare(l) ? 0 : L_MEMORY;
+    if (!fault) {
+        /* The edges are reversed first, since the search for components cuts some. */
+        for (U e = 0; e < l->edges; e++)
+            if (l->target[e] != BLOCKED) first[l->target[e]]++;
+        for (N i = 0; i < l->n; i++) first[i + 1] += first[i];
+        for (N i = 0; i < l->n; i++)
+            for (U e = l->edge[i]; e < l->edge[i + 1]; e++)
+                if (l->target[e] != BLOCKED) from[--first[l->target[e]]] = i;
+        for (N i = 0; i < l->n; i++) l->part[all[i] = i] = 1;
+        fault = live_all_fair(l, all, l->n, 0);
+    }
+    if (!fault) {
+        for (N i = 0; i < l->n; i++) {
+            if ((l->mark[i] & M_FAIR) || product_may_stop(p, p->node[i])) flags[i] |= CONTINUES;
+            if (product_leaves(p, p->node[i])) flags[i] |= LEAVES;
+        }
+        product_spread(l, first, from, flags, CONTINUES);
+        product_spread(l, first, from, flags, LEAVES);
+        for (N i = 0; i < l->n; i++)
+            states[p->node[i].state] |= (uint8_t)(flags[i] | (p->node[i].parent == BLOCKED ? INITIAL : 0));
+    }
+    free(first); free(from); free(all); free(flags);
+    return fault ? fault : l->fault;
 }
 
 /* Looks in the marked component for an edge in a row (NULL: any) from a node without the obligations `without`. */
