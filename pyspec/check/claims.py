@@ -43,6 +43,9 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             checked.append(_checked(prop, instance, evidence, extent))
         if prop.verdict not in ("holds", "violated"):
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
+        if prop.stranded:
+            states = f"{prop.name} in {prop.stranded:,} state{'s' * (prop.stranded != 1)}"
+            skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
         checked.append(CheckedClaim(EVALUATION, evidence, extent))
     searched = {prop.name for prop in result.properties}

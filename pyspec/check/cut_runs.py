@@ -9,7 +9,8 @@ counterexample learns nothing about such a state, so the verdict is `unknown` if
 - the left side of a `leads to` is true on such a run, and on no fair run.
 
 The second test is for assumptions that are all fairness, since a run that is cut off may be unable to satisfy others.
-It also leaves out `p leads to always q`, which no prefix fulfils. The third test is for what the second leaves out.
+It also leaves out `p leads to always q`, which no prefix fulfils. The third test is for what the second leaves out;
+for that form, a fair run for one value of the parameters is enough.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, reduce
+from itertools import filterfalse
 from operator import or_
 from typing import NamedTuple, Protocol
 
@@ -29,6 +31,7 @@ CONTINUES = 1  # a fair run that satisfies the case passes through it
 LEAVES = 2  # a run through it leaves the limit before it violates the case
 INITIAL = 4
 _STRANDED = bytes(flags & (CONTINUES | LEAVES) == LEAVES for flags in range(256))  # a table for `bytes.translate`
+_NEVER_TRIGGERED = "its left side is true only on runs that cannot continue fairly within the limit"
 
 
 class Runs(Protocol):
@@ -67,7 +70,7 @@ def obligations_of_form(kind: str, count: int) -> list[Obligation]:
     return [Obligation(ltl.TRUE, goal(*pair)) for pair in sides]
 
 
-def within_limit(result: PropertyResult, obligations: Iterable[Obligation], runs: Runs) -> PropertyResult:
+def within_limit(result: PropertyResult, obligations: Sequence[Obligation], runs: Runs) -> PropertyResult:
     """The verdict in a model whose limit cut off some step: unknown if it holds only for that reason."""
     if result.verdict != "holds":
         return result
@@ -78,40 +81,53 @@ def within_limit(result: PropertyResult, obligations: Iterable[Obligation], runs
         return reduce(or_, map(int.from_bytes, surveys), 0).to_bytes(len(surveys[0]) if surveys else 0)
 
     most = 0
+    persistent: list[tuple[Formula, Formula]] = []  # each left side of `p leads to always q`, with what is given
     for obligation in obligations:
         flags = survey(obligation.given)
-        stranded = flags.translate(_STRANDED)
-        most = max(most, stranded.count(1))
-        if 1 in stranded and (reason := _find_reason(obligation, flags, stranded, runs)):
+        count = flags.translate(_STRANDED).count(1)
+        most = max(most, count)
+        if count and (reason := _find_reason(obligation, flags, runs)):
             return replace(result, verdict="unknown", evidence=reason)
+        violations = filter(_is_persistent, ltl.cases(ltl.negation(obligation.goal)))
+        if flags:  # otherwise nothing satisfies what is given
+            persistent += [(trigger, obligation.given) for trigger in _triggers(violations)]
     if not most:
         return result
-    states = "1 state lies" if most == 1 else f"{most:,} states lie"
-    return replace(result, evidence=f"{result.evidence}; {states} on no fair behaviour within it")
+    cut = any(runs.is_cut(Case((), trigger), survey(given).translate(_STRANDED)) for trigger, given in persistent)
+    if cut and not any(_occurs_fairly(trigger, given, runs) for trigger, given in persistent):
+        return replace(result, verdict="unknown", evidence=_NEVER_TRIGGERED)
+    return replace(result, stranded=most)
 
 
-def _find_reason(obligation: Obligation, flags: bytes, stranded: bytes, runs: Runs) -> str | None:
-    """Why the obligation is undecided, if it is."""
+def _find_reason(obligation: Obligation, flags: bytes, runs: Runs) -> str | None:
+    """Why an obligation is undecided in a graph with stranded states, if it is."""
     if not any(state & CONTINUES for state in set(flags)):
         return "no fair behaviour stays within the limit"
     if INITIAL | LEAVES in flags:
         return "from some initial state, no fair behaviour stays within the limit"
+    stranded = flags.translate(_STRANDED)
     violation = ltl.negation(obligation.goal)
-    starts = {case.rest for case in ltl.cases(obligation.given)}
-    untested = ltl.cases(violation)
+    starts = dict.fromkeys(case.rest for case in ltl.cases(obligation.given))
     if all(map(ltl.is_plain, starts)):
-        cases = ltl.cases(ltl.joined("and", (ltl.joined("or", starts), violation)))
-        untested = [case for case in cases if case.pairs and not ltl.is_plain(case.rest)]
-        if any(runs.is_cut(case, stranded) for case in cases if case not in untested):
-            return "some run cannot continue fairly within the limit, and has not yet satisfied the property"
-    for trigger in dict.fromkeys(_triggers(untested)):
-        fair = ltl.cases(ltl.joined("and", (trigger, obligation.given)))
-        if runs.is_cut(Case((), trigger), stranded) and all(runs.lasso(case) is None for case in fair):
-            return "its left side is true only on runs that cannot continue fairly within the limit"
+        cases = filterfalse(_is_persistent, ltl.cases(ltl.joined("and", (ltl.joined("or", starts), violation))))
+        waits = any(runs.is_cut(case, stranded) for case in cases)
+        return "some run cannot continue fairly within the limit, and has not yet satisfied it" if waits else None
+    for trigger in _triggers(filterfalse(_is_persistent, ltl.cases(violation))):
+        if runs.is_cut(Case((), trigger), stranded) and not _occurs_fairly(trigger, obligation.given, runs):
+            return _NEVER_TRIGGERED
     return None
 
 
-def _triggers(violations: Sequence[Case]) -> Iterator[Formula]:
+def _is_persistent(violation: Case) -> bool:
+    """Whether a violation is like that of `p leads to always q`: something happens, and then something recurs."""
+    return bool(violation.pairs) and not ltl.is_plain(violation.rest)
+
+
+def _occurs_fairly(trigger: Formula, given: Formula, runs: Runs) -> bool:
+    return any(runs.lasso(case) is not None for case in ltl.cases(ltl.joined("and", (trigger, given))))
+
+
+def _triggers(violations: Iterable[Case]) -> Iterator[Formula]:
     """Yields `eventually p` for each violation that begins where the predicate p is true."""
     for case in violations:
         for part in ltl.flattened("and", case.rest):

@@ -93,7 +93,7 @@ class Problem:
             if vacuous:
                 evidence += ", but vacuously: no fair behaviour satisfies the left side of `implies`"
             result = PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
-            return result if limited is None else within_limit(result, self._obligations(), limited)
+            return result if limited is None else within_limit(result, list(self._obligations()), limited)
         except TooLarge as problem:
             return unknown(prop, f"liveness: {problem}")
 

@@ -3,7 +3,7 @@
 import pytest
 
 from pyspec.check import search
-from pyspec.check.claims import scope_of_walks
+from pyspec.check.claims import scope_of_search, scope_of_walks
 from pyspec.check.simulate import simulate
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
@@ -69,6 +69,18 @@ def test_steps_and_implications_need_a_fair_run_too() -> None:
 
 def test_a_property_that_the_cut_runs_satisfy_holds() -> None:
     assert decide(["eventually done or stuck", "stuck leads to tries > 0", "always tries <= 3"]) == ["holds"] * 3
+
+
+def test_the_states_on_no_fair_run_are_listed_as_skipped() -> None:
+    text = JOB.format(start="= false", jams="true", fair="fair") + "liveness ends: eventually done or stuck\n"
+    (skipped,) = scope_of_search(instantiate(load_text(text)), judged(text)).skipped
+    assert skipped.claim == "ends in 3 states" and skipped.excused
+
+
+def test_under_other_assumptions_the_left_side_must_be_true_on_a_fair_run() -> None:
+    text = JOB.format(start="= false", jams="true", fair="fair") + "assume slow: always tries' <= tries + 1\n"
+    text += "liveness jammed: stuck leads to done\nliveness idle: not stuck leads to done or stuck\n"
+    assert [prop.verdict for prop in judged(text).properties] == ["unknown", "holds"]
 
 
 @pytest.mark.parametrize("fairness", ["weak", "assumed"])

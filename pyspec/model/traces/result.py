@@ -30,6 +30,7 @@ class PropertyResult:
     evidence: str
     trace: Trace | None = None
     span: Span = field(default=NOWHERE, compare=False)
+    stranded: int = 0  # of liveness that holds: the states that lie on no fair behaviour within the limit
 
 
 @dataclass(frozen=True)

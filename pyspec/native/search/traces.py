@@ -101,11 +101,11 @@ class Traces:
         made = self.made
         in_action = 0 <= finding.action < len(made.actions) and not finding.words
         action = made.actions[finding.action] if in_action else None
-        properties = evaluated_properties(self.instance.spec, only)
+        properties = list(self.instance.spec.properties)
         if made.symmetry:  # an error in what the search no longer evaluates would confirm nothing
             decisions = ((prop, self.search.finding(number)) for number, prop in enumerate(made.properties))
             earlier = {prop.name for prop, decision in decisions if decision and decision.level < finding.level}
-            properties = [prop for prop in properties if prop.name not in earlier]
+            properties = [p for p in evaluated_properties(self.instance.spec, only) if p.name not in earlier]
         for run in self._runs_to_error(finding):
             for states in rename(self.machine, run, made.symmetry):
                 for failure in find_failures(self.machine, states, action, properties):
