@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 import random
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 Step = tuple[int, int]
@@ -232,12 +232,27 @@ def _ends_in(graph: System, whole: Tree, steps: list[Step], forever: frozenset[S
     return False
 
 
-def problem(seed: int, count: int) -> tuple[str, dict[str, str]]:
-    """A random specification with `count` temporal properties, and the verdict of each."""
+def _right_verdicts(graph: System, assumed: Tree, wrong: Tree) -> set[str]:
+    """The verdicts that are right for a property whose counterexamples satisfy `wrong`. A limit leaves some choice."""
+    if satisfiable(graph, wrong):
+        return {"violated"}
+    has_run = satisfiable(graph, assumed)
+    if graph.beyond == graph.size:
+        return {"holds" if has_run else "unknown"}
+    whole = replace(graph, beyond=graph.size)
+    inside = tuple((fair, tuple(step for step in steps if step[0] != graph.beyond)) for fair, steps in graph.actions)
+    verdicts = {"unknown", "violated"} if satisfiable(whole, wrong) else {"unknown"}
+    if has_run or not satisfiable(replace(whole, actions=inside), wrong):
+        verdicts.add("holds")
+    return verdicts
+
+
+def problem(seed: int, count: int) -> tuple[str, dict[str, set[str]]]:
+    """A random specification with `count` temporal properties, and the right verdicts of each."""
     rng = random.Random(seed)
     graph = system(rng)
     assumptions = {f"as{n}": formula(rng, graph.size, 1) for n in range(3)}
-    lines, verdicts = [f"assume {name}: {text(f)}" for name, f in assumptions.items()], dict[str, str]()
+    lines, verdicts = [f"assume {name}: {text(f)}" for name, f in assumptions.items()], dict[str, set[str]]()
     while len(verdicts) < count:
         f, used = formula(rng, graph.size, rng.randint(1, 3)), rng.sample(list(assumptions), rng.choice([0, 0, 1, 2]))
         assumed = ("and", *(basic(assumptions[name], graph, {}) for name in used))
@@ -246,6 +261,5 @@ def problem(seed: int, count: int) -> tuple[str, dict[str, str]]:
             continue
         name = f"p{len(verdicts)}"
         lines.append(f"liveness {name} assuming {', '.join(used) or 'none'}: {text(f)}")
-        vacuous = bool(used) and not satisfiable(graph, assumed)
-        verdicts[name] = "unknown" if vacuous else "violated" if satisfiable(graph, wrong) else "holds"
+        verdicts[name] = _right_verdicts(graph, assumed, wrong)
     return graph.text() + "\n".join([*lines, ""]), verdicts

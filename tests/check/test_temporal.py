@@ -57,8 +57,10 @@ def test_random_formulas_agree_with_an_independent_procedure(seed: int, monkeypa
     monkeypatch.setattr(liveness, "LARGEST", 0)
     text, expected = ltl_oracle.problem(seed, 40)
     instance = instantiate(load_text(text))
-    for result in (search.check(instance), engine.check(instance, threads=1)):
-        assert verdicts(result) == expected, text
+    results = search.check(instance), engine.check(instance, threads=1)
+    assert verdicts(results[0]) == verdicts(results[1]), text
+    for result in results:
+        assert [name for name, right in expected.items() if named(result, name).verdict not in right] == [], text
         assert all(one.trace is None or one.trace.explanation() for one in result.properties)
 
 

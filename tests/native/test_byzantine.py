@@ -11,6 +11,7 @@ from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.text import explanation
 from pyspec.native.search import engine
+from pyspec.prove.engine import Options, prove
 from tests.native.meanings import judged, violated
 
 VOTES = """protocol votes
@@ -234,3 +235,9 @@ def test_staying_silent_is_no_step_in_a_temporal_formula() -> None:
     changes = "(exists v in Voter: v.voted' != v.voted or v.done' != v.done)"
     text = f"{VOTES}liveness each: always {changes}\nliveness no_other: not eventually not {changes}\n"
     assert violated(text, "all_votes") == PROGRESS
+
+
+def test_a_proof_lists_the_forged_messages_that_it_relies_on() -> None:
+    spec = load_text(f"{ACKS}invariant p: finished() implies heard(2)\n")
+    result = prove(spec, options=Options(threads=1, use_cache=False))
+    assert result.verdict == "proved" and "every forged Ack message counts as sent, in p" in result.axioms

@@ -112,7 +112,7 @@ def test_it_agrees_with_the_interpreter(monkeypatch: pytest.MonkeyPatch) -> None
         for p in found.properties:
             assert (p.trace is not None) == (p.verdict == "violated")
             seen[p.kind, p.verdict] = seen.get((p.kind, p.verdict), 0) + 1
-    assert len(seen) == 10, f"every kind of property holds somewhere and is violated somewhere: {seen}"
+    assert len(seen) == 15, f"every kind of property holds, is violated and is unknown within a limit: {seen}"
 
 
 def shortest(machine: Machine, prop: core.Property) -> int | None:

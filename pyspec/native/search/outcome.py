@@ -29,15 +29,14 @@ def outcome(
     cut = _cut_short(options, compiled, search, state)
     partial = not cut and options.only is not None and state.queue > 0
     ended = cut or partial or state.generated == 0
-    wanted = options.only
     whole = exhaustive(limited=bool(state.outside), viewed=instance.view is not None)
     numbers = {p.name: n for n, p in enumerate([*made.properties, made.deadlock]) if p and p not in made.foreign}
     results = tuple(
         _property(prop, numbers[prop.name], traces, ended, whole)
         for prop in instance.spec.properties
-        if prop.name in numbers and (wanted is None or prop.name in wanted)
+        if prop.name in numbers and (options.only is None or prop.name in options.only)
     )
-    lively = liveness.wanted(instance, wanted)
+    lively = liveness.wanted(instance, options.only)
     undefined = None
     try:
         budget = _budget(options, seconds)
@@ -48,9 +47,9 @@ def outcome(
     except Undefined as found:
         undefined = diagnostic_of(found.problem), found.trace
         results += tuple(liveness.undecided(lively))
-    results += tuple(laws.decide(instance, wanted))
+    results += tuple(laws.decide(instance, options.only))
     failure = search.finding(len(made.properties) + 1)
-    problem = traces.error(failure, wanted) if failure else undefined
+    problem = traces.error(failure, options.only) if failure else undefined
     nothing = state.generated == 0 and problem is None and state.stop not in STOPS
     error = problem[0] if problem else no_initial_state(instance.spec) if nothing else None
     fired, cover = search.counters()

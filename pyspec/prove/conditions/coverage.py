@@ -6,6 +6,7 @@ from collections.abc import Container, Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.model.instances.walk import bodies, expressions, type_parts
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.conditions.ranges import inhabited
@@ -22,7 +23,8 @@ def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[
     own = (f"assumption {prop.name}" for prop in spec.properties if prop.kind == "assume")
     verb = "has" if len(spec.sorts) == 1 else "each have"
     sorts = [f"{', '.join(spec.sorts)} {verb} at least one element"] if spec.sorts and not universe.finite else []
-    return tuple(dict.fromkeys((*axioms, *own, *ranges, *sorts)))
+    forged = forging_assumptions(prop for prop in spec.properties if prop.kind not in core.LIVENESS)
+    return tuple(dict.fromkeys((*axioms, *own, *ranges, *sorts, *forged)))
 
 
 def not_covered(spec: core.Spec) -> tuple[str, ...]:
