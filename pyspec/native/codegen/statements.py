@@ -14,9 +14,9 @@ from pyspec.lang import core
 from pyspec.model.instances.walk import assigned, nodes
 from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.cases import assuming
-from pyspec.native.codegen.convert import convert, get_part
+from pyspec.native.codegen.convert import as_key, convert, get_part
 from pyspec.native.codegen.emitter import Em, V, emit
-from pyspec.native.codegen.sequences import as_key, seq_item
+from pyspec.native.codegen.sequences import seq_item
 from pyspec.native.codegen.structures import field_index, with_part
 from pyspec.native.data import domains as d
 
