@@ -51,7 +51,9 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
-    return VerdictScope(tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(result)))
+    return VerdictScope(
+        tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
+    )
 
 
 def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int) -> VerdictScope:
@@ -75,7 +77,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
     assumed = forging_assumptions(p for p in instance.spec.properties if p.kind not in LIVENESS)
-    return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(result)))
+    return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(instance, result)))
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -145,6 +147,7 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
         yield f"assumption {written(name)}, in {', '.join(users)}"
 
 
-def _omissions(result: CheckResult) -> list[SkippedClaim]:
+def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     omitted = [warning for warning in result.warnings if warning.code == NOT_TRANSLATED]
-    return [SkippedClaim(str(warning.span), warning.message) for warning in omitted]
+    unapplied = instance.spec.origin.unapplied if instance.spec.origin else ()
+    return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]

@@ -121,7 +121,7 @@ def prove(
     for path in shard.share(paths) if shard else paths:
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
-        omitted += () if reports[-1].get("verdict") == "error" else tla.report_omissions(out, path)
+        omitted += () if reports[-1].get("verdict") == "error" else tla.report_unused(out, path)
     if len(reports) > 1 and not suggest and not explain:
         out.print()
         table.show(out, [_row(report) for report in reports], COLUMNS)
@@ -137,7 +137,9 @@ def prove(
 
 def _for(asked: Asked, suggest: bool, path: str) -> str:
     """A TLA+ model with its constants left open, unless the proof is for given sizes. Any other path as it is."""
-    return tla.fitted(path, "proof" if suggest or (asked.model is None and not asked.consts) else "open")
+    if suggest or (asked.model is None and not asked.consts):
+        return tla.fitted(path, "proof")
+    return tla.fitted(path, "open", asked.consts)
 
 
 def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
