@@ -13,7 +13,7 @@ from pyspec.check.search import diagnostic_of
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
-from pyspec.model.traces.vacuity import no_initial_state
+from pyspec.model.traces.vacuity import no_initial_state, unless_empty
 from pyspec.native.search import liveness
 from pyspec.native.search.compiled import Compiled
 from pyspec.native.search.library import STOPS, Progress, Search
@@ -29,15 +29,14 @@ def outcome(
     cut = _cut_short(options, compiled, search, state)
     partial = not cut and options.only is not None and state.queue > 0
     ended = cut or partial or state.generated == 0
-    wanted = options.only
     whole = exhaustive(limited=bool(state.outside), viewed=instance.view is not None)
     numbers = {p.name: n for n, p in enumerate([*made.properties, made.deadlock]) if p and p not in made.foreign}
     results = tuple(
         _property(prop, numbers[prop.name], traces, ended, whole)
         for prop in instance.spec.properties
-        if prop.name in numbers and (wanted is None or prop.name in wanted)
+        if prop.name in numbers and (options.only is None or prop.name in options.only)
     )
-    lively = liveness.wanted(instance, wanted)
+    lively = liveness.wanted(instance, options.only)
     undefined = None
     try:
         budget = _budget(options, seconds)
@@ -48,13 +47,13 @@ def outcome(
     except Undefined as found:
         undefined = diagnostic_of(found.problem), found.trace
         results += tuple(liveness.undecided(lively))
-    results += tuple(laws.decide(instance, wanted))
+    results += tuple(laws.decide(instance, options.only))
     failure = search.finding(len(made.properties) + 1)
-    problem = traces.error(failure) if failure else undefined
+    problem = traces.error(failure, options.only) if failure else undefined
     nothing = state.generated == 0 and problem is None and state.stop not in STOPS
     error = problem[0] if problem else no_initial_state(instance.spec) if nothing else None
     fired, cover = search.counters()
-    return CheckResult(
+    result = CheckResult(
         protocol=instance.spec.name,
         model=instance.model.name,
         engine="native",
@@ -80,6 +79,7 @@ def outcome(
         viewed=instance.view is not None,
         partial=partial,
     )
+    return unless_empty(result)
 
 
 def _budget(options: SearchOptions, seconds: float) -> liveness.Budget:
