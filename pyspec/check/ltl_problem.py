@@ -26,7 +26,7 @@ from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.safety import is_fairness
+from pyspec.model.instances.safety import has_eventuality, is_fairness
 from pyspec.model.instances.walk import locals_in
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult
@@ -99,8 +99,11 @@ class Problem:
 
     def _obligations(self) -> Iterator[Obligation]:
         """The claims that need fair runs. A safety formula is decided on all prefixes, by `pyspec.check.prefixes`."""
+        # The prefixes are checked for the formula as written. One that only simplifies to a safety formula, as
+        # `eventually false` does, is not decided there.
+        waits = has_eventuality(self.prop.body)
         for claim in self.claims:
-            if not ltl.is_safety(claim.formula):
+            if claim.formula != ltl.TRUE and (waits or not ltl.is_safety(claim.formula)):
                 yield Obligation(ltl.joined("and", (self.assumed, claim.premise)), claim.conclusion)
 
 

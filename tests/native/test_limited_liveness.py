@@ -7,6 +7,7 @@ from pyspec.check.claims import scope_of_search, scope_of_walks
 from pyspec.check.simulate import simulate
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import engine
 from tests.native.meanings import judged
 
 #: A job that is `stuck` retries forever, and so leaves the limit. Any other job finishes.
@@ -136,3 +137,11 @@ def test_a_view_does_not_hide_the_limit() -> None:
     text += "liveness ends: eventually done\nliveness few: always tries < 3\n"
     result = search.check(instantiate(load_text(text), "viewed"))
     assert [prop.verdict for prop in result.properties] == ["unknown", "violated"]
+
+
+@pytest.mark.parametrize("formula", ["eventually always OFF", "always (now == 1 implies eventually OFF)"])
+def test_an_eventuality_that_a_constant_removes_does_not_hold_for_want_of_fair_runs(formula: str) -> None:
+    text = "protocol clock\nconst OFF: bool = false\nvar now: 0..9 = 0\naction tick: now += 1\n"
+    text += f"assume progress: weakly_fair(taken(tick))\nliveness never: {formula}\nmodel ci: limit now < 3\n"
+    instance = instantiate(load_text(text))
+    assert [checker.check(instance).verdict for checker in (search, engine)] == ["unknown", "unknown"]

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from pyspec import run
 from pyspec.lang import load_spec
 from pyspec.prove.engine import Options, prove
 
@@ -60,3 +61,12 @@ def test_a_flaw_breaks_the_refinement() -> None:
     (found,) = (prop for prop in spec.properties if prop.kind == "refines")
     fates = {prop.name: prop.fate for prop in prove(spec, flaws=("two_values_a_ballot",), options=OPTIONS).properties}
     assert fates[found.name] != "proved"
+
+
+def test_a_counterexample_is_found_beside_a_refinement_that_reads_a_constant(tmp_path) -> None:
+    shared = "sort Site\nconst HOME: Site\nvar at: Site? = none\naction go: at = HOME\n"
+    shared += "const LAST: int = 0\nassume natural: LAST >= 0\nvar rows: set[map[0..LAST, bool]] = {}\n"
+    shared += "action add(row: map[0..LAST, bool]): rows += {row}\nmodel ci: Site = 2, HOME = choose s in Site\n"
+    (tmp_path / "upper.pspec").write_text(f"protocol upper\n{shared}")
+    (tmp_path / "lower.pspec").write_text(f"protocol lower\n{shared}invariant few: len(rows) <= 2\nrefines upper\n")
+    assert run.prove(tmp_path / "lower.pspec", search=False, seconds=1, threads=1).exit_code == 1

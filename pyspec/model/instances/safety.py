@@ -26,7 +26,7 @@ def safety_part(formula: core.Expr, positive: bool = True) -> core.Expr:
         return replace(formula, op=OR_STUTTER if positive else CHANGING)
     if formula.op in FAIRNESS or formula.op == ("eventually" if positive else "always"):
         return anything
-    signs = [positive != (formula.op in ("not", "implies") and index == 0) for index in range(len(formula.args))]
+    signs = _signs(formula, positive)
     parts = tuple(map(safety_part, formula.args, signs))
     trivial = list(map(is_lit, parts, signs))
     if formula.op == "until":
@@ -37,6 +37,22 @@ def safety_part(formula: core.Expr, positive: bool = True) -> core.Expr:
     if all(trivial) if needs_all else any(trivial):
         return anything
     return replace(formula, args=parts)
+
+
+def has_eventuality(formula: core.Expr, positive: bool = True) -> bool:
+    """Whether a formula, as written, asks for something to happen. Otherwise it is its own safety part."""
+    if not is_temporal(formula):
+        return False
+    if isinstance(formula, core.Quant):
+        return has_eventuality(formula.body, positive)
+    assert isinstance(formula, core.Op)
+    if formula.op in FAIRNESS or formula.op in (("eventually", "until") if positive else ("always",)):
+        return True
+    return any(map(has_eventuality, formula.args, _signs(formula, positive)))
+
+
+def _signs(formula: core.Op, positive: bool) -> list[bool]:
+    return [positive != (formula.op in ("not", "implies") and index == 0) for index in range(len(formula.args))]
 
 
 def _weak_until(left: core.Expr, right: core.Expr) -> core.Expr:

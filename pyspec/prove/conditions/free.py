@@ -55,6 +55,7 @@ def freed(spec: core.Spec) -> core.Spec:
         functions=changed(spec.functions, read),
         actions=changed(spec.actions, read),
         properties=tuple(properties),
+        refines=changed(spec.refines, read),
         models=tuple(_model(model, set(free), first) for model in spec.models),
     )
 
