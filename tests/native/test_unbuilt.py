@@ -43,13 +43,14 @@ ERRORS = {
 }
 
 
-def test_values() -> None:
+def test_values(monkeypatch: pytest.MonkeyPatch) -> None:
     text = HEAD + "".join(f"invariant i{at}: {claim}\n" for at, claim in enumerate(TRUE))
     result = judged(text)
     assert result.error is None and {p.verdict for p in result.properties} == {"holds"}
     instance = instantiate(load_text(text))
-    tuned, plain = (Model(instance, False, tuned=how).write().source for how in (True, False))
-    assert tuned.count("_add") < plain.count("_add") and tuned.count("fail(") < plain.count("fail(")
+    usual = Model(instance, False).write().source
+    monkeypatch.setattr("pyspec.native.codegen.unbuilt._is_derived", lambda *arguments: False)
+    assert usual.count("_add") < Model(instance, False).write().source.count("_add")
 
 
 @pytest.mark.parametrize(("claim", "code"), ERRORS.items())

@@ -88,7 +88,7 @@ class over:
                 em.line(f"if ({truth(em, e.cond)}) {{")
                 ends.insert(0, "}")
             item = em.named(emit(em, e.body))
-        if em.errors != errors or (em.fallible != before and not em.tuned):
+        if em.errors != errors:
             em.fallible = before
             return None
         em.out += lines

@@ -23,7 +23,7 @@ def call(em: Em, e: core.Call) -> V:
     args = [em.named(emit(em, a)) for a in e.args]
     if e.name in em.recursing:
         return em.recursing[e.name](e, args)
-    if em.tuned and _is_part(em.functions[e.name].body):
+    if _is_part(em.functions[e.name].body):
         with em.parameters(em.functions[e.name], args):
             return emit(em, em.functions[e.name].body)
     key = ("call", e.name, tuple(a.dom for a in args))
@@ -51,7 +51,7 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
         params = parameters(em, f, doms)
         args = [em.env[param] for param, _ in f.params]
         value = enter(em, f, args) if f.cycle else emit(em, f.body)
-    head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{{em.mark(f.name)}"
+    head = f"static {em.types.of(value.dom)} {name}({', '.join(params)}) {{"
     if em.fallible != before:
         em.can_fail.add(name)
     if em.errors != errors:

@@ -19,7 +19,7 @@ def possible(em: Em, item: core.Expr) -> frozenset[str]:
 
 def decided(em: Em, cond: core.Expr) -> bool | None:
     """The value of a test of a local name's case, if the enclosing conditions determine it."""
-    if not (em.tuned and isinstance(cond, core.IsCase) and isinstance(cond.item, core.Local)):
+    if not (isinstance(cond, core.IsCase) and isinstance(cond.item, core.Local)):
         return None
     cases = possible(em, cond.item)
     return False if cond.case not in cases else True if len(cases) == 1 else None
@@ -41,6 +41,6 @@ def learn(em: Em, cond: core.Expr | None, truth: bool) -> None:
     if isinstance(cond, core.Op) and cond.op in ("not", "and" if truth else "or"):
         for part in cond.args:
             learn(em, part, truth != (cond.op == "not"))
-    elif em.tuned and isinstance(cond, core.IsCase) and isinstance(cond.item, core.Local):
+    elif isinstance(cond, core.IsCase) and isinstance(cond.item, core.Local):
         before = possible(em, cond.item)
         em.cases[em.env[cond.item.name]] = before & {cond.case} if truth else before - {cond.case}

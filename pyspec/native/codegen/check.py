@@ -37,12 +37,12 @@ class Checks:
         part = part_of(em, [prop.body])
         head = len(em.out)
         errors = em.errors
-        em.line(f"if (changed & {read_mask(em, prop.body)}ULL && undecided(cx, {number})) {{{em.mark(prop.name)}")
+        em.line(f"if (changed & {read_mask(em, prop.body)}ULL && undecided(cx, {number})) {{")
         if part is not None:
             declared, known = look_up(em, part.key("packed"))
             em.line(f"{declared} if (!{known}) {{")
         em.line(f"if ({'' if goal else '!'}({truth(em, prop.body)})) found_here(cx, {number}, s);")
-        if goal and em.tuned and em.errors != errors:
+        if goal and em.errors != errors:
             # It is evaluated in the whole level that reaches it, or the order of the states could hide an error.
             em.out[head] = em.out[head].replace("undecided(", "undecided_before_this_level(")
         if part is not None:
@@ -68,7 +68,7 @@ class Checks:
             em.line("switch (cx->item) {")
             for position, (number, prop) in enumerate(numbered):
                 em.line(f"case {position}: cx->item = {position};")
-                em.line(f"if (undecided(cx, {number})) {{{em.mark(prop.name)}")
+                em.line(f"if (undecided(cx, {number})) {{")
                 body = mapping_as_calls(em, prop.body) if em.once and prop.kind == "refines" else prop.body
                 em.line(f"if (!({truth(em, body)})) found_step(cx, {number});")
                 em.line("}")

@@ -71,9 +71,8 @@ Rules = Mapping[Any, Callable[["Em", Any], V]]
 class Em:
     """The state of the code generator for one model, including the function body being written."""
 
-    def __init__(self, spec: core.Spec, rules: Rules, operators: Rules, tuned: bool = True) -> None:
+    def __init__(self, spec: core.Spec, rules: Rules, operators: Rules) -> None:
         self.spec, self.rules, self.operators = spec, rules, operators
-        self.tuned = tuned  # if false, the text is that of release 0.2.0, and serves only for its key: see keys.py
         self.permuted: tuple[str, ...] = ()  # the sorts that a search may reduce by symmetry
         self.types = Types()
         self.vars = {v.name: _cell(v, f"v{i}") for i, v in enumerate(spec.vars)}
@@ -103,7 +102,6 @@ class Em:
             str, dict[int, int]
         ] = {}  # for each fixed-size variable, its mask in each word of a packed state
         self.memos: list[str] = []  # C text: the words of an entry of each memo
-        self.marked: list[str] = []  # names from the specification: see `mark`
 
     # ------------------------------------------------------------------------------------- text
 
@@ -115,11 +113,6 @@ class Em:
     def line(self, text: str) -> None:
         """Appends a line to the current body."""
         self.out.append(text)
-
-    def mark(self, name: str) -> str:
-        """A placeholder for a comment with this name. It is removed before compiling: see `keys.py`."""
-        self.marked.append(name)
-        return f" /*{len(self.marked) - 1}*/"
 
     @contextmanager
     def capture(self) -> Iterator[list[str]]:

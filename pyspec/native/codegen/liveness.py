@@ -139,7 +139,7 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
         for one in found:
             if (one.prop.kind in core.OF_STEPS) != steps:
                 continue
-            em.line("{" + em.mark(one.prop.name))
+            em.line("{")
             em.line(f"unsigned at = {one.first};")
             if one.problem is None:
                 _combinations(em, one.prop, 0)
@@ -153,8 +153,8 @@ def formulas(em: Em, found: tuple[Lively, ...], steps: bool = False) -> list[str
 def step_bits(em: Em, found: tuple[Lively, ...]) -> list[str]:
     """The body of model_live_atoms, which sets a bit for each step predicate that is true."""
     with em.body("s") as lines:
-        for at, (name, test) in enumerate((one.prop.name, expr) for one in found for expr in one.step_tests):
-            em.line("{" + em.mark(name))
+        for at, test in enumerate(expr for one in found for expr in one.step_tests):
+            em.line("{")
             em.line(f"if ({truth(em, test)}) bits[{at // 8}] |= {1 << at % 8}; }}")
     return lines
 

@@ -17,7 +17,7 @@ from pyspec.native.codegen.convert import convert
 from pyspec.native.codegen.emitter import Em, V, emit, truth
 from pyspec.native.codegen.expressions import EXPRESSIONS, emit_as
 from pyspec.native.codegen.guards import hoisted
-from pyspec.native.codegen.keys import NO_KEYS, Keys, keys_of, unmarked
+from pyspec.native.codegen.keys import key_of
 from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
 from pyspec.native.codegen.liveness import Lively, formulas, label, lively, step_atoms, step_bits
 from pyspec.native.codegen.operators import OPERATORS
@@ -53,7 +53,7 @@ class Generated:
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
     foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
     drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
-    keys: Keys = NO_KEYS
+    key: int = 0
 
     def seen_by(self, variant: Instance) -> Generated:
         """This model restricted to the properties of one of the variants that were compiled together."""
@@ -68,11 +68,9 @@ class Model:
 
     HOISTS = True
 
-    def __init__(
-        self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = (), tuned: bool = True
-    ) -> None:
+    def __init__(self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = ()) -> None:
         self.instance, self.spec, self.classes = instance, instance.spec, classes
-        self.em = Em(self.spec, EXPRESSIONS, OPERATORS, tuned)
+        self.em = Em(self.spec, EXPRESSIONS, OPERATORS)
         self.em.always[VARIANT] = V("(int64_t)cx->g->o.variant", d.DInt(0, MOST_VARIANTS))
         self.layout = make_layout(self.em)
         self.em.bits = {name: bits_of(cells) for name, cells in self.layout.cells.items()}
@@ -83,7 +81,7 @@ class Model:
         self._successors: dict[frozenset[str], str] = {}
         self.view_words = 0
         sorts = instance.symmetric if symmetry else ()
-        self.em.permuted = sorts if tuned else ()
+        self.em.permuted = sorts
         # With a view there is no well-defined state graph: the edges depend on which state was seen first.
         self.lively = lively(self.spec) if instance.view is None else ()
         self.symmetry = Symmetry(self.em, self.layout, [instance.sort(name) for name in sorts])
@@ -115,13 +113,13 @@ class Model:
         body = [*em.types.lines, f"struct S {{ {members} }};", results_struct(em), '#include "cx.h"']
         body += [*em.globals, *self.functions, *bookkeeping(em)]
         text = "\n".join([*self.defines(), '#include "base.h"', heap, *body, '#include "api.h"', ""])
-        keys = keys_of(text, em.marked)
-        source = f"#define MODEL_KEY 0x{keys.current:016x}ULL\n{unmarked(text)}"
+        key = key_of(text)
+        source = f"#define MODEL_KEY 0x{key:016x}ULL\n{text}"
         props = tuple(p for kind in CHECKED for p in self.by_kind[kind])
         deadlock = next(iter(self.by_kind["deadlock_free"]), None)
         return Generated(source, em, self.layout, tuple(em.spans), tuple(em.cover),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,
-                         self.lively, keys=keys)  # fmt: skip
+                         self.lively, key=key)  # fmt: skip
 
     def defines(self) -> list[str]:
         """The macros that base.h requires."""
@@ -142,8 +140,8 @@ class Model:
             "KEEPS_RESULTS": int(bool(self.em.calls)),
             "N_MEMOS": len(self.em.memos),
             "N_LIVE": len(self.lively),
-            "N_FORMULAS": max(sum(one.count for one in self.lively), int(self.em.tuned)),
-            **({"N_STEP_ATOMS": step_atoms(self.lively)} if self.em.tuned else {}),
+            "N_FORMULAS": max(sum(one.count for one in self.lively), 1),
+            "N_STEP_ATOMS": step_atoms(self.lively),
             "LIVE_STEPS": int(any(one.prop.kind in core.OF_STEPS for one in self.lively)),
             "CHECK_DEADLOCK": int(bool(kinds["deadlock_free"])),
             **({"N_CLASSES": len(self.classes)} if self.classes else {}),
@@ -259,7 +257,7 @@ class Model:
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
             params(0, action.body)
-        self.function(f"static void action_{number}(Cx *cx){em.mark(action.name)}", em.kept(lines))
+        self.function(f"static void action_{number}(Cx *cx)", em.kept(lines))
 
     def around(self, action: int) -> AbstractContextManager[None]:
         """A hook that wraps the body of an action after its parameters are bound."""
@@ -308,19 +306,15 @@ class Model:
         )
         self.function(head, self.em.kept(formulas(self.em, self.lively, steps=True)))
         head = "static void model_live_atoms(Cx *cx UNUSED, const S *s UNUSED, const S *n UNUSED, uint8_t *bits UNUSED)"
-        if self.em.tuned:
-            self.function(head, self.em.kept(step_bits(self.em, self.lively)))
+        self.function(head, self.em.kept(step_bits(self.em, self.lively)))
 
     def _starts(self, numbered: list[tuple[int, core.Expr]]) -> None:
         """Emits model_start, which checks `initially` and refinements in the initial states."""
         em = self.em
         with em.body("s") as lines:
             for number, claim in numbered:
-                if em.tuned:
-                    em.line(f"if (wanted(cx, {number})) {{")
-                    em.line(f"if (!({truth(em, claim)})) found_here(cx, {number}, s); }}")
-                else:
-                    em.line(f"if (wanted(cx, {number}) && !({truth(em, claim)})) found_here(cx, {number}, s);")
+                em.line(f"if (wanted(cx, {number})) {{")
+                em.line(f"if (!({truth(em, claim)})) found_here(cx, {number}, s); }}")
         self.function("static void model_start(Cx *cx UNUSED, const S *s UNUSED)", em.kept(lines))
 
     def _predicate(self, head: str, bodies: list[core.Expr], decides: str, otherwise: str) -> None:

@@ -55,7 +55,7 @@ def _implies(em: Em, e: core.Op) -> V:
 def _eq(negate: bool) -> Emit:
     def write(em: Em, e: core.Op) -> V:
         left, right = e.args
-        if em.tuned and isinstance(right, core.SetLit | core.SeqLit | core.BagLit) and not right.items:
+        if isinstance(right, core.SetLit | core.SeqLit | core.BagLit) and not right.items:
             return V(f"{'' if negate else '!'}{sets.has_elements(em, left)}", BOOL)
         a, b = operands(em, e)
         return V(f"{'!' if negate else ''}{equal(em, a, b, e.span)}", BOOL)

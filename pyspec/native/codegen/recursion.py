@@ -103,7 +103,7 @@ class _Cycle:
             self._include(signature, -1, value.dom)
             em.line(f"return {convert(em, value, signature.doms[-1], f.span).text};")
         head = f"static {em.types.of(signature.doms[-1])} {signature.name}({', '.join(declared)})"
-        return head, [f"{head} {{{em.mark(f.name)}", *("    " + line for line in lines), "}"]
+        return head, [f"{head} {{", *("    " + line for line in lines), "}"]
 
     def inner_call(self, e: core.Call, args: list[V]) -> V:
         """Emits a call from one function of the cycle to another, or to itself."""

@@ -44,8 +44,6 @@ def quantifier(em: Em, e: core.Quant) -> V:
 
 def contains(em: Em, item: V, many: core.Expr) -> str | None:
     """C condition: a set holds an element."""
-    if not em.tuned:
-        return None
     if isinstance(many, core.Op) and many.op == "range":
         return _in_range(em, item, many)
     if isinstance(many, core.Domain):
@@ -75,7 +73,7 @@ def _in_type(item: V, of: t.Type) -> str | None:
 
 def _exists(em: Em, many: core.Expr, test: Test, asked: core.Expr) -> str | None:
     """The name of a C variable that says whether an element passes the test. `asked` identifies the question."""
-    if not em.tuned or id(asked) in em.built or not _is_derived(em, many):
+    if id(asked) in em.built or not _is_derived(em, many):
         return None
     errors, fallible = em.errors, em.fallible
     with em.capture() as lines:

@@ -170,7 +170,7 @@ int resume(Search *g) {
     Header *h = calloc(1, sizeof *h);
     if (!h) { close(s.fd); return ENOMEM; }
     if (is_whole(s.fd)) stream_read(&s, h, sizeof *h); /* otherwise the header stays zero */
-    int same_model = h->model == MODEL_KEY || h->model == RELEASED_KEY; /* see codegen/keys.py */
+    int same_model = h->model == MODEL_KEY; /* see codegen/keys.py */
     int wrong = h->magic != CHECKPOINT_MAGIC ? DAMAGED : !same_model ? OTHER_MODEL : s.error ? s.error : 0;
     if (!wrong && !file_holds(g->log.fd, h->log_end)) wrong = DAMAGED;
     if (!wrong && (sum_file(g->log.fd, 0, h->log_summed, &g->log_sum) || g->log_sum != h->log_sum)) wrong = DAMAGED;

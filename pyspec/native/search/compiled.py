@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import time
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from pyspec.base.deadline import phase
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
-from pyspec.native.codegen.model import Generated, Model, generate
+from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import Code, code_of
@@ -52,10 +52,6 @@ def compile_model(
         "SAVED": kind.checkpoint and kind.ranks is None,
     }
     switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
-    if parts["SAVED"]:
-        released = Model(instance, symmetry, tuned=False).write().keys.released
-        made = replace(made, keys=made.keys._replace(released=released))
-        switch += f"#define RELEASED_KEY 0x{made.keys.released:016x}ULL\n"
     code = code_of(switch + made.source, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
 

@@ -119,7 +119,7 @@ def _check(
             return ranks.check(instance, options, options.ranks)
         ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
         question = question_of(options, ready.made)
-        restart = set_aside(folder, ready.made.keys, question) if options.resume and folder else None
+        restart = set_aside(folder, (ready.made.key,), question) if options.resume and folder else None
         if restart:
             options = replace(options, resume=False)
         result, state = _search(instance, options, ready, variant, began)
