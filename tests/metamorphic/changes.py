@@ -1,0 +1,147 @@
+"""The changes that must not alter a result. Any two are applied together, unless both choose the relation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any
+
+from tests.metamorphic import preludes, relations, rewrites, tla_subjects
+from tests.metamorphic.questions import NotCompared, Question, Rewrite, Session
+
+BOTH, PYSPEC, TLA = ("pyspec", "tla"), ("pyspec",), ("tla",)
+
+
+@dataclass(frozen=True)
+class Change:
+    """One way to ask the same question differently."""
+
+    name: str
+    apply: Callable[[Question, Session], Question]
+    #: What it acts on: the "text", the options of a "search" or a "proof", the "history" before a search, or the
+    #: "relation" that is tested instead of equal verdicts.
+    target: str
+    languages: tuple[str, ...] = BOTH
+    options: tuple[str, ...] = ()  # the arguments of `run.check` or `run.prove` that it gives, as "check.threads"
+    partners: tuple[str, ...] = ("text", "search", "history")  # the targets of the changes that it combines with
+    weight: float = 1.0  # how often it is chosen: less if it compiles or proves
+
+
+def _rewrite(function: Rewrite, languages: tuple[str, ...] = PYSPEC, **effects: bool) -> Change:
+    def apply(question: Question, _: Session) -> Question:
+        return replace(question, rewrites=(*question.rewrites, function), **effects)
+
+    return Change(function.__name__, apply, "text", languages, partners=("text", "search", "history", "relation"))
+
+
+def _search(name: str, options: dict[str, Any], weight: float = 1.0, **effects: bool) -> Change:
+    """A change of options. One that is a function is called with the session."""
+
+    def apply(question: Question, session: Session) -> Question:
+        values = {key: value(session) if callable(value) else value for key, value in options.items()}
+        return replace(question.with_options(**values), **effects)
+
+    return Change(name, apply, "search", options=tuple(f"check.{key}" for key in options), weight=weight)
+
+
+def _history(function: Any, names: tuple[str, ...], engine: str | None = None, **effects: bool) -> Change:
+    def apply(question: Question, _: Session) -> Question:
+        question = question.with_options(engine=engine) if engine else question
+        return replace(question, preludes=(*question.preludes, function), **effects)
+
+    options = tuple(f"check.{name}" for name in names)
+    return Change(function.__name__, apply, "history", options=options, weight=0.6 if engine else 1.0)
+
+
+def _relation(function: Any, partners: tuple[str, ...], weight: float, *options: str, tla: bool = False) -> Change:
+    def apply(question: Question, _: Session) -> Question:
+        return replace(question, relation=function)
+
+    return Change(function.__name__, apply, "relation", BOTH if tla else PYSPEC, options, partners, weight)
+
+
+def _proof(name: str, *more: str, **options: Any) -> Change:
+    """`search_proved` with other options of `prove`."""
+
+    def apply(question: Question, _: Session) -> Question:
+        return replace(question, relation=relations.search_proved, proof_options=options)
+
+    given = tuple(f"prove.{key}" for key in (*options, *more))
+    return Change(name, apply, "relation", options=given, partners=("text",), weight=0.4)
+
+
+def _export(question: Question, _: Session) -> Question:
+    # TLC, and so pyspec's reader, generates a successor for each true disjunct of a guard.
+    return replace(question, exported=True, may_refuse=True)
+
+
+def _choose_property(session: Session) -> list[str]:
+    return [session.random.choice(list(session.reference.verdicts))]
+
+
+def _repeat_constant(session: Session) -> list[tuple[str, str]]:
+    """Puts another value before the one that counts."""
+    consts = session.instance["consts"]
+    others = [scale for scale in session.subject.scales if consts and scale[0] == consts[0][0] and scale != consts[0]]
+    if not others:
+        raise NotCompared("no constant to repeat")
+    return [session.random.choice(others), *consts]
+
+
+_NATIVE = {"engine": "native"}
+_PROOF_OPTIONS = tuple(f"prove.{name}" for name in (*relations.PROOF_OPTIONS, "flaws"))
+
+CHANGES = (
+    _search("native_engine", _NATIVE, 0.6),
+    _search("two_threads", _NATIVE | {"threads": 2}, 0.3),
+    _search("partial_order", _NATIVE | {"partial_order": True, "only": _choose_property}, 0.6, same_counts=False),
+    _search("bitstate", _NATIVE | {"bitstate": True, "memory": 2**26}, 0.2, same_counts=False, may_refuse=True),
+    _search("symmetry", {"symmetry": True}, 2.0),
+    _search("one_property", {"only": _choose_property}, 2.0, same_counts=False),
+    _search("first_violation", {"keep_going": False}),
+    _search("few_states", {"max_states": lambda session: session.random.randint(1, 30)}, 0.5),
+    _search("ample_time", {"max_seconds": 3600.0, "model": "ci"}, 0.3),
+    _search("own_budget", {"budgets": lambda session: dict.fromkeys(_choose_property(session), 3600.0)}, 0.5),
+    _search("strict", {"strict": True}, 0.3),
+    _search("repeat_constant", {"consts": _repeat_constant}),
+    _history(preludes.stop_early, ("checkpoint", "resume"), "native", may_refuse=True),
+    _history(preludes.stop_neighbour_early, ("checkpoint", "resume"), "native", may_refuse=True),
+    _history(preludes.cache_neighbour, ("cache",)),
+    _history(preludes.cache_earlier_version, ("cache",)),
+    _history(preludes.save_snapshot, ("snapshot", "update_snapshot")),
+    _rewrite(rewrites.reorder),
+    _rewrite(rewrites.rename_actions),
+    _rewrite(rewrites.rename_state),
+    _rewrite(rewrites.add_dead_action),
+    _rewrite(rewrites.widen_range),
+    _rewrite(rewrites.add_field),
+    _rewrite(rewrites.move_to_import),
+    _rewrite(rewrites.move_to_module),
+    _rewrite(rewrites.inherit_model),
+    _rewrite(rewrites.add_flaw),
+    _rewrite(rewrites.delete_other_properties, BOTH, same_counts=False),
+    _rewrite(rewrites.add_deadlock_check, same_counts=False),
+    _rewrite(rewrites.restate_properties, same_counts=False),
+    _rewrite(rewrites.assume_fairness),
+    _rewrite(rewrites.add_known_formulas, same_counts=False),
+    _rewrite(rewrites.refine_copy, may_refuse=True),
+    _rewrite(tla_subjects.override_definition, TLA, may_refuse=True),
+    _rewrite(tla_subjects.move_to_instance, TLA),
+    _rewrite(tla_subjects.add_unknown_line, TLA, must_not_pass=True),
+    _rewrite(tla_subjects.add_conjunct, TLA, same_counts=False, may_refuse=True),
+    Change("export", _export, "text", PYSPEC, partners=("text", "search", "history", "relation")),
+    _relation(relations.merge_shards, ("text", "search"), 1.0, "check.shard"),
+    _relation(relations.meet_expectations, ("text", "search"), 1.0),
+    _relation(relations.search_proved, ("text",), 2.0, *_PROOF_OPTIONS, tla=True),
+    _relation(relations.compare_proofs, ("text",), 0.5),
+    _relation(relations.suggest_lemmas, ("text",), 0.3, "prove.suggest"),
+    _relation(relations.search_refinement, ("text",), 1.0),
+    _relation(relations.diff_rewritten, ("text",), 2.0, tla=True),
+    _relation(relations.diff_mutant, ("text",), 2.0, tla=True),
+    _relation(relations.diff_weakened, ("text",), 1.0),
+    _proof("prove_model", model="ci"),
+    _proof("prove_cached", "consts", model="ci", cache=True),
+    _proof("prove_rechecked", "export", recheck=True),
+    _proof("prove_after_search", search=True, refinement=False, threads=2),
+    _proof("prove_needed", needed=True),
+)

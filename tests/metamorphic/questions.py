@@ -1,0 +1,207 @@
+"""A question to pyspec, its answer, and when two answers disagree."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from pyspec import run
+from pyspec.run.reports import exits
+from tests.metamorphic.subjects import Subject, render
+
+#: The plainest way to ask. Every change is compared with it.
+PLAIN = {"engine": "python", "symmetry": False, "cache": False, "keep_going": True, "threads": 1}
+MAX_STATES = 1200  # larger models take too long in the Python engine, and are not compared
+#: A property with this name is true by construction.
+VALID = "valid"
+#: The only generated property that can fail to evaluate (`parts/leases.part`).
+FALLIBLE = "orderly"
+
+Rewrite = Callable[[Subject, Random], Subject]
+
+
+class Disagreement(Exception):
+    """Two ways to ask gave results that cannot both be right."""
+
+
+class NotCompared(Exception):
+    """A change does not apply, or pyspec refused or did not finish where it may."""
+
+
+@dataclass(frozen=True)
+class Question:
+    """How to ask about a specification. A change turns one question into another."""
+
+    rewrites: tuple[Rewrite, ...] = ()
+    options: Mapping[str, Any] = field(default_factory=dict)  # of `check`, beyond `PLAIN`
+    proof_options: Mapping[str, Any] = field(default_factory=dict)
+    #: Commands that run before the check. Each is given its path and options, and returns further options.
+    preludes: tuple[Callable[[Session, Path, dict[str, Any]], dict[str, Any]], ...] = ()
+    relation: Callable[[Session, Question], None] | None = None  # None: check, and compare the verdicts
+    exported: bool = False
+    same_counts: bool = True
+    may_refuse: bool = False  # exit code 2 is a right answer
+    must_not_pass: bool = False
+
+    def with_options(self, **options: Any) -> Question:
+        return replace(self, options={**self.options, **options})
+
+
+@dataclass(frozen=True)
+class Answer:
+    """What a search said."""
+
+    exit_code: int
+    refused: bool
+    verdicts: dict[str, str]
+    errors: tuple[str, ...]  # of evaluation, or the reasons for the refusal
+    counts: tuple[int, int] | None  # distinct and generated states, if the search visited all and merged none
+    finished: bool
+
+    @classmethod
+    def read(cls, report: Mapping[str, Any], exit_code: int) -> Answer:
+        errors = tuple(f"{error['code']} {error['message']}" for error in report["errors"])
+        if report["verdict"] == "error":
+            return cls(exit_code, True, {}, errors, None, False)
+        verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
+        finished = not report["stopped_by"]
+        whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
+        counts = (report["distinct"], report["generated"]) if whole and "holds" in verdicts.values() else None
+        return cls(exit_code, False, verdicts, errors, counts, finished)
+
+    def names_with(self, verdict: str) -> list[str]:
+        return [name for name, given in self.verdicts.items() if given == verdict]
+
+
+class Session:
+    """The commands about one generated specification, with a log from which a failure can be repeated."""
+
+    def __init__(self, subject: Subject, instance: dict[str, Any], folder: Path) -> None:
+        self.subject = subject
+        self.instance = instance  # `consts` and `flaws`, the same in all questions
+        self.folder = folder
+        self.random = Random(0)
+        self.log: list[str] = []
+        self.options_used: set[tuple[str, str]] = set()
+        self._folders = 0
+        self.reference = self.check(self.write(subject))
+
+    def make_folder(self) -> Path:
+        self._folders += 1
+        folder = self.folder / str(self._folders)
+        folder.mkdir(parents=True)
+        return folder
+
+    def write(self, subject: Subject, folder: Path | None = None, name: str = "main", for_proof: bool = False) -> Path:
+        """Writes the files of a specification, and returns the main one."""
+        folder = folder or self.make_folder()
+        files = render(subject, name, for_proof=for_proof)
+        for path, text in files.items():
+            (folder / path).parent.mkdir(parents=True, exist_ok=True)
+            (folder / path).write_text(text, encoding="utf-8")
+            self.log.append(f"--- {(folder / path).relative_to(self.folder)}\n{text}")
+        return folder / next(iter(files))
+
+    def call(self, verb: str, *arguments: Any, **options: Any) -> Any:
+        """Calls a function of `pyspec.run`."""
+        self.options_used |= {(verb, name) for name in options}
+        shown = ", ".join([*map(str, arguments), *(f"{name}={value}" for name, value in options.items())])
+        self.log.append(f"$ {verb}({shown})".replace(f"{self.folder}/", ""))
+        result = getattr(run, verb)(*arguments, **options)
+        self.log.append(f"  exit {result.exit_code}")
+        return result
+
+    def complete(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        """All options of a check."""
+        return {**PLAIN, "max_states": MAX_STATES, **self.instance, **options}
+
+    def check(self, path: Path, **options: Any) -> Answer:
+        result = self.call("check", path, **self.complete(options))
+        answer = Answer.read(result.reports[0] if result.reports else result.to_json(), result.exit_code)
+        self.log.append(f"  {answer}")
+        return answer
+
+    def rewrite(self, question: Question, subject: Subject | None = None) -> Subject:
+        subject = subject or self.subject
+        for rewrite in question.rewrites:
+            subject = rewrite(subject, self.random)
+        return subject
+
+    def prepare(self, question: Question, subject: Subject, for_proof: bool = False) -> Path:
+        """Writes a specification, and exports it if the question is about its TLA+."""
+        path = self.write(subject, for_proof=for_proof and not question.exported)
+        if not question.exported:
+            return path
+        result = self.call("export", path, self.make_folder(), symmetry=False, **self.instance)
+        if not result.ok:
+            raise NotCompared("not exported")
+        return Path(result.files[0])
+
+    def options_for(self, question: Question) -> dict[str, Any]:
+        """The options of a question. An export has the constants and flaws built in."""
+        return {**question.options, "consts": (), "flaws": ()} if question.exported else dict(question.options)
+
+
+def compare_checks(session: Session, question: Question) -> None:
+    """The usual relation: the changed question has the verdicts of the plain one."""
+    path = session.prepare(question, session.rewrite(question))
+    options = session.complete(session.options_for(question))
+    for prelude in question.preludes:
+        options |= prelude(session, path, options)
+    require_agreement(session.reference, session.check(path, **options), question)
+
+
+def require_agreement(plain: Answer, changed: Answer, question: Question) -> None:
+    """Raises Disagreement unless both answers can be right."""
+    if question.must_not_pass:
+        if not changed.refused:
+            raise Disagreement("a wrong input is not refused")
+        return
+    if changed.refused:
+        if question.may_refuse:
+            raise NotCompared(f"refused: {changed.errors[0][:5]}")
+        raise Disagreement(f"only the changed question is refused: {changed.errors}")
+    if changed.verdicts.get(VALID) == "violated" or changed.verdicts.get("refines_copy") == "violated":
+        raise Disagreement("a property that is true by construction is violated")
+    if changed.verdicts.get("absurd") == "holds":
+        raise Disagreement("a property that is false of every behaviour holds")
+    if plain.errors or changed.errors:
+        _require_same_errors(plain, changed, question)
+        return
+    for name, verdict in changed.verdicts.items():
+        expected = plain.verdicts.get(name, verdict)
+        if verdict != expected and not _is_undecided(verdict, changed, question):
+            raise Disagreement(f"{name}: {expected}, but {verdict} after the change")
+    if question.same_counts and changed.counts and plain.counts and changed.counts != plain.counts:
+        raise Disagreement(f"counts {plain.counts}, but {changed.counts} after the change")
+    failed = {"violated", "unreachable", "unknown"} & {*changed.verdicts.values()}
+    if changed.exit_code == exits.OK and failed:
+        raise Disagreement(f"exit code 0 with the verdicts {changed.verdicts}")
+    same_properties = plain.verdicts.keys() <= changed.verdicts.keys()
+    if same_properties and changed.exit_code == exits.OK and plain.exit_code != exits.OK:
+        raise Disagreement(f"exit code {plain.exit_code}, but 0 after the change")
+
+
+def _is_undecided(verdict: str, answer: Answer, question: Question) -> bool:
+    """Whether the options allow that the search left this property open."""
+    if question.options.get("bitstate") or not answer.finished:
+        return verdict not in ("holds", "violated", "reached")
+    return verdict == "incomplete" and not question.options.get("keep_going", True)
+
+
+def _require_same_errors(plain: Answer, changed: Answer, question: Question) -> None:
+    # Which error comes first depends on the order of the search, so only their presence is compared.
+    if plain.errors and changed.errors:
+        return
+    if changed.errors:
+        raise Disagreement(f"evaluation fails only after the change: {changed.errors}")
+    if question.exported or FALLIBLE in plain.verdicts.keys() - changed.verdicts.keys():
+        raise NotCompared("the expression that fails may be left out")
+    # A property that is already violated is not evaluated again, and a search may end at a violation.
+    ended_early = not changed.finished or "incomplete" in changed.verdicts.values() or question.options.get("bitstate")
+    if "holds" in changed.verdicts.values() and not ended_early and changed.verdicts.get(FALLIBLE) != "violated":
+        raise Disagreement(f"the change hides an evaluation error: {plain.errors}")
+    raise NotCompared("the search ended before the error")

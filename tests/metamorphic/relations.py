@@ -1,0 +1,234 @@
+"""Relations between `check` and the other commands: `prove`, `diff`, `merge`, and the `expect` lines."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from click.testing import CliRunner
+
+from pyspec import run
+from pyspec.cli.commands import merge
+from pyspec.run.reports import exits
+from tests.metamorphic.mutants import loosen_constants, mutate_behaviour, weaken_claim
+from tests.metamorphic.preludes import choose_neighbour
+from tests.metamorphic.questions import (
+    MAX_STATES,
+    Answer,
+    Disagreement,
+    NotCompared,
+    Question,
+    Session,
+    require_agreement,
+)
+from tests.metamorphic.subjects import ANCHOR, Claim, Subject, render
+
+#: A proof that takes longer counts as not compared, so that load cannot fail the test.
+PROOF_OPTIONS = {"search": False, "cache": False, "threads": 1, "seconds": 1.0, "max_seconds": 4.0}
+
+
+def merge_shards(session: Session, question: Question) -> None:
+    """Two shards merge to the plain result. With a shard of a near-identical command, `merge` may refuse instead."""
+    paths = [session.prepare(question, session.rewrite(question))]
+    paths.append(paths[0].with_name(f"other{paths[0].suffix}"))
+    if paths[0].suffix == ".tla":
+        raise NotCompared("a module is named after its file")
+    paths[1].write_bytes(paths[0].read_bytes())
+    options = session.complete(session.options_for(question))
+    mixed = session.random.random() < 0.5
+    files = []
+    for number, given in enumerate([options, choose_neighbour(session, options) if mixed else options], 1):
+        result = session.call("check", paths, shard=run.Shard(number, 2), **given)
+        files.append(paths[0].with_name(f"shard{number}.json"))
+        files[-1].write_text(json.dumps(result.to_json()), encoding="utf-8")
+    merged = CliRunner().invoke(merge.command, [*map(str, files), "--json"])
+    if not merged.stdout.startswith("{"):
+        if not mixed:
+            raise Disagreement(f"the shards of one command are not merged: {merged.output}")
+        return
+    whole = json.loads(merged.stdout)
+    if len(whole["results"]) != len(paths):
+        raise Disagreement("the merged report lacks a specification")
+    for report in whole["results"]:
+        require_agreement(session.reference, Answer.read(report, whole["exit_code"]), question)
+
+
+def meet_expectations(session: Session, question: Question) -> None:
+    """A model that expects the plain result does not fail, however it is searched."""
+    plain = session.reference
+    if any(session.instance.values()) or not plain.counts or {"unreachable", "unknown"} & {*plain.verdicts.values()}:
+        raise NotCompared("no `expect` line applies")
+    lines = [f"expect violated {name}" for name in plain.names_with("violated")]
+    if question.same_counts and not any(line.startswith("view") for line in session.subject.settings):
+        lines.append(f"expect {plain.counts[0]} states, {plain.counts[1]} generated")
+    subject = session.rewrite(question, replace(session.subject, settings=(*session.subject.settings, *lines)))
+    if {claim.name for claim in subject.claims} != {claim.name for claim in session.subject.claims}:
+        raise NotCompared("other properties")
+    if question.exported or question.options.keys() & {"only", "consts", "with_flaws", "strict"}:
+        raise NotCompared("no `expect` line applies")
+    answer = session.check(session.write(subject), **question.options)
+    if answer.exit_code == exits.FAILED:
+        raise Disagreement("the expectations that the plain result meets are not met")
+
+
+def _choose_provable(session: Session) -> Subject:
+    """Keeps one property that `prove` covers: with several, a false one would hide a wrong proof of another."""
+    claims = [claim for claim in session.subject.claims if claim.provable]
+    return session.subject.keep_claims({session.random.choice([c for c in claims if c.name != ANCHOR] or claims).name})
+
+
+def _prove(session: Session, path: Path, question: Question, **options: Any) -> Any:
+    flaws = () if question.exported else session.instance["flaws"]
+    return session.call("prove", path, **{**PROOF_OPTIONS, "flaws": flaws, **question.proof_options, **options})
+
+
+def _require_no_violation(session: Session, subject: Subject, instances: list[Any], names: set[str]) -> None:
+    path = session.write(subject)
+    for consts in instances:
+        answer = session.check(path, consts=consts, max_states=MAX_STATES // 2)
+        violated = names & {*answer.names_with("violated")}
+        # A proof is about collections without a capacity.
+        errors = [error for error in answer.errors if not answer.refused and not error.startswith("E0608")]
+        if violated or errors:
+            raise Disagreement(f"PROVED, but a search with {consts} finds {violated or errors}")
+
+
+def search_proved(session: Session, question: Question) -> None:
+    """What is PROVED is not violated at any size or fault budget that the proof covers."""
+    subject = _choose_provable(session)
+    changed = session.rewrite(question, subject)
+    path = session.prepare(question, changed, for_proof=True)
+    options = question.proof_options
+    fixed_size = question.exported or "model" in options
+    consts = session.instance["consts"] if fixed_size else ()
+    more: dict[str, Any] = {"consts": consts} if consts and not question.exported else {}
+    if options.get("cache") and subject.scales:
+        _prove(session, path, question, consts=[*consts, session.random.choice(subject.scales)][::-1])
+    if options.get("recheck"):
+        more["export"] = session.make_folder()
+    result = _prove(session, path, question, **more)
+    if not result.ok:
+        raise NotCompared(f"not proved: exit {result.exit_code}")
+    if question.must_not_pass:
+        raise Disagreement("a wrong input is PROVED")
+    names = {claim.name for claim in changed.claims}
+    instances = [consts] if fixed_size else [[], *([scale] for scale in subject.scales)]
+    _require_no_violation(session, subject.keep_claims(names), instances, names)
+    if subject.limited:
+        # A proof does not use the limit, so it covers the states beyond it.
+        settings = tuple(line for line in subject.settings if not line.startswith(("limit", "CONSTRAINT")))
+        _require_no_violation(session, replace(subject.keep_claims(names), settings=settings), [consts], names)
+
+
+def compare_proofs(session: Session, question: Question) -> None:
+    """A rewrite does not turn a proof into a counterexample to induction, nor the reverse."""
+    if question.exported or not question.rewrites:
+        raise NotCompared("the same text")
+    subject = _choose_provable(session)
+    paths = [session.write(subject), session.write(session.rewrite(question, subject), for_proof=True)]
+    verdicts = [
+        {entry.name: entry.verdict for proof in _prove(session, path, question).proofs for entry in proof.properties}
+        for path in paths
+    ]
+    session.log.append(f"  {verdicts}")
+    if not all(verdicts):
+        raise NotCompared("a proof is refused")
+    if verdicts[0].keys() == verdicts[1].keys():
+        for name, verdict in verdicts[0].items():
+            if {verdict, verdicts[1][name]} == {"proved", "not inductive"}:
+                raise Disagreement(f"{name}: {verdict}, but {verdicts[1][name]} after the change")
+
+
+def suggest_lemmas(session: Session, question: Question) -> None:
+    """`prove --suggest` exits 1 for an invariant that is false in the model, and 0 only for one that is true."""
+    violated = session.reference.names_with("violated")
+    names = [claim.name for claim in session.subject.claims if claim.name in violated]
+    subject = session.subject.keep_claims(set(names))
+    subject = replace(subject, claims=tuple(claim for claim in subject.claims if claim.text.startswith(("inv", "lem"))))
+    changed = session.rewrite(question, subject)
+    false = [claim for claim in changed.claims if claim.name in violated and claim.provable]
+    if not false or session.instance["consts"] or question.exported or question.proof_options:
+        raise NotCompared("no false invariant")
+    result = _prove(session, session.write(changed), question, suggest=True, search=True)
+    if result.ok:
+        raise Disagreement(f"--suggest passes although {false[0].name} is violated in the model")
+    if result.exit_code != exits.FAILED:
+        raise NotCompared(f"--suggest: exit {result.exit_code}")
+
+
+def search_refinement(session: Session, question: Question) -> None:
+    """If a protocol is PROVED, its invariants hold in one that is said to refine it, though that assumes less."""
+    if session.subject.flaws or question.exported:
+        raise NotCompared("the flaws of a refined protocol are off")
+    invariants = [claim for claim in session.subject.claims if claim.text.startswith("invariant")]
+    abstract = session.subject.keep_claims({invariants[0].name})
+    concrete = loosen_constants(abstract)
+    if not _prove(session, session.write(abstract), replace(question, proof_options={})).ok:
+        raise NotCompared("not proved")
+    claims = (Claim("refines_upper", "refines upper"), Claim(ANCHOR, f"invariant {ANCHOR}: true"))
+    refining = session.rewrite(question, replace(concrete, claims=claims, modules=render(abstract, "upper")))
+    path = session.write(refining)
+    names = {claim.name for claim in abstract.claims}
+    instances = [[], *([scale] for scale in abstract.scales)]
+    if "refines_upper" not in {claim.name for claim in refining.claims} or question.proof_options:
+        raise NotCompared("the refinement is not claimed")
+    if not _prove(session, path, question).ok:
+        # Then `check` vouches for the refinement, but only in the instances in which it passes.
+        instances = [consts for consts in instances if session.check(path, consts=consts).exit_code == exits.OK]
+    _require_no_violation(session, concrete, instances, names)
+
+
+def _diff(session: Session, question: Question, old: Subject, new: Subject) -> Any:
+    if session.instance["flaws"]:
+        raise NotCompared("`diff` switches no flaw on")
+    given = session.complete(session.options_for(question))
+    options = {name: given[name] for name in ("consts", "engine", "symmetry", "cache", "threads")}
+    paths = [session.prepare(question, old), session.prepare(question, new)]
+    result = session.call("diff", *paths, max_states=MAX_STATES, **options)
+    session.log.append(str(result))
+    return result
+
+
+def diff_rewritten(session: Session, question: Question) -> None:
+    """`diff` finds no new or lost run after a rewrite."""
+    if not question.same_counts and session.subject.language == "tla":
+        raise NotCompared("the behaviours may differ")
+    result = _diff(session, question, session.subject, session.rewrite(question))
+    if result.newly_possible or result.no_longer_possible:
+        raise Disagreement("`diff` finds a new or lost run after a rewrite")
+    if result.exit_code == exits.WRONG or result.verdict == "unknown":
+        raise NotCompared(f"diff: {result.verdict}")
+
+
+def diff_mutant(session: Session, question: Question) -> None:
+    """`diff` does not exit 0 for a mutant that reaches other states, also if that is rewritten too."""
+    # Without properties, only the comparison of runs can notice the mutant.
+    subject = session.subject.keep_claims(set())
+    mutant = mutate_behaviour(subject, session.random)
+    if not _reach_other_states(session, subject, mutant):
+        raise NotCompared("the mutant may be equivalent")
+    if _diff(session, question, subject, session.rewrite(question, mutant)).ok:
+        raise Disagreement("`diff` exits 0 for a mutant that reaches other states")
+
+
+def _reach_other_states(session: Session, subject: Subject, mutant: Subject) -> bool:
+    if mutant == subject or not session.reference.counts:
+        return False
+    if subject.language == "tla":
+        return True  # each edit changes the first step of `Count`, or forbids the second
+    counts = [session.check(session.write(version)).counts for version in (subject, mutant)]
+    return counts[0] is not None and counts[1] is not None and counts[0][0] != counts[1][0]
+
+
+def diff_weakened(session: Session, question: Question) -> None:
+    """`diff` does not exit 0 after a property, an assumption or a fairness condition has changed."""
+    mutant = weaken_claim(session.subject, session.random)
+    changed = session.rewrite(question, mutant)
+    live = any(re.match(r"liveness (?!.*assuming)", claim.text) for claim in changed.claims)
+    if question.exported and not live:
+        raise NotCompared("without liveness, an export has no fairness")
+    if _diff(session, question, session.subject, changed).ok:
+        raise Disagreement("`diff` exits 0 after a property, an assumption or fairness has changed")

@@ -1,0 +1,168 @@
+"""Edits of a specification that keep the verdict of every property that remains."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from random import Random
+
+from tests.metamorphic.questions import VALID, NotCompared
+from tests.metamorphic.subjects import Claim, Subject, render
+from tests.metamorphic.templates import split_blocks
+
+TAUTOLOGIES = (
+    "P leads to P",
+    "P and Q leads to P",
+    "P leads to P or Q",
+    "(always P) implies eventually P",
+    "(eventually P) or always not P",
+    "(eventually always P) implies always eventually P",
+)
+CONTRADICTIONS = ("eventually (P and not P)", "always (P and not P)", "true leads to P != P", "eventually always false")
+
+
+def reorder(subject: Subject, random: Random) -> Subject:
+    """Shuffles the declarations, the properties and the items of each role."""
+
+    def shuffle_role(text: str) -> str:
+        if not re.match(r"(byzantine )?role ", text):
+            return text
+        head, *lines = text.splitlines()
+        items = [item for item in split_blocks(lines, indent=4) if '"""' not in item]
+        return "\n".join([head, *random.sample(items, len(items))])
+
+    declarations = [shuffle_role(text) for text in subject.declarations if not text.startswith('"""')]
+    random.shuffle(declarations)
+    claims = random.sample(subject.claims, len(subject.claims))
+    return replace(subject, declarations=tuple(declarations), claims=tuple(claims))
+
+
+def rename_actions(subject: Subject, random: Random) -> Subject:
+    """Renames actions and functions, so that their alphabetical order changes too."""
+    return _rename(subject, r"\b(?:action|def|procedure) (\w+)", random)
+
+
+def rename_state(subject: Subject, random: Random) -> Subject:
+    """Renames variables, and the roles that no `-c` setting names."""
+    subject = _rename(subject, r"\bvar (\w+)", random)
+    return _rename(subject, r"\brole (Server)", random)
+
+
+def _rename(subject: Subject, declaration: str, random: Random) -> Subject:
+    for name in dict.fromkeys(re.findall(declaration, "\n".join(subject.declarations))):
+        prefix = random.choice("az")
+        subject = subject.substitute(rf"(?<![\w$]){name}\b", f"{prefix.upper() if name.istitle() else prefix}_{name}")
+    return subject
+
+
+def add_dead_action(subject: Subject, random: Random) -> Subject:
+    """Adds an unused variable, and an action that is never enabled."""
+    atom = random.choice(subject.atoms)
+    fairness = random.choice(["", "fair ", "strongly fair "])
+    action = f"{fairness}action idle:\n    when unused and {atom}\n    unused = false"
+    return replace(subject, declarations=("var unused: bool = false", action, *subject.declarations))
+
+
+def widen_range(subject: Subject, random: Random) -> Subject:
+    """Adds values to a range that no run stores, and keys that stay missing."""
+    widened = subject.substitute(r"(type Wide = |seen: |tries: |turn: |now: )0\.\.(\d)", r"\g<1>0..1\2")
+    if widened == subject:
+        raise NotCompared("no range to widen")
+    return widened
+
+
+def add_field(subject: Subject, random: Random) -> Subject:
+    """Gives every record and message a further field, which has one value."""
+    if not any("$field" in text for text in subject.declarations):
+        raise NotCompared("no record")
+    return replace(subject, extra_field=True)
+
+
+def move_to_import(subject: Subject, random: Random) -> Subject:
+    """Moves the protocol to a file that the one with the properties imports."""
+    return replace(subject, layout="import")
+
+
+def move_to_module(subject: Subject, random: Random) -> Subject:
+    """Moves the declarations to a module."""
+    if subject.flaws:
+        raise NotCompared("a flaw names a property of its own file")
+    return replace(subject, layout="module")
+
+
+def inherit_model(subject: Subject, random: Random) -> Subject:
+    """Moves the settings to a model that `ci` extends."""
+    return replace(subject, inherits=True)
+
+
+def add_flaw(subject: Subject, random: Random) -> Subject:
+    """Adds a flaw that stays off, and whose `with` repeats a setting of the model."""
+    settings = [setting for setting in subject.settings if re.match(r"[\w.]+ <?= ", setting)]
+    if not settings or subject.layout == "module":
+        raise NotCompared("no setting to repeat")
+    flaw = f"flaw spare_flaw violates $claim in ci with {random.choice(settings)}"
+    action = "action misbehave:\n    when spare_flaw"
+    return replace(subject, declarations=(*subject.declarations, flaw, action))
+
+
+def delete_other_properties(subject: Subject, random: Random) -> Subject:
+    """Keeps one property. `terminal` stays with `deadlock free`, whose meaning it is part of."""
+    name = random.choice(subject.claims).name
+    return subject.keep_claims({"deadlock", "over"} if name in ("deadlock", "over") else {name})
+
+
+def add_deadlock_check(subject: Subject, random: Random) -> Subject:
+    """Adds `deadlock free`, which must not affect the other properties."""
+    if any(claim.name == "deadlock" for claim in subject.claims):
+        raise NotCompared("already checked")
+    return replace(subject, claims=(*subject.claims, Claim("deadlock", "deadlock free")))
+
+
+def restate_properties(subject: Subject, random: Random) -> Subject:
+    """Replaces properties by equivalent formulas."""
+
+    def restate(claim: Claim) -> Claim:
+        # Under a limit, a state may lie on no fair behaviour: an invariant is about it, and a formula is not.
+        if not claim.equivalents or (subject.limited and not claim.text.startswith("liveness")):
+            return claim
+        return Claim(claim.name, random.choice(claim.equivalents))
+
+    return replace(subject, claims=tuple(map(restate, subject.claims)))
+
+
+def assume_fairness(subject: Subject, random: Random) -> Subject:
+    """States the fairness of each action without parameters as an assumption."""
+    if any("assuming" in claim.text for claim in subject.claims):
+        raise NotCompared("a property leaves out assumptions")
+    declarations = []
+    for text in subject.declarations:
+        if fair := re.match(r"(strongly )?fair (action (\w+):.*)", text, re.DOTALL):
+            strength = "strongly_fair" if fair[1] else "weakly_fair"
+            declarations += [fair[2], f"assume fair_{fair[3]}: {strength}(taken({fair[3]}))"]
+        else:
+            declarations.append(text)
+    if len(declarations) == len(subject.declarations):
+        raise NotCompared("no fair action")
+    # An equivalent formula with `assuming none` would now lose the fairness.
+    claims = tuple(Claim(claim.name, claim.text) for claim in subject.claims)
+    return replace(subject, declarations=tuple(declarations), claims=claims)
+
+
+def add_known_formulas(subject: Subject, random: Random) -> Subject:
+    """Adds a tautology, which cannot be violated, and a contradiction, which cannot hold."""
+    values = {"P": random.choice(subject.atoms), "Q": random.choice(subject.atoms)}
+    claims = list(subject.claims)
+    for name, formulas in ((VALID, TAUTOLOGIES), ("absurd", CONTRADICTIONS)):
+        formula = re.sub(r"\b[PQ]\b", lambda mark: values[mark[0]], random.choice(formulas))
+        claims.append(Claim(name, f"liveness {name}: {formula}"))
+    return replace(subject, claims=tuple(claims))
+
+
+def refine_copy(subject: Subject, random: Random) -> Subject:
+    """Claims that the protocol refines a copy of itself."""
+    if subject.flaws:
+        raise NotCompared("the flaws of the copy are off")
+    variables = re.findall(r"(?m)^var (\w+)", "\n".join(subject.declarations))[:1]
+    mapping = "".join(f" with {name} = {name}" for name in variables if random.random() < 0.5)
+    claim = Claim("refines_copy", f"refines copy{mapping}")
+    return replace(subject, claims=(*subject.claims, claim), modules=render(subject, "copy"))
