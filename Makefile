@@ -8,7 +8,7 @@ SPECS      ?= specs
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 # For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail; RANDOM_CASES= keeps the counts of `make test`.
 SHARDED      := $(if $(SHARD),--shard $(SHARD))
-RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000
+RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 PYSPEC_METAMORPHIC=1600
 
 .PHONY: help setup check test prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
 .DEFAULT_GOAL := help

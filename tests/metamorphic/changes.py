@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
 from tests.metamorphic import preludes, relations, rewrites, tla_subjects
 from tests.metamorphic.questions import NotCompared, Question, Rewrite, Session
+from tests.metamorphic.subjects import Subject, render
 
 BOTH, PYSPEC, TLA = ("pyspec", "tla"), ("pyspec",), ("tla",)
+#: What the text of a specification must contain for a change to apply.
+_NEEDS = {
+    "add_field": r"\$field",
+    "assume_fairness": r"\n(strongly )?fair action \w+:",
+    "run_flaws": r"\nflaw ",
+    "search_laws": r"\nlaw ",
+    "search_refinement": r"const N:|quorum Quorum|assume natural",
+    "suggest_lemmas": r"\ninvariant (?!anchor)",
+}
 
 
 @dataclass(frozen=True)
@@ -25,6 +36,11 @@ class Change:
     options: tuple[str, ...] = ()  # the arguments of `run.check` or `run.prove` that it gives, as "check.threads"
     partners: tuple[str, ...] = ("text", "search", "history")  # the targets of the changes that it combines with
     weight: float = 1.0  # how often it is chosen: less if it compiles or proves
+
+    def suits(self, subject: Subject) -> bool:
+        """Whether the change may apply. This saves the plain search of a specification to which it cannot."""
+        text = "".join([*render(subject).values(), *subject.declarations])
+        return subject.language in self.languages and bool(re.search(_NEEDS.get(self.name, ""), text))
 
 
 def _rewrite(function: Rewrite, languages: tuple[str, ...] = PYSPEC, **effects: bool) -> Change:
@@ -71,7 +87,6 @@ def _proof(name: str, *more: str, **options: Any) -> Change:
 
 
 def _export(question: Question, _: Session) -> Question:
-    # TLC, and so pyspec's reader, generates a successor for each true disjunct of a guard.
     return replace(question, exported=True, may_refuse=True)
 
 
@@ -128,9 +143,11 @@ CHANGES = (
     _rewrite(tla_subjects.override_definition, TLA, may_refuse=True),
     _rewrite(tla_subjects.move_to_instance, TLA),
     _rewrite(tla_subjects.add_unknown_line, TLA, must_not_pass=True),
+    _rewrite(tla_subjects.add_known_properties, TLA),
     _rewrite(tla_subjects.add_conjunct, TLA, same_counts=False, may_refuse=True),
     Change("export", _export, "text", PYSPEC, partners=("text", "search", "history", "relation")),
     _relation(relations.merge_shards, ("text", "search"), 1.0, "check.shard"),
+    _relation(relations.run_flaws, ("text", "search"), 1.0, "check.with_flaws", "check.named_only", "check.flaws"),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(relations.search_proved, ("text",), 2.0, *_PROOF_OPTIONS, tla=True),
     _relation(relations.compare_proofs, ("text",), 0.5),
@@ -141,7 +158,8 @@ CHANGES = (
     _relation(relations.diff_weakened, ("text",), 1.0),
     _proof("prove_model", model="ci"),
     _proof("prove_cached", "consts", model="ci", cache=True),
-    _proof("prove_rechecked", "export", recheck=True),
+    _proof("prove_exported", export=True),
     _proof("prove_after_search", search=True, refinement=False, threads=2),
+    _relation(relations.search_laws, ("text",), 0.5, "prove.laws", "prove.shard"),
     _proof("prove_needed", needed=True),
 )

@@ -14,7 +14,7 @@ FORMS = (
     ("invariant NAME: P or Q", "liveness NAME assuming none: always (P or Q)"),
     ("invariant NAME: P implies Q", "liveness NAME assuming none: not eventually (P and not Q)"),
     ("invariant NAME: enabled(A) or P", "invariant NAME: not P implies enabled(A)"),
-    ("initially NAME: P", "liveness NAME assuming none: P"),
+    ("initially NAME: P", "liveness NAME assuming none: P until P"),
     ("step NAME: P implies P'", "liveness NAME assuming none: always (P implies P')"),
     ("step NAME: taken(A) implies P' == P", "liveness NAME assuming none: always (taken(A) implies P' == P)"),
     ("reachable NAME: P and Q", "reachable NAME: not (P implies not Q)"),
@@ -56,7 +56,7 @@ def generate(seed: int) -> Subject:
     claims = [Claim(re.split(r"\W+", text)[1], text) for text in collect("claim")]
     claims += [_make_claim(f"p{number}", atoms, collect("action"), random) for number in range(random.randint(1, 4))]
     if random.random() < 0.2:
-        claims.append(Claim("deadlock", "deadlock free"))
+        claims.append(Claim("deadlock_free", "deadlock free"))
         if random.random() < 0.5:
             claims.append(Claim("over", f"terminal over: {random.choice(atoms)}"))
     if random.random() < 0.15:

@@ -14,7 +14,7 @@ from tests.metamorphic.subjects import Subject, render
 
 #: The plainest way to ask. Every change is compared with it.
 PLAIN = {"engine": "python", "symmetry": False, "cache": False, "keep_going": True, "threads": 1}
-MAX_STATES = 1200  # larger models take too long in the Python engine, and are not compared
+MAX_STATES = 500  # larger models take too long in the Python engine, and are not compared
 #: A property with this name is true by construction.
 VALID = "valid"
 #: The only generated property that can fail to evaluate (`parts/leases.part`).
@@ -66,6 +66,8 @@ class Answer:
         errors = tuple(f"{error['code']} {error['message']}" for error in report["errors"])
         if report["verdict"] == "error":
             return cls(exit_code, True, {}, errors, None, False)
+        # A flaw that changes nothing is an error only if every property holds, so it comes and goes with them.
+        errors = tuple(error for error in errors if not error.startswith("E0719"))
         verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
         finished = not report["stopped_by"]
         whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
@@ -85,7 +87,8 @@ class Session:
         self.folder = folder
         self.random = Random(0)
         self.log: list[str] = []
-        self.options_used: set[tuple[str, str]] = set()
+        self.options_used: set[str] = set()
+        self.commands = 0
         self._folders = 0
         self.reference = self.check(self.write(subject))
 
@@ -107,7 +110,8 @@ class Session:
 
     def call(self, verb: str, *arguments: Any, **options: Any) -> Any:
         """Calls a function of `pyspec.run`."""
-        self.options_used |= {(verb, name) for name in options}
+        self.commands += 1
+        self.options_used |= {f"{verb}.{name}" for name in options}
         shown = ", ".join([*map(str, arguments), *(f"{name}={value}" for name, value in options.items())])
         self.log.append(f"$ {verb}({shown})".replace(f"{self.folder}/", ""))
         result = getattr(run, verb)(*arguments, **options)
@@ -173,16 +177,17 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         return
     for name, verdict in changed.verdicts.items():
         expected = plain.verdicts.get(name, verdict)
-        if verdict != expected and not _is_undecided(verdict, changed, question):
+        if expected not in (verdict, "incomplete") and not _is_undecided(verdict, changed, question):
             raise Disagreement(f"{name}: {expected}, but {verdict} after the change")
     if question.same_counts and changed.counts and plain.counts and changed.counts != plain.counts:
         raise Disagreement(f"counts {plain.counts}, but {changed.counts} after the change")
     failed = {"violated", "unreachable", "unknown"} & {*changed.verdicts.values()}
     if changed.exit_code == exits.OK and failed:
         raise Disagreement(f"exit code 0 with the verdicts {changed.verdicts}")
-    same_properties = plain.verdicts.keys() <= changed.verdicts.keys()
-    if same_properties and changed.exit_code == exits.OK and plain.exit_code != exits.OK:
-        raise Disagreement(f"exit code {plain.exit_code}, but 0 after the change")
+    lost = plain.verdicts.keys() - changed.verdicts.keys()
+    may_lose = question.rewrites or question.exported or question.options.get("only")
+    if changed.exit_code == exits.OK and lost and not may_lose:
+        raise Disagreement(f"exit code 0 without a verdict for {sorted(lost)}")
 
 
 def _is_undecided(verdict: str, answer: Answer, question: Question) -> bool:

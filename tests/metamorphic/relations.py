@@ -24,6 +24,7 @@ from tests.metamorphic.questions import (
     Session,
     require_agreement,
 )
+from tests.metamorphic.rewrites import rename_state
 from tests.metamorphic.subjects import ANCHOR, Claim, Subject, render
 
 #: A proof that takes longer counts as not compared, so that load cannot fail the test.
@@ -56,12 +57,31 @@ def merge_shards(session: Session, question: Question) -> None:
         require_agreement(session.reference, Answer.read(report, whole["exit_code"]), question)
 
 
+def run_flaws(session: Session, question: Question) -> None:
+    """`--flaws` calls a flaw caught only if its property holds without it and is violated with it."""
+    flaws = [text.split() for text in session.subject.declarations if text.startswith("flaw ") and "with" not in text]
+    if not flaws or question.exported or question.options.keys() & {"only", "bitstate", "max_states", "budgets"}:
+        raise NotCompared("no flaw to run")
+    subject = session.rewrite(question)
+    options = session.complete({**question.options, "flaws": ()})
+    path = session.write(subject)
+    result = session.call("check", path, with_flaws=True, named_only=session.random.random() < 0.5, **options)
+    for flaw in result.flaws:
+        if flaw.name == flaws[0][1] and flaw.verdict in ("caught", "missed"):
+            answers = [session.check(path, flaws=enabled) for enabled in ((), (flaw.name,))]
+            verdicts = [answer.verdicts.get(flaw.violates[0]) for answer in answers]
+            if verdicts == ["holds", "violated" if flaw.verdict == "missed" else "holds"] or verdicts[0] == "violated":
+                raise Disagreement(f"the flaw is {flaw.verdict}, but without and with it, its property is {verdicts}")
+            return
+    raise NotCompared("the flaw is not decided")
+
+
 def meet_expectations(session: Session, question: Question) -> None:
     """A model that expects the plain result does not fail, however it is searched."""
     plain = session.reference
     if any(session.instance.values()) or not plain.counts or {"unreachable", "unknown"} & {*plain.verdicts.values()}:
         raise NotCompared("no `expect` line applies")
-    lines = [f"expect violated {name}" for name in plain.names_with("violated")]
+    lines = [f"expect violated {name.removesuffix('_free')}" for name in plain.names_with("violated")]
     if question.same_counts and not any(line.startswith("view") for line in session.subject.settings):
         lines.append(f"expect {plain.counts[0]} states, {plain.counts[1]} generated")
     subject = session.rewrite(question, replace(session.subject, settings=(*session.subject.settings, *lines)))
@@ -88,7 +108,7 @@ def _prove(session: Session, path: Path, question: Question, **options: Any) -> 
 def _require_no_violation(session: Session, subject: Subject, instances: list[Any], names: set[str]) -> None:
     path = session.write(subject)
     for consts in instances:
-        answer = session.check(path, consts=consts, max_states=MAX_STATES // 2)
+        answer = session.check(path, consts=consts)
         violated = names & {*answer.names_with("violated")}
         # A proof is about collections without a capacity.
         errors = [error for error in answer.errors if not answer.refused and not error.startswith("E0608")]
@@ -107,7 +127,7 @@ def search_proved(session: Session, question: Question) -> None:
     more: dict[str, Any] = {"consts": consts} if consts and not question.exported else {}
     if options.get("cache") and subject.scales:
         _prove(session, path, question, consts=[*consts, session.random.choice(subject.scales)][::-1])
-    if options.get("recheck"):
+    if options.get("export"):
         more["export"] = session.make_folder()
     result = _prove(session, path, question, **more)
     if not result.ok:
@@ -118,9 +138,23 @@ def search_proved(session: Session, question: Question) -> None:
     instances = [consts] if fixed_size else [[], *([scale] for scale in subject.scales)]
     _require_no_violation(session, subject.keep_claims(names), instances, names)
     if subject.limited:
-        # A proof does not use the limit, so it covers the states beyond it.
-        settings = tuple(line for line in subject.settings if not line.startswith(("limit", "CONSTRAINT")))
+        # A proof uses neither the limit nor the range of `int`, so it covers the states beyond them.
+        settings = tuple(line for line in subject.settings if not line.startswith(("limit", "CONSTRAINT", "int in")))
         _require_no_violation(session, replace(subject.keep_claims(names), settings=settings), [consts], names)
+
+
+def search_laws(session: Session, question: Question) -> None:
+    """A law that is PROVED, here by the only shard of a command, holds in every instance."""
+    names = {claim.name for claim in session.subject.claims if claim.text.startswith("law")}
+    if not names or question.exported:
+        raise NotCompared("no law")
+    subject = session.subject.keep_claims(names)
+    path = session.write(session.rewrite(question, subject), for_proof=True)
+    if not _prove(session, path, question, laws=True, shard=run.Shard(1, 1)).ok:
+        raise NotCompared("not proved")
+    for scale in subject.scales:
+        if session.check(session.write(subject), consts=[scale], only=sorted(names)).names_with("violated"):
+            raise Disagreement(f"a law is PROVED, but violated with {scale}")
 
 
 def compare_proofs(session: Session, question: Question) -> None:
@@ -143,7 +177,7 @@ def compare_proofs(session: Session, question: Question) -> None:
 
 
 def suggest_lemmas(session: Session, question: Question) -> None:
-    """`prove --suggest` exits 1 for an invariant that is false in the model, and 0 only for one that is true."""
+    """`prove --suggest` exits 1 for an invariant that is false in the model."""
     violated = session.reference.names_with("violated")
     names = [claim.name for claim in session.subject.claims if claim.name in violated]
     subject = session.subject.keep_claims(set(names))
@@ -153,10 +187,10 @@ def suggest_lemmas(session: Session, question: Question) -> None:
     if not false or session.instance["consts"] or question.exported or question.proof_options:
         raise NotCompared("no false invariant")
     result = _prove(session, session.write(changed), question, suggest=True, search=True)
-    if result.ok:
-        raise Disagreement(f"--suggest passes although {false[0].name} is violated in the model")
+    if result.exit_code == exits.WRONG:
+        raise NotCompared("not proved: exit 2")
     if result.exit_code != exits.FAILED:
-        raise NotCompared(f"--suggest: exit {result.exit_code}")
+        raise Disagreement(f"--suggest exits {result.exit_code} although {false[0].name} is violated in the model")
 
 
 def search_refinement(session: Session, question: Question) -> None:
@@ -206,6 +240,8 @@ def diff_rewritten(session: Session, question: Question) -> None:
 def diff_mutant(session: Session, question: Question) -> None:
     """`diff` does not exit 0 for a mutant that reaches other states, also if that is rewritten too."""
     # Without properties, only the comparison of runs can notice the mutant.
+    if rename_state in question.rewrites:
+        raise NotCompared("a renamed variable is in one version only, and is not compared")
     subject = session.subject.keep_claims(set())
     mutant = mutate_behaviour(subject, session.random)
     if not _reach_other_states(session, subject, mutant):

@@ -108,14 +108,14 @@ def add_flaw(subject: Subject, random: Random) -> Subject:
 def delete_other_properties(subject: Subject, random: Random) -> Subject:
     """Keeps one property. `terminal` stays with `deadlock free`, whose meaning it is part of."""
     name = random.choice(subject.claims).name
-    return subject.keep_claims({"deadlock", "over"} if name in ("deadlock", "over") else {name})
+    return subject.keep_claims({"deadlock_free", "over"} if name in ("deadlock_free", "over") else {name})
 
 
 def add_deadlock_check(subject: Subject, random: Random) -> Subject:
     """Adds `deadlock free`, which must not affect the other properties."""
-    if any(claim.name == "deadlock" for claim in subject.claims):
+    if any(claim.name == "deadlock_free" for claim in subject.claims):
         raise NotCompared("already checked")
-    return replace(subject, claims=(*subject.claims, Claim("deadlock", "deadlock free")))
+    return replace(subject, claims=(*subject.claims, Claim("deadlock_free", "deadlock free")))
 
 
 def restate_properties(subject: Subject, random: Random) -> Subject:

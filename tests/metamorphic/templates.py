@@ -1,6 +1,6 @@
 """Reads the templates in `parts/`, from which specifications are put together.
 
-A template is pyspec text with choices. `<<a ~ b>>` is a or b; choices nest and may be empty. All choices with one label,
+A template is pyspec text with choices. `<<a ~ b>>` is a or b; they nest and may be empty. All choices with one label,
 as in `<<net: a ~ b>>`, take the same position. `$guard` is a condition from any part, and `$claim` a property's name.
 `$field` and `$value` mark where a record or message can gain a field. A line that begins with `%` describes the part:
 

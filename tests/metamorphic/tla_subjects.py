@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from tests.metamorphic.questions import NotCompared
 from tests.metamorphic.subjects import ANCHOR, Claim, Subject
 
 
@@ -63,10 +64,26 @@ def add_unknown_line(subject: Subject, random: Random) -> Subject:
     return replace(subject, settings=(*subject.settings, line))
 
 
+def add_known_properties(subject: Subject, random: Random) -> Subject:
+    """Adds a tautology, which cannot be violated, and a contradiction, which cannot hold."""
+    atom = random.choice(subject.atoms)
+    formulas = {
+        "valid": random.choice([f"{atom} ~> {atom}", f"<>{atom} \\/ []~{atom}"]),
+        "absurd": random.choice(["<>", "[]<>", "<>[]"]) + f"({atom} /\\ ~{atom})",
+    }
+    return replace(
+        subject,
+        declarations=(*subject.declarations, *(f"{name} == {formula}" for name, formula in formulas.items())),
+        claims=(*subject.claims, *(Claim(name, f"PROPERTY {name}") for name in formulas)),
+    )
+
+
 def add_conjunct(subject: Subject, random: Random) -> Subject:
     """Adds a formula to `Spec`, and the same formula as a property, which therefore cannot be violated."""
     formula = random.choice(["[]ATOM", "[]ATOM", "<>ATOM", "[]<>ATOM", "[][n' >= n]_vars"])
     formula = formula.replace("ATOM", random.choice(subject.atoms))
+    if any(claim.name == "valid" for claim in subject.claims):
+        raise NotCompared("the name is taken")
     subject = subject.keep_claims(set()).substitute(r"^(Spec == .*)", rf"\1 /\\ {formula}")
     return replace(
         subject,

@@ -1,0 +1,54 @@
+"""Every construct of the language and every option of `check` and `prove` is generated, or excused with a reason."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from pyspec.cli.commands import check, prove
+from tests.metamorphic.changes import CHANGES
+from tests.metamorphic.coverage import find_missing, list_constructs, list_options
+
+_SLASH = "only there to report that the language has no `/`"
+_EXPECT = "made from the plain result, by the change `meet_expectations`"
+EXCUSED_CONSTRUCTS = {
+    "rule slash": _SLASH,
+    "rule assign_slash": _SLASH,
+    "word /": _SLASH,
+    "rule expect_count": _EXPECT,
+    "rule expect_violated": _EXPECT,
+    "word expect": _EXPECT,
+}
+
+_FORMAT = "writes a finished result in another format: tests/cli"
+_TLA_FILES = "only says where the files of a TLA+ model are: tests/tla"
+EXCUSED_OPTIONS = {
+    **{
+        f"{command} --{name}": _FORMAT
+        for command in ("check", "prove")
+        for name in ("json", "junit", "sarif", "github")
+    },
+    **{f"{command} --{name}": _TLA_FILES for command in ("check", "prove") for name in ("config", "library")},
+    "check --mpi": "needs mpiexec;  compares it with a single process",
+    "check --changed": "only selects the files to check: tests/cli",
+    "prove --any-size": "the default, spelt out",
+    "prove --explain": "proves nothing",
+    "prove --recheck": "needs cvc5, which is optional; it can only withdraw a proof: tests/prove",
+}
+
+
+def test_every_construct_is_generated_or_excused(tmp_path: Path) -> None:
+    constructs = list_constructs()
+    assert EXCUSED_CONSTRUCTS.keys() <= constructs
+    missing = find_missing(constructs - EXCUSED_CONSTRUCTS.keys(), range(1500), tmp_path)
+    assert not missing, "use these in a template in tests/metamorphic/parts, or excuse them"
+
+
+def test_a_construct_that_is_not_generated_is_reported(tmp_path: Path) -> None:
+    assert find_missing({"rule slash", "rule action", "operator eq"}, range(3), tmp_path) == {"rule slash"}
+
+
+def test_every_option_is_varied_or_excused() -> None:
+    # `test_each_change_with_others` checks that each change really gives the options that it lists.
+    varied = {option for change in CHANGES for option in change.options}
+    options = list_options(check.command) | list_options(prove.command)
+    assert {flag for flag, argument in options.items() if argument not in varied} == EXCUSED_OPTIONS.keys()

@@ -1,0 +1,58 @@
+"""Pairs of changes do not alter a result. `PYSPEC_METAMORPHIC` is the number of seeds of the long run."""
+
+from __future__ import annotations
+
+import os
+import zlib
+from pathlib import Path
+
+import pytest
+
+from tests.metamorphic.campaign import Tally, run_seed
+from tests.metamorphic.changes import CHANGES, Change
+
+pytestmark = pytest.mark.usefixtures("unoptimized")
+
+FIRST_SEED = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
+LONG_RUN = int(os.environ.get("PYSPEC_METAMORPHIC", "0"))
+BATCH = 20  # seeds in one case of the long run
+SHORT_PAIRS = 1  # compared pairs for each change in the short run
+MAX_SEEDS = 120  # to find specifications that a change applies to
+
+
+def require_no_failure(tally: Tally) -> None:
+    assert not tally.failures, "\n".join([*(failure.headline for failure in tally.failures), str(tally.failures[0])])
+
+
+@pytest.mark.parametrize("change", CHANGES, ids=lambda change: change.name)
+def test_each_change_with_others(change: Change, tmp_path: Path) -> None:
+    tally = Tally()
+    first = zlib.crc32(change.name.encode()) % 10_000
+    for seed in range(first, first + MAX_SEEDS):
+        run_seed(seed, tmp_path, tally, [change.name], pairs=1)
+        if tally.compared == SHORT_PAIRS:
+            break
+    require_no_failure(tally)
+    assert tally.compared == SHORT_PAIRS, f"too few pairs were compared: {tally.not_compared}"
+    assert set(change.options) <= tally.options_used
+
+
+def test_specifications_are_valid_and_varied(tmp_path: Path) -> None:
+    tally = Tally()
+    for seed in range(44):
+        run_seed(seed, tmp_path, tally, pairs=0)
+    require_no_failure(tally)
+    assert tally.specifications["valid"] >= 35, tally.not_compared
+    assert tally.verdicts["holds"] >= 80
+    assert tally.verdicts["violated"] >= 25
+    assert tally.verdicts["evaluation error"] >= 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first", range(FIRST_SEED, FIRST_SEED + max(LONG_RUN, BATCH), BATCH))
+def test_random_pairs(first: int, tmp_path: Path) -> None:
+    tally = Tally()
+    for seed in range(first, first + BATCH):
+        run_seed(seed, tmp_path, tally)
+    require_no_failure(tally)
+    assert tally.compared >= 3 * BATCH, f"{tally}\n{tally.not_compared}"
