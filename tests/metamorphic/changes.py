@@ -91,7 +91,7 @@ def _export(question: Question, _: Session) -> Question:
 
 
 def _choose_property(session: Session) -> list[str]:
-    return [session.random.choice(list(session.reference.verdicts))]
+    return [session.random.choice([claim.name for claim in session.subject.claims if claim.name != "over"])]
 
 
 def _repeat_constant(session: Session) -> list[tuple[str, str]]:

@@ -132,6 +132,9 @@ class Session:
         subject = subject or self.subject
         for rewrite in question.rewrites:
             subject = rewrite(subject, self.random)
+        named = {*question.options.get("only", ()), *question.options.get("budgets", ())}
+        if not named <= {claim.name for claim in subject.claims}:
+            raise NotCompared("an option names a property that a rewrite has deleted")
         return subject
 
     def prepare(self, question: Question, subject: Subject, for_proof: bool = False) -> Path:
