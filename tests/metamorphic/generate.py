@@ -9,10 +9,11 @@ from tests.metamorphic.subjects import ANCHOR, Claim, Subject
 from tests.metamorphic.templates import PART_NAMES, read_part
 from tests.metamorphic.tla_subjects import generate_tla
 
-#: Each row has declarations that mean the same. P and Q are state predicates, and A is an action.
+#: Each row has declarations that mean the same. P, Q and R are state predicates, and A is an action.
 FORMS = (
     ("invariant NAME: P or Q", "liveness NAME assuming none: always (P or Q)"),
     ("invariant NAME: P implies Q", "liveness NAME assuming none: not eventually (P and not Q)"),
+    ("invariant NAME: not (P and Q and R)", "invariant NAME: P and Q implies not R"),
     ("invariant NAME: enabled(A) or P", "invariant NAME: not P implies enabled(A)"),
     ("initially NAME: P", "liveness NAME assuming none: P until P"),
     ("step NAME: P implies P'", "liveness NAME assuming none: always (P implies P')"),
@@ -83,6 +84,6 @@ def _make_claim(name: str, atoms: list[str], actions: list[str], random: Random)
         atom = random.choice(atoms)
         return f"(not {atom})" if random.random() < 0.25 else atom
 
-    values = {"NAME": name, "P": choose_predicate(), "Q": choose_predicate(), "A": random.choice(actions)}
-    texts = [re.sub(r"\b(NAME|P|Q|A)\b", lambda mark: values[mark[0]], form) for form in random.choice(FORMS)]
+    values = {"NAME": name, "A": random.choice(actions)} | {mark: choose_predicate() for mark in "PQR"}
+    texts = [re.sub(r"\b(NAME|P|Q|R|A)\b", lambda mark: values[mark[0]], form) for form in random.choice(FORMS)]
     return Claim(name, texts[0], tuple(texts[1:]))

@@ -7,6 +7,7 @@ from typing import Any
 
 from tests.metamorphic.mutants import mutate_text
 from tests.metamorphic.questions import Session
+from tests.metamorphic.subjects import ANCHOR
 
 Options = dict[str, Any]
 
@@ -16,7 +17,7 @@ def choose_neighbour(session: Session, options: Options) -> Options:
     random, subject = session.random, session.subject
     consts = list(options.get("consts", ()))
     neighbours: list[Options] = [
-        {"only": [random.choice(list(session.reference.verdicts))]},
+        *({"only": [name]} for name in random.choices(session.reference.names_with("holds") or [ANCHOR], k=3)),
         {"symmetry": not options["symmetry"]},
         {"keep_going": not options["keep_going"]},
     ]
@@ -33,7 +34,9 @@ def stop_early(session: Session, path: Path, options: Options) -> Options:
     """Saves a search at a random point, to be resumed."""
     folder = session.make_folder()
     states = session.reference.counts[0] if session.reference.counts else 10
-    session.check(path, **options | {"checkpoint": folder, "max_states": session.random.randint(1, states)})
+    # A late stop is more likely to lie beyond the states that violate a property.
+    stop = max(session.random.randint(1, states) for _ in range(2))
+    session.check(path, **options | {"checkpoint": folder, "max_states": stop})
     return {"resume": folder}
 
 

@@ -97,7 +97,9 @@ def meet_expectations(session: Session, question: Question) -> None:
 def _choose_provable(session: Session) -> Subject:
     """Keeps one property that `prove` covers: with several, a false one would hide a wrong proof of another."""
     claims = [claim for claim in session.subject.claims if claim.provable]
-    return session.subject.keep_claims({session.random.choice([c for c in claims if c.name != ANCHOR] or claims).name})
+    # The properties of the templates are nearly inductive, which those named p0, p1, ... seldom are.
+    weights = [0.1 if claim.name == ANCHOR else 1 if re.fullmatch(r"p\d", claim.name) else 4 for claim in claims]
+    return session.subject.keep_claims({session.random.choices(claims, weights)[0].name})
 
 
 def _prove(session: Session, path: Path, question: Question, **options: Any) -> Any:
@@ -109,6 +111,8 @@ def _require_no_violation(session: Session, subject: Subject, instances: list[An
     path = session.write(subject)
     for consts in instances:
         answer = session.check(path, consts=consts)
+        if not answer.finished and not answer.refused and subject.language == "pyspec" and consts:
+            answer = session.check(path, consts=consts, engine="native", symmetry=True, max_states=20 * MAX_STATES)
         violated = names & {*answer.names_with("violated")}
         # A proof is about collections without a capacity.
         errors = [error for error in answer.errors if not answer.refused and not error.startswith("E0608")]
@@ -134,7 +138,7 @@ def search_proved(session: Session, question: Question) -> None:
         raise NotCompared(f"not proved: exit {result.exit_code}")
     if question.must_not_pass:
         raise Disagreement("a wrong input is PROVED")
-    names = {claim.name for claim in changed.claims}
+    names = {claim.name for claim in changed.claims if claim.provable}
     instances = [consts] if fixed_size else [[], *([scale] for scale in subject.scales)]
     _require_no_violation(session, subject.keep_claims(names), instances, names)
     if subject.limited:
