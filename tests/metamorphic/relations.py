@@ -181,20 +181,24 @@ def compare_proofs(session: Session, question: Question) -> None:
 
 
 def suggest_lemmas(session: Session, question: Question) -> None:
-    """`prove --suggest` exits 1 for an invariant that is false in the model."""
-    violated = session.reference.names_with("violated")
-    names = [claim.name for claim in session.subject.claims if claim.name in violated]
-    subject = session.subject.keep_claims(set(names))
-    subject = replace(subject, claims=tuple(claim for claim in subject.claims if claim.text.startswith(("inv", "lem"))))
-    changed = session.rewrite(question, subject)
-    false = [claim for claim in changed.claims if claim.name in violated and claim.provable]
-    if not false or session.instance["consts"] or question.exported or question.proof_options:
+    """`prove --suggest` exits 1 for an invariant that is false in the model, or with two elements in a sort."""
+    if session.instance["consts"] or question.exported:
+        raise NotCompared("not the model of the file")
+    violated = set(session.reference.names_with("violated"))
+    for name in sorted({name for name, _ in session.subject.scales if name.istitle() and len(name) > 1}):
+        violated |= {*session.check(session.write(session.subject), consts=[(name, "2")]).names_with("violated")}
+    false = [claim for claim in session.subject.claims if claim.name in violated and claim.text.startswith("invariant")]
+    if not false:
+        raise NotCompared("no false invariant")
+    name = session.random.choice(false).name
+    changed = session.rewrite(question, session.subject.keep_claims({name}))
+    if not any(claim.name == name and claim.provable for claim in changed.claims):
         raise NotCompared("no false invariant")
     result = _prove(session, session.write(changed), question, suggest=True, search=True)
     if result.exit_code == exits.WRONG:
         raise NotCompared("not proved: exit 2")
     if result.exit_code != exits.FAILED:
-        raise Disagreement(f"--suggest exits {result.exit_code} although {false[0].name} is violated in the model")
+        raise Disagreement(f"--suggest exits {result.exit_code} although {name} is false in a small instance")
 
 
 def search_refinement(session: Session, question: Question) -> None:

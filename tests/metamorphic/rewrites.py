@@ -39,7 +39,7 @@ def reorder(subject: Subject, random: Random) -> Subject:
 
 def rename_actions(subject: Subject, random: Random) -> Subject:
     """Renames actions and functions, so that their alphabetical order changes too."""
-    return _rename(subject, r"\b(?:action|def|procedure) (\w+)", random)
+    return _rename(subject, r"(?m)^[a-z ]*\b(?:action|def|procedure) (\w+)", random)
 
 
 def rename_state(subject: Subject, random: Random) -> Subject:
