@@ -7,7 +7,7 @@ from dataclasses import replace
 from random import Random
 
 from tests.metamorphic.questions import NotCompared
-from tests.metamorphic.subjects import ANCHOR, Claim, Subject
+from tests.metamorphic.subjects import Claim, Subject
 
 #: A pattern and its replacement. None of them changes a declaration of a variable.
 _EDITS = (
@@ -37,22 +37,22 @@ def mutate_behaviour(subject: Subject, random: Random) -> Subject:
     return replace(subject, declarations=tuple(text.split("\n\0")))
 
 
-def weaken_claim(subject: Subject, random: Random) -> Subject:
-    """Weakens a property, directly or through a function, or adds an assumption, or removes a fairness condition."""
-    mutants = [replace(subject, declarations=(*subject.declarations, f"assume wish: eventually {subject.atoms[0]}"))]
-    for position, text in enumerate(subject.declarations):
-        if re.match(r"(strongly )?fair action", text):
-            unfair = text[text.index("action") :]
-            declarations = (*subject.declarations[:position], unfair, *subject.declarations[position + 1 :])
-            mutants.append(replace(subject, declarations=declarations))
-    for claim in subject.claims:
-        if claim.text.startswith("invariant") and claim.name != ANCHOR:
-            head, _, formula = claim.text.partition(": ")
-            weaker = Claim(claim.name, f"{head}: ({formula}) or excuse()")
-            claims = tuple(weaker if other is claim else other for other in subject.claims)
-            excuse = f"def excuse(): {random.choice(subject.atoms)}"
-            mutants.append(replace(subject, claims=claims, declarations=(*subject.declarations, excuse)))
-    return random.choice(mutants)
+def weaken_claim(subject: Subject, random: Random) -> tuple[Subject, Subject]:
+    """Returns two versions with the same runs. The second has a weaker property, more assumptions or less fairness."""
+    # A random weakening may be an equivalent formula. One that reads a new variable, which stays false, is not.
+    old = replace(
+        subject,
+        declarations=(*subject.declarations, "var alarm: bool = false", "def excuse(): false"),
+        claims=(*subject.claims, Claim("calm", "invariant calm: not alarm or excuse()")),
+    )
+    weaker = [
+        old.substitute(r"def excuse\(\): false", "def excuse(): alarm"),
+        old.substitute("calm: not alarm", "calm: alarm or not alarm"),
+        replace(old, declarations=(*old.declarations, f"assume wish: eventually {random.choice(subject.atoms)}")),
+    ]
+    for action in re.findall(r"(?m)^(?:strongly )?fair (action \w+)", "\n".join(subject.declarations)):
+        weaker.append(old.substitute(rf"^(strongly )?fair {action}\b", action))
+    return old, random.choice(weaker)
 
 
 def loosen_constants(subject: Subject) -> Subject:

@@ -269,10 +269,10 @@ def _reach_other_states(session: Session, subject: Subject, mutant: Subject) -> 
 
 def diff_weakened(session: Session, question: Question) -> None:
     """`diff` does not exit 0 after a property, an assumption or a fairness condition has changed."""
-    mutant = weaken_claim(session.subject, session.random)
-    changed = session.rewrite(question, mutant)
+    old, weaker = weaken_claim(session.subject, session.random)
+    changed = session.rewrite(question, weaker)
     live = any(re.match(r"liveness (?!.*assuming)", claim.text) for claim in changed.claims)
     if question.exported and not live:
         raise NotCompared("without liveness, an export has no fairness")
-    if _diff(session, question, session.subject, changed).ok:
+    if _diff(session, question, old, changed).ok:
         raise Disagreement("`diff` exits 0 after a property, an assumption or fairness has changed")
