@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from random import Random
 
@@ -39,7 +39,7 @@ def list_constructs() -> set[str]:
     return {*(f"rule {x}" for x in rules), *(f"word {x}" for x in words), *(f"operator {x}" for x in OPERATORS)}
 
 
-def find_missing(wanted: set[str], seeds: range, folder: Path) -> set[str]:
+def find_missing(wanted: set[str], seeds: Iterable[int], folder: Path) -> set[str]:
     """Returns the constructs that occur in no valid specification of these seeds."""
     missing = set(wanted)
     for seed in seeds:

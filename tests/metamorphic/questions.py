@@ -60,6 +60,7 @@ class Answer:
     errors: tuple[str, ...]  # of evaluation, or the reasons for the refusal
     counts: tuple[int, int] | None  # distinct and generated states, if the search visited all and merged none
     finished: bool
+    viewed: bool = False
 
     @classmethod
     def read(cls, report: Mapping[str, Any], exit_code: int) -> Answer:
@@ -72,7 +73,7 @@ class Answer:
         finished = not report["stopped_by"]
         whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
         counts = (report["distinct"], report["generated"]) if whole and "holds" in verdicts.values() else None
-        return cls(exit_code, False, verdicts, errors, counts, finished)
+        return cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"])
 
     def names_with(self, verdict: str) -> list[str]:
         return [name for name, given in self.verdicts.items() if given == verdict]
@@ -197,7 +198,9 @@ def _is_undecided(verdict: str, answer: Answer, question: Question) -> bool:
     """Whether the options allow that the search left this property open."""
     if question.options.get("bitstate") or not answer.finished:
         return verdict not in ("holds", "violated", "reached")
-    return verdict == "incomplete" and not question.options.get("keep_going", True)
+    # With a view, liveness needs a second search, which does not run after a violation.
+    may_end_early = answer.viewed or not question.options.get("keep_going", True)
+    return verdict == "incomplete" and may_end_early and answer.exit_code == exits.FAILED
 
 
 def _require_same_errors(plain: Answer, changed: Answer, question: Question) -> None:

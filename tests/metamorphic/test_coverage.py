@@ -7,6 +7,7 @@ from pathlib import Path
 from pyspec.cli.commands import check, prove
 from tests.metamorphic.changes import CHANGES
 from tests.metamorphic.coverage import find_missing, list_constructs, list_options
+from tests.metamorphic.templates import PART_NAMES
 
 _SLASH = "only there to report that the language has no `/`"
 _EXPECT = "made from the plain result, by the change `meet_expectations`"
@@ -39,7 +40,9 @@ EXCUSED_OPTIONS = {
 def test_every_construct_is_generated_or_excused(tmp_path: Path) -> None:
     constructs = list_constructs()
     assert EXCUSED_CONSTRUCTS.keys() <= constructs
-    missing = find_missing(constructs - EXCUSED_CONSTRUCTS.keys(), range(1500), tmp_path)
+    # Most operators occur in one part only, so that the seeds which begin with it come first.
+    rich = range(PART_NAMES.index("shapes"), 600, len(PART_NAMES))
+    missing = find_missing(constructs - EXCUSED_CONSTRUCTS.keys(), [*range(40), *rich, *range(40, 1500)], tmp_path)
     assert not missing, "use these in a template in tests/metamorphic/parts, or excuse them"
 
 
