@@ -137,7 +137,7 @@ CHANGES = (
     _rewrite(rewrites.delete_other_properties, BOTH, same_counts=False),
     _rewrite(rewrites.add_deadlock_check, same_counts=False),
     _rewrite(rewrites.restate_properties, same_counts=False),
-    _rewrite(rewrites.assume_fairness),
+    _rewrite(rewrites.assume_fairness, fairness_assumed=True),
     _rewrite(rewrites.add_known_formulas, same_counts=False),
     _rewrite(rewrites.refine_copy, may_refuse=True),
     _rewrite(tla_subjects.override_definition, TLA, may_refuse=True),

@@ -45,6 +45,7 @@ class Question:
     same_counts: bool = True
     may_refuse: bool = False  # exit code 2 is a right answer
     must_not_pass: bool = False
+    fairness_assumed: bool = False
 
     def with_options(self, **options: Any) -> Question:
         return replace(self, options={**self.options, **options})
@@ -155,18 +156,24 @@ class Session:
 
 def compare_checks(session: Session, question: Question) -> None:
     """The usual relation: the changed question has the verdicts of the plain one."""
-    path = session.prepare(question, session.rewrite(question))
+    subject = session.rewrite(question)
+    path = session.prepare(question, subject)
     options = session.complete(session.options_for(question))
     for prelude in question.preludes:
         options |= prelude(session, path, options)
-    require_agreement(session.reference, session.check(path, **options), question)
+    answer = session.check(path, **options)
+    # An export makes the assumptions a premise of each property. It is true if no behaviour satisfies them.
+    has_premises = question.exported and subject.has_temporal_assumption
+    if has_premises and "unknown" in session.check(session.write(subject)).verdicts.values():
+        raise NotCompared("the assumptions may have no behaviour")
+    require_agreement(session.reference, answer, question)
 
 
 def require_agreement(plain: Answer, changed: Answer, question: Question) -> None:
     """Raises Disagreement unless both answers can be right."""
     if question.must_not_pass:
-        if not changed.refused:
-            raise Disagreement("a wrong input is not refused")
+        if changed.exit_code == exits.OK:
+            raise Disagreement("a wrong input passes")
         return
     if changed.refused:
         if question.may_refuse:
@@ -181,7 +188,7 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         return
     for name, verdict in changed.verdicts.items():
         expected = plain.verdicts.get(name, verdict)
-        if expected not in (verdict, "incomplete") and not _is_undecided(verdict, changed, question):
+        if expected not in (verdict, "incomplete") and not _is_undecided(verdict, expected, changed, question):
             raise Disagreement(f"{name}: {expected}, but {verdict} after the change")
     if question.same_counts and changed.counts and plain.counts and changed.counts != plain.counts:
         raise Disagreement(f"counts {plain.counts}, but {changed.counts} after the change")
@@ -194,10 +201,13 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         raise Disagreement(f"exit code 0 without a verdict for {sorted(lost)}")
 
 
-def _is_undecided(verdict: str, answer: Answer, question: Question) -> bool:
+def _is_undecided(verdict: str, expected: str, answer: Answer, question: Question) -> bool:
     """Whether the options allow that the search left this property open."""
     if question.options.get("bitstate") or not answer.finished:
         return verdict not in ("holds", "violated", "reached")
+    if question.fairness_assumed and verdict == "unknown":
+        # Without a fair behaviour, `fair` still reports a finite counterexample, and an assumption does not.
+        return expected == "violated"
     # With a view, liveness needs a second search, which does not run after a violation.
     may_end_early = answer.viewed or not question.options.get("keep_going", True)
     return verdict == "incomplete" and may_end_early and answer.exit_code == exits.FAILED

@@ -82,7 +82,8 @@ def meet_expectations(session: Session, question: Question) -> None:
     if any(session.instance.values()) or not plain.counts or {"unreachable", "unknown"} & {*plain.verdicts.values()}:
         raise NotCompared("no `expect` line applies")
     lines = [f"expect violated {name.removesuffix('_free')}" for name in plain.names_with("violated")]
-    if question.same_counts and not any(line.startswith("view") for line in session.subject.settings):
+    visits_all = question.options.get("keep_going", True) or not lines
+    if question.same_counts and visits_all and not any(line.startswith("view") for line in session.subject.settings):
         lines.append(f"expect {plain.counts[0]} states, {plain.counts[1]} generated")
     subject = session.rewrite(question, replace(session.subject, settings=(*session.subject.settings, *lines)))
     if {claim.name for claim in subject.claims} != {claim.name for claim in session.subject.claims}:

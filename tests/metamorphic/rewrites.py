@@ -162,6 +162,8 @@ def refine_copy(subject: Subject, random: Random) -> Subject:
     """Claims that the protocol refines a copy of itself."""
     if subject.flaws:
         raise NotCompared("the flaws of the copy are off")
+    if any(re.match(r"quorum .*=", text) for text in subject.declarations):
+        raise NotCompared("a refinement also claims that the quorums of the copy intersect")
     variables = re.findall(r"(?m)^var (\w+)", "\n".join(subject.declarations))[:1]
     mapping = "".join(f" with {name} = {name}" for name in variables if random.random() < 0.5)
     claim = Claim("refines_copy", f"refines copy{mapping}")

@@ -48,6 +48,10 @@ class Subject:
     def limited(self) -> bool:
         return any(setting.startswith(("limit", "CONSTRAINT")) for setting in self.settings)
 
+    @property
+    def has_temporal_assumption(self) -> bool:
+        return any(re.match(r"assume .*(eventually|_fair\()", text) for text in self.declarations)
+
     def keep_claims(self, names: set[str]) -> Subject:
         """Drops all properties but these, the anchor, and the lemmas, which others may name as premises."""
         kept = [claim for claim in self.claims if claim.name in {*names, ANCHOR} or claim.text.startswith("lemma")]
