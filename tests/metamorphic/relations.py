@@ -263,7 +263,8 @@ def _reach_other_states(session: Session, subject: Subject, mutant: Subject) -> 
     if mutant == subject or not session.reference.counts:
         return False
     if subject.language == "tla":
-        return True  # each edit changes the first step of `Count`, or forbids the second
+        # Each edit changes the first step of `Count`, or forbids the second, which a smaller `Max` may forbid too.
+        return not session.instance["consts"]
     counts = [session.check(session.write(version)).counts for version in (subject, mutant)]
     return counts[0] is not None and counts[1] is not None and counts[0][0] != counts[1][0]
 
