@@ -62,6 +62,8 @@ class Answer:
     counts: tuple[int, int] | None  # distinct and generated states, if the search visited all and merged none
     finished: bool
     viewed: bool = False
+    forges_by_steps: bool = False
+    counted_as_sent: frozenset[str] = frozenset()  # the properties whose verdict lists that assumption
 
     @classmethod
     def read(cls, report: Mapping[str, Any], exit_code: int) -> Answer:
@@ -74,7 +76,10 @@ class Answer:
         finished = not report["stopped_by"]
         whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
         counts = (report["distinct"], report["generated"]) if whole and "holds" in verdicts.values() else None
-        return cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"])
+        forges = any("forge_" in action["name"] for action in report["actions"])
+        users = (line.partition("counts as sent, in ")[2].split(", ") for line in report.get("assumed", ()))
+        disclosed = frozenset(name for names in users for name in names)
+        return cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"], forges, disclosed)
 
     def names_with(self, verdict: str) -> list[str]:
         return [name for name, given in self.verdicts.items() if given == verdict]
@@ -186,6 +191,9 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
     if plain.errors or changed.errors:
         _require_same_errors(plain, changed, question)
         return
+    if plain.forges_by_steps != changed.forges_by_steps and not question.exported:
+        _require_sound_shortcut(*sorted((plain, changed), key=lambda answer: answer.forges_by_steps))
+        return
     for name, verdict in changed.verdicts.items():
         expected = plain.verdicts.get(name, verdict)
         if expected not in (verdict, "incomplete") and not _is_undecided(verdict, expected, changed, question):
@@ -199,6 +207,16 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
     may_lose = question.rewrites or question.exported or question.options.get("only")
     if changed.exit_code == exits.OK and lost and not may_lose:
         raise Disagreement(f"exit code 0 without a verdict for {sorted(lost)}")
+
+
+def _require_sound_shortcut(implicit: Answer, exact: Answer) -> None:
+    """A property that reads a forged message both ways makes it forged by steps, for the other properties too.
+
+    Those verdicts are exact. The others may be stricter, and may be weaker only where they list their assumption.
+    """
+    for name in implicit.names_with("holds"):
+        if exact.verdicts.get(name) == "violated" and name not in implicit.counted_as_sent:
+            raise Disagreement(f"{name} holds without an assumption, but is violated if messages are forged by steps")
 
 
 def _is_undecided(verdict: str, expected: str, answer: Answer, question: Question) -> bool:
