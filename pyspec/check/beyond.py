@@ -14,7 +14,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import replace
 
+from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.walk import nodes
 from pyspec.model.traces.result import CheckResult, PropertyResult, names_of_harm, weight
 
 #: The second search may visit GROWTH times as many states as the first, at least LEAST, and twice a pinned count.
@@ -54,14 +56,19 @@ def go_on(instance: Instance, result: CheckResult, again: Again, most: int | Non
 
 
 def finish_after_expected(
-    result: CheckResult, expected: Collection[str], again: Again, most: int | None = None
+    result: CheckResult, expected: Collection[str], again: Again, most: int | None = None, asserts: bool = False
 ) -> CheckResult:
-    """Decides the properties that an expected violation left open. The counts remain those of the first search."""
+    """Decides the properties that an expected violation left open. The counts remain those of the first search.
+
+    With `asserts`, the actions make claims too, and `again` must visit every state unless it finds a violation.
+    """
+    asserts_open = asserts and ended_at_violation(result)
     while result.error is None and result.stopped_by is None and only_expected(result, expected):
         open_names = tuple(p.name for p in result.properties if p.verdict == "incomplete")
-        if not open_names:
+        if not open_names and not asserts_open:
             break
         second = again(open_names, most or BEYOND_EXPECTED)
+        asserts_open = asserts and ended_at_violation(second)
         decided = {p.name: p for p in second.properties if p.verdict != "incomplete"}
         result = replace(
             result,
@@ -75,10 +82,22 @@ def finish_after_expected(
         if second.stopped_by:
             cause = "--keep-going searches on" if second.stopped_by == "states" and not most else "a budget ran out"
             note = f"the search beyond the expected violation did not finish: {cause}"
-            return replace(result, notes=(*result.notes, note))
+            # Without an open property, only this shows that the assertions are undecided.
+            stopped_by = None if any(p.verdict == "incomplete" for p in result.properties) else second.stopped_by
+            return replace(result, notes=(*result.notes, note), stopped_by=stopped_by)
         if not decided:
             break
     return result
+
+
+def ended_at_violation(result: CheckResult) -> bool:
+    """Whether a state or step violates a property, which ends a search that does not keep going."""
+    return any(p.verdict == "violated" and p.kind in SAFETY for p in result.properties)
+
+
+def has_assertions(instance: Instance) -> bool:
+    """Whether an action of the model has an `assert`."""
+    return any(isinstance(node, core.Assert) for action in instance.spec.actions for node in nodes(action))
 
 
 def only_expected(result: CheckResult, expected: Collection[str]) -> bool:

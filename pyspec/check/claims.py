@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
-from pyspec.check.beyond import SAFETY
+from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
@@ -102,8 +102,7 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
 def _may_have_ended_early(result: CheckResult) -> bool:
     if any(p.evidence.startswith("exhaustive") and p.kind != "law" for p in result.properties):
         return False
-    ended_at_violation = any(p.verdict == "violated" and p.kind in SAFETY for p in result.properties)
-    return bool(result.stopped_by or result.partial or result.error or ended_at_violation)
+    return bool(result.stopped_by or result.partial or result.error or ended_at_violation(result))
 
 
 def _with_sizes(extent: str, instance: Instance) -> str:
@@ -159,7 +158,11 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
 
 
 def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
-    """The claims of imported protocols, and a common budget that is larger than the roles' own ones allow."""
+    """A lone `terminal`, the claims of imported protocols, and a common budget that every role overrides."""
+    kinds = {prop.kind for prop in instance.spec.properties}
+    for prop in instance.spec.properties:
+        if prop.kind == "terminal" and "deadlock_free" not in kinds:
+            yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
     for protocol, names in instance.spec.unimported:
         listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
         yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)

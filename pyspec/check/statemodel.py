@@ -193,8 +193,8 @@ class StateModel:
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
         result = simulate(self.instance, runs=runs, steps=depth, seed=seed)
-        passed = result.verdict != "violated" and not result.stopped_by
         scope = scope_of_walks(self.instance, result, runs, seed)
+        passed = result.verdict != "violated" and all(omission.excused for omission in scope.skipped)
         return replace(result, assess=partial(Assessment, passed, (), scope))
 
     # --------------------------------------------------------------------------------------------- names

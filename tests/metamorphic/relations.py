@@ -241,6 +241,8 @@ def diff_rewritten(session: Session, question: Question) -> None:
         raise NotCompared("the behaviours may differ")
     result = _diff(session, question, session.subject, session.rewrite(question))
     if result.newly_possible or result.no_longer_possible:
+        if session.check(session.write(session.rewrite(question))).forges_by_steps != session.reference.forges_by_steps:
+            raise NotCompared("the properties make forging a step in one version only")
         raise Disagreement("`diff` finds a new or lost run after a rewrite")
     if result.exit_code == exits.WRONG or result.verdict == "unknown":
         raise NotCompared(f"diff: {result.verdict}")

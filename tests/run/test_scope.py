@@ -157,3 +157,21 @@ def test_the_last_value_of_a_constant_decides_whatever_is_cached(write, values, 
 @pytest.mark.parametrize("name", sorted({field.name for field in fields(Request)} - NEUTRAL - {"consts", "flaws"}))
 def test_every_option_that_is_not_known_to_be_neutral_is_in_the_key(name):
     assert replace(Request(""), **{name: "other"}).decides() != Request("").decides()
+
+
+def test_an_expected_violation_does_not_excuse_an_assertion(write, monkeypatch):
+    text = LADDER.replace("invariant on_ladder: rung <= TOP\n", "") + "model ci: expect violated low\n"
+    assert claims(check(write(text)).skipped) == ["evaluation beyond the expected violation"]
+    assert check(write(text + "action look: assert rung < 15\n")).exit_code == 1
+    assert check(write(text + "action look: assert rung < 99\n")).exit_code == 0
+    monkeypatch.setattr(beyond, "BEYOND_EXPECTED", 10)
+    assert check(write(text + "action look: assert rung < 15\n"), cache=False).exit_code == 3
+
+
+def test_no_command_passes_with_a_claim_skipped_without_excuse(write):
+    text = "protocol nodes\nrole Node:\n    lit: bool = false\n    action start: lit = true\n"
+    text += "flaw odd violates sane\ninvariant sane: not odd\nmodel ci: Node = 1, Node.crashes <= 0, crashes <= 1\n"
+    path = write(text)
+    results = [check(path), run.flaws(path, engine="python"), run.simulate(path, runs=2)]
+    assert [(result.exit_code, claims(result.skipped)) for result in results] == [(3, ["crashes = 1"])] * 3
+    assert not pyspec.load(path).simulate(runs=2).ok

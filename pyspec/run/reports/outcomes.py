@@ -283,12 +283,13 @@ def of_snapshot(path: str | None, drift: Sequence[str], *, update: bool) -> list
 def of_simulation(report: Json) -> list[Outcome]:
     """The checks of random walks. A property that they leave undecided is no failure, unless a budget ran out."""
     undecided = () if report["stopped_by"] else (exits.BUDGET,)
-    return [
+    checks = [
         replace(one, problem="", skipped="no violation in the random walks")
         if one.exit_code in undecided and one.code != NOT_TRANSLATED
         else one
-        for one in of_search(report)
+        for one in of_search({**report, "skipped": []})
     ]
+    return checks + of_skipped(report, suite_of(report), checks)
 
 
 def of_flaws(group: Json) -> list[Outcome]:

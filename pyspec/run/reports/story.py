@@ -182,6 +182,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
         parts = plural(len(omitted), "part")
         return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")
+    if code == exits.BUDGET and not report["stopped_by"] and (left_out := _left_out(report)):
+        return Line(f"unknown: no violation was found, but this went unchecked: {left_out}{cached}", "bold yellow")
     if code == exits.BUDGET and "runs" in report and not report["stopped_by"]:
         return Line(f"no violation in {plural(report['runs'], 'random run')} (seed {report['seed']}); no proof", "bold")
     if code == exits.BUDGET and report["verdict"] == "unknown" and not report["stopped_by"]:
@@ -211,6 +213,13 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
+
+
+def _left_out(report: Report) -> str:
+    """What was skipped without excuse, other than properties."""
+    names = {p["name"] for p in report["properties"]}
+    unexcused = [omission.claim for omission in VerdictScope.from_json(report).skipped if not omission.excused]
+    return ", ".join(plain(claim) for claim in unexcused if claim not in names)
 
 
 def _open_names(report: Report) -> str:

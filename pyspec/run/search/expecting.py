@@ -11,6 +11,7 @@ from pyspec.run.search.request import Request
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Expect
+    from pyspec.model.traces.result import CheckResult
 
 
 def list_uncompared(expects: Sequence[Expect], report: Report, request: Request) -> list[SkippedClaim]:
@@ -26,9 +27,19 @@ def list_uncompared(expects: Sequence[Expect], report: Report, request: Request)
     return skipped
 
 
+def list_unvisited(expects: Sequence[Expect], result: CheckResult) -> list[SkippedClaim]:
+    """The states beyond an expected violation, if nothing was left to decide there. They need not be well defined."""
+    from pyspec.check.beyond import ended_at_violation, only_expected
+
+    expected = {expect.name for expect in expects if expect.kind == "violated"}
+    if result.beyond or not (only_expected(result, expected) and ended_at_violation(result)):
+        return []
+    return [SkippedClaim("evaluation beyond the expected violation", "--keep-going searches on", excused=True)]
+
+
 def _find_excuse(expect: Expect, request: Request) -> str | None:
     if request.consts or request.flaws or request.bounds_of or request.unpinned:
-        return "the model is changed"
+        return "it is about the model without -c and --flaw"
     if request.only:
         return "--property searches for less"
     if request.partial_order or request.bitstate:

@@ -157,6 +157,8 @@ class Campaign:
         left_out = [omission.claim for omission in control.skipped if omission.reason == NOT_NAMED]
         reason = "--named-only" if self._named_only else "not compared within the bounds of a flaw"
         omissions = [SkippedClaim(f"{name} without a flaw", reason, excused=True) for name in left_out]
+        if decision == "caught":
+            omissions += [omission for omission in control.skipped if not omission.excused]
         self.skipped += [omission for omission in omissions if omission not in self.skipped]
 
     def _search(self, request: Request) -> Report:

@@ -18,7 +18,7 @@ from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
 from pyspec.run.search import cache, sources, tla
-from pyspec.run.search.expecting import list_uncompared
+from pyspec.run.search.expecting import list_uncompared, list_unvisited
 from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
 
@@ -195,6 +195,7 @@ def search(
     report |= _compare_expects(report, request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     uncompared = list_uncompared(instance.model.expects, report, given)
+    uncompared += [] if request.keep_going else list_unvisited(expects, result)
     return report | replace(scope, skipped=(*scope.skipped, *uncompared)).to_json()
 
 
@@ -335,19 +336,21 @@ def execute_on(
     expects: Sequence[core.Expect] = (),
 ) -> CheckResult:
     """Runs the search. If a lemma, a refinement or an expected violation ends it, checks the other properties."""
-    from pyspec.check.beyond import finish_after_expected, go_on, only_expected
+    from pyspec.check.beyond import finish_after_expected, go_on, has_assertions, only_expected
 
     result = done or execute(request, instance, progress, together)
     if request.keep_going:
         return result
     left = None if request.max_seconds is None else max(request.max_seconds - result.seconds, 0.001)
 
-    def again(names: tuple[str, ...], states: int) -> CheckResult:
-        return execute(replace(unsaved(request), only=names, max_states=states, max_seconds=left), instance, None)
+    def again(names: tuple[str, ...], states: int, whole: bool = request.whole) -> CheckResult:
+        further = replace(unsaved(request), only=names, max_states=states, max_seconds=left, whole=whole)
+        return execute(further, instance, None)
 
     expected = {expect.name for expect in expects if expect.kind == "violated"}
     if only_expected(result, expected):
-        return finish_after_expected(result, expected, again, request.max_states)
+        asserts = has_assertions(instance)
+        return finish_after_expected(result, expected, partial(again, whole=asserts), request.max_states, asserts)
     return result if saved(request) else go_on(instance, result, again, request.max_states)
 
 
