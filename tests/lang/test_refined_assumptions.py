@@ -249,3 +249,11 @@ def test_a_temporal_assumption_becomes_a_property(tmp_path: Path, formula: str, 
     steps = "action rest: tired = false\naction up:\n    when x < 2 and not tired\n    x += 1\n    tired = true\n"
     concrete = f"var x: 0..2 = 0\nvar tired: bool = false\n{steps}{fairness}\nrefines high"
     assert verdicts(write(tmp_path, abstract, concrete)) == {"refines_high": "holds", "refines_high_moves": verdict}
+
+
+@pytest.mark.parametrize("claim", ["refines high with Rank = set[bool]", "type Rank = set[bool]\nrefines high"])
+def test_sets_cannot_stand_for_an_ordered_sort(tmp_path: Path, claim: str) -> None:
+    flag = "var tied: bool = false\n"
+    abstract = f"ordered sort Rank\n{flag}action tie(a, b: Rank): tied = not (a <= b or b <= a)"
+    with pytest.raises(SpecError, match="only partially ordered"):
+        load_spec(write(tmp_path, abstract, f"{flag}action tie: tied = true\n{claim}"))

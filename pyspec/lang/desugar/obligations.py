@@ -90,6 +90,10 @@ def _check_replaced(replaced: Replaced, names: Names, span: Span) -> Obligation:
         known = names.consts[value.name].type if isinstance(value, c.Const) and value.name in names.consts else None
         return f"{name} is a value of {show(wanted)}", fits(value, known or value.type, wanted, span)
     actual = resolve_type(replaced.by, names)
+    if isinstance(decl, s.SortDecl) and decl.ordered and isinstance(actual, t.Set):
+        # On every other type, `<` is a total order or a type error.
+        message = f"the refined protocol's `{name}` is an ordered sort, but {show(actual)} is only partially ordered"
+        raise error("E0422", message, span, "give it an ordered sort, a range, an enum, or a tuple of these")
     if isinstance(decl, s.SortDecl | s.RoleDecl):
         return f"{name} is not empty", has_value(actual, span)
     equal = are_equal(_defined_type(decl, names), actual, span)
