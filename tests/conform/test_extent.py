@@ -95,3 +95,34 @@ def test_running_out_of_time_is_no_verdict(tmp_path: Path, monkeypatch: pytest.M
 
     monkeypatch.setattr("pyspec.conform.verdict.session.Session._steps", interrupt)
     assert validate(tmp_path, events(), [TICK]).exit_code == 3
+
+
+STATES = '[log]\nnode = "node"\n[state]\ncount = "count"\n'
+ASSUMING = SPEC + "const SPARE: int = 1\ndef needed() -> int: SPARE + 1\nassume enough: len(Node) >= needed()\n"
+
+
+@pytest.mark.parametrize("mapping", [events(), STATES], ids=["events", "states"])
+@pytest.mark.parametrize(
+    ("settings", "exit_code"), [("Node = 2", 0), ("SPARE = 0", 0), ("Node = 2\nSPARE = 2", 2), ("SPARE = 1", 3)]
+)
+def test_assumptions_are_evaluated(tmp_path: Path, mapping: str, settings: str, exit_code: int) -> None:
+    result = validate(tmp_path, f"{mapping}[model]\n{settings}\n", [TICK], spec=ASSUMING)
+    assert result.exit_code == exit_code
+    assert ("enough" in [claim.claim for claim in result.checked]) == (exit_code == 0)
+    assert ("SKIPPED: enough" in result.text) == (exit_code == 3)
+
+
+def test_the_last_state_is_listed_if_an_invariant_is_required_before_events(tmp_path: Path) -> None:
+    mapping = '[log]\nnode = "node"\n[after]\nlow = true\n[[event]]\nname = "tick"\naction = "tick"\nobserve = "before"'
+    result = validate(tmp_path, mapping, [TICK, TICK])
+    assert result.ok and "low in the last state" in [omission.claim for omission in result.skipped]
+
+
+@pytest.mark.parametrize(
+    "mapping",
+    [events(after='count = "count", noisy = "noisy"'), STATES + 'noisy = "noisy"\n'],
+    ids=["events", "states"],
+)
+def test_a_comparison_that_some_lines_do_not_allow_is_listed(tmp_path: Path, mapping: str) -> None:
+    result = validate(tmp_path, mapping, [TICK | {"noisy": True}, TICK | {"count": 2}], spec=SPEC.replace("< 2", "< 5"))
+    assert result.ok and "skipped: `noisy` on some lines" in result.text

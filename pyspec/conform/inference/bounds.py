@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from pyspec.conform.inference.rewrite import for_inference
-from pyspec.conform.rules.sizes import CAPACITY, MOST_NAMES, followed
+from pyspec.conform.rules.assumptions import TraceConstants
+from pyspec.conform.rules.sizes import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.recursion import MOST_DEPTH
@@ -130,6 +131,11 @@ class Instances:
             else UNLIMITED
             for name in sorted(self.lifted)
         }
+
+    def constants(self, guessed_sorts: frozenset[str]) -> TraceConstants:
+        """Return the settings for evaluating assumptions, which may enumerate a lifted range."""
+        values = {**dict.fromkeys(self.lifted, FAR), **self._settings}
+        return TraceConstants(self._model, values, self._flaws, self.lifted | guessed_sorts)
 
     def instance(self, spec: core.Spec, sizes: Mapping[str, int]) -> Instance:
         """Return an instance of a variant of the specification. Raises SpecError for a wrong setting."""

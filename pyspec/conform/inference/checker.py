@@ -62,6 +62,11 @@ class Checker:
     # ---------------------------------------------------------------------------- facts about the specification
 
     @property
+    def instances(self) -> Instances:
+        """The sizes and constants with which runs are checked."""
+        return self._models.instances
+
+    @property
     def actions(self) -> list[str]:
         """The actions that the program's nodes can take, without faults."""
         rules = self._models.smallest.rules

@@ -136,6 +136,7 @@ class Sizes:
     notes: tuple[str, ...]
     model: core.Model
     given: Mapping[str, Any]
+    guessed: frozenset[str] = frozenset()  # the sorts and constants that are from the logs, or lifted
 
 
 def sized(
@@ -162,6 +163,7 @@ class _Sizer:
         self.renames: dict[str, dict[str, str]] = {}
         self.values: dict[str, Any] = {}
         self.notes: list[str] = []
+        self.guessed: set[str] = set()
 
     def run(self, model: str | None, flaws: tuple[str, ...], made: Mapping[str, Instance]) -> Sizes:
         block = choose_model(self.spec, model or self.base)
@@ -180,10 +182,10 @@ class _Sizer:
         key = repr((block.name, flaws, sorted(values.items())))
         trace_model = core.Model(block.name, kept, span=block.span)
         if key in made:
-            return Sizes(made[key], key, self.renames, tuple(self.notes), trace_model, values)
+            return Sizes(made[key], key, self.renames, tuple(self.notes), trace_model, values, frozenset(self.guessed))
         spec = dataclasses.replace(self.spec, functions=(*self.spec.functions, *self.typed.functions))
         instance = instantiate(spec, trace_model, values, flaws, most_elements=MOST_NAMES)
-        return Sizes(instance, key, self.renames, tuple(self.notes), trace_model, values)
+        return Sizes(instance, key, self.renames, tuple(self.notes), trace_model, values, frozenset(self.guessed))
 
     # --------------------------------------------------------------------------------------------- names
 
@@ -240,6 +242,8 @@ class _Sizer:
                 raise error("E0832", message, self.text.place(sort))
             names += [f"{sort}{number}" for number in range(len(names) + 1, size + 1)]
         self.values[sort] = tuple(names)
+        if size is None and not closed:
+            self.guessed.add(sort)
         shown = ", ".join(names[:8]) + (", ..." if len(names) > 8 else "")
         self.notes.append(
             f"{sort} = {len(names)} ({shown}){'' if closed or (listed and not words) else ' from the logs'}"
@@ -260,12 +264,14 @@ class _Sizer:
                 continue
             if is_horizon(decl.name, self.spec):
                 self.values[decl.name] = FAR
+                self.guessed.add(decl.name)
                 self.notes.append(f"{decl.name} without limit")
             elif (needed := self._needed(decl.name)) is not None and decl.name not in in_model:
                 at_least = decl.default.value if isinstance(decl.default, core.Lit) else 0
                 assert isinstance(at_least, int)
                 if needed > at_least:
                     self.values[decl.name] = needed
+                    self.guessed.add(decl.name)
                     self.notes.append(f"{decl.name} = {needed} from the logs")
 
     def _needed(self, const: str) -> int | None:

@@ -16,6 +16,7 @@ from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.lang import core
 from pyspec.lang.core.ghosts import function_reads, reads
+from pyspec.model.instances.walk import expressions
 
 MAX_NAMES = 6  # in one entry, so that a clean pass stays short
 #: A rule that some line matched, and the slots that none of those lines had.
@@ -44,13 +45,20 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
     ]
     required = {name for rule, condition in made if _must_hold(condition, rule) for name in _conjuncts(condition)}
     at_end = {name for condition in typed.end for name in _conjuncts(condition)}
+    only_before = _find_only_before(used)
     checked = [_explained(events - tally.ignored.total())]
+    unfinished: list[SkippedClaim] = []
     unevaluated: dict[str, str] = {}
     for prop in spec.properties:
         if prop.kind in _OF_ONE_STATE and prop.name in required | at_end:
             where = (
                 "at the events that the mapping names it for" if prop.name in required else "at the end of the trace"
             )
+            if prop.name in only_before:
+                where = where.replace("at the events", "before the events")
+            if prop.name in only_before - at_end:
+                claim = f"{_original(spec, prop.name)} in the last state"
+                unfinished.append(SkippedClaim(claim, "it is required before events, and not in [end]", excused=True))
             checked.append(CheckedClaim(_original(spec, prop.name), "sampled", where))
         elif prop.kind in _OF_ONE_STATE:
             unevaluated[prop.name] = "an invariant is evaluated only if the mapping requires it, as in [after]"
@@ -59,6 +67,7 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
     compared = {name for condition in conditions for name in reads(condition.function.body, functions)}
     skipped = [
         *_list_properties(spec, unevaluated, {claim.claim for claim in checked}),
+        *unfinished,
         *_list_variables(
             spec, [var.name for var in spec.vars if var.kind in ("var", "field") and not var.ghost], compared
         ),
@@ -88,6 +97,43 @@ def of_states(
         *_list_lines(tally, form),
     ]
     return VerdictScope(tuple(checked), (), tuple(skipped))
+
+
+def extend(scope: VerdictScope, assumptions: VerdictScope, partly_made: set[str]) -> VerdictScope:
+    """Adds the assumptions to the lists of an accepted trace, and the comparisons that only some lines allow."""
+    skipped = [*scope.skipped, *assumptions.skipped]
+    if partly_made:
+        claim = f"{_shorten(f'`{text}`' for text in sorted(partly_made))} on some lines"
+        skipped.append(SkippedClaim(claim, "they lack the field to compare", excused=True))
+    return VerdictScope((*scope.checked, *assumptions.checked), scope.assumed, tuple(skipped))
+
+
+def find_partly_made(used: Sequence[UsedRule], lacking: Mapping[int, set[int]]) -> set[str]:
+    """The comparisons whose fields some lines had and others lacked. `lacking` has those slots for each rule."""
+    conditions = [(condition, rule, absent) for rule, absent in used for condition in _conditions(rule)]
+    made = {item.text for item, rule, absent in conditions if _is_made(item, rule, absent)}
+    return made & {item.text for item, rule, _ in conditions if not _is_made(item, rule, lacking[rule.rule.number])}
+
+
+def is_trivial(condition: Condition) -> bool:
+    """Whether a condition depends on neither the state nor a parameter."""
+    nodes = expressions(condition.function.body)
+    return not any(isinstance(node, core.StateVar | core.Call) for node in nodes) and not condition.locals
+
+
+def _find_only_before(used: Sequence[UsedRule]) -> set[str]:
+    """The names that some rule requires before its steps, and not after them."""
+    names: set[str] = set()
+    for rule, absent in used:
+        for way in rule.ways:
+            before, after = (_find_required(side, rule, absent) for side in (way.before, way.after))
+            names |= before - after
+    return names
+
+
+def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set[int]) -> set[str]:
+    required = (item for item in conditions if _is_made(item, rule, absent) and _must_hold(item, rule))
+    return {name for condition in required for name in _conjuncts(condition)}
 
 
 def _explained(events: int) -> CheckedClaim:
@@ -130,7 +176,7 @@ def _conjuncts(condition: Condition) -> list[str]:
 def _list_properties(spec: core.Spec, reasons: Mapping[str, str], checked: set[str]) -> list[SkippedClaim]:
     """The properties that were not evaluated. A TLA+ property is among them if one of its parts is."""
     skipped: dict[str, SkippedClaim] = {}
-    for prop in spec.properties:
+    for prop in (prop for prop in spec.properties if prop.kind != "assume"):
         name = _original(spec, prop.name)
         is_partly_checked = name in checked and prop.kind in core.LIVENESS
         if prop.kind not in ("hint", "terminal") and (prop.name in reasons or name not in checked or is_partly_checked):

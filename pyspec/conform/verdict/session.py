@@ -21,12 +21,14 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from pyspec.base.deadline import OutOfTime, limited, time_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.library import find
+from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
 from pyspec.conform.following.course import Taken, course
@@ -37,6 +39,7 @@ from pyspec.conform.log.decode import Naming
 from pyspec.conform.log.feed import Feed, feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Memory, Record, getter, lines_of, tester
 from pyspec.conform.log.mapping import LogForm, MappingText, parse_mapping, read_mapping
+from pyspec.conform.rules.assumptions import TraceConstants, check_assumptions
 from pyspec.conform.rules.possible import possible, there
 from pyspec.conform.rules.sizes import Scanner, Seen, Sizes, sized
 from pyspec.conform.rules.typed import TypedMapping, TypedRule, type_mapping
@@ -45,7 +48,6 @@ from pyspec.conform.verdict.coverage import Coverage
 from pyspec.conform.verdict.explain import Rejection, explain, make_rejection
 from pyspec.conform.verdict.result import TraceResult as TraceResult
 from pyspec.conform.verdict.states import Setting, as_states, validate_states
-from pyspec.lang import core
 from pyspec.lang.queries.phrases import Vocabulary, load_vocabulary
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.persistent.machine import FastModel
@@ -144,6 +146,7 @@ class TraceMapping:
         try:
             with time_limit(None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))):
                 session = self.session(sizes, seen, limits, model, flaws)
+                _ = session.assumptions  # wrong settings are refused whether the trace is accepted or not
         except OutOfTime:
             raise error("E0835", "time ran out while the model was prepared: no verdict", Span(names[0])) from None
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
@@ -211,6 +214,13 @@ class Session:
         self._tally = LineTally()
         self._started = time.monotonic()
         self._unseen = {plan.typed.rule.number: set(range(len(plan.readings))) for plan in self.plans}
+        self._lacking: dict[int, set[int]] = {number: set() for number in self._unseen}  # absent on some line
+
+    @cached_property
+    def assumptions(self) -> VerdictScope:
+        """The assumptions that hold, and those left open. Raises SpecError if the settings break one."""
+        constants = TraceConstants(self.sizes.model, self.sizes.given, self.sizes.instance.flaws, self.sizes.guessed)
+        return check_assumptions(self.mapping.known.spec, constants)
 
     def _rules(self) -> dict[str, tuple[RulePlan, ...]]:
         found: dict[str, list[RulePlan]] = {}
@@ -232,6 +242,8 @@ class Session:
                 plan.matched += 1
                 if unseen := self._unseen[plan.typed.rule.number]:
                     unseen.difference_update([at for at in unseen if values[at] is not ABSENT])
+                if ABSENT in values:
+                    self._lacking[plan.typed.rule.number].update(at for at, raw in enumerate(values) if raw is ABSENT)
                 return Event(line, plan, values)
         if name in self.text.log.ignore or "*" in self.text.log.ignore:
             return Event(line, None, [])
@@ -379,6 +391,7 @@ class Session:
             self._ended(search)
             used = [(plan.typed, self._unseen[plan.typed.rule.number]) for plan in self.plans if plan.matched]
             scope = extent.of_events(self.mapping.typed, used, events, self._tally)
+            scope = extent.extend(scope, self.assumptions, extent.find_partly_made(used, self._lacking))
         else:
             scope = extent.of_rejection(self._rejection, events)
         return TraceResult(
@@ -411,7 +424,7 @@ class Session:
         unseen = self._unseen[plan.typed.rule.number]
         steps = all(any(form.least for form in way.steps) for way in plan.typed.ways) and bool(plan.typed.ways)
         compared = any(
-            c.slot is not None and c.slot not in unseen and not _trivial(c)
+            c.slot is not None and c.slot not in unseen and not extent.is_trivial(c)
             for way in plan.typed.ways
             for c in (*way.before, *way.after)
         )
@@ -472,14 +485,6 @@ class _Queue(Iterator[Line]):
         if not self._queue:
             raise StopIteration
         return self._queue.pop(0)
-
-
-def _trivial(condition: Any) -> bool:
-    """Whether a condition depends on neither the state nor a parameter."""
-    body = condition.function.body
-    from pyspec.model.instances.walk import expressions
-
-    return not any(isinstance(node, core.StateVar | core.Call) for node in expressions(body)) and not condition.locals
 
 
 def _too_small(problems: Iterable[EvaluationError]) -> EvaluationError | None:

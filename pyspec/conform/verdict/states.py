@@ -16,6 +16,7 @@ from pyspec.conform.log.feed import feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Record, getter, lines_of
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
+from pyspec.conform.rules.assumptions import check_assumptions
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.explain import Rejection
@@ -66,6 +67,7 @@ def validate_states(
     try:
         with limited(seconds):
             log = _StateLog(text, spec, files, *setting)
+            assumptions = check_assumptions(declared or spec, log.checker.instances.constants(log.guessed))
             events, rejection = log.check()
     except OutOfTime:
         raise error("E0835", "time ran out: no verdict", Span(files[0])) from None
@@ -77,6 +79,7 @@ def validate_states(
         properties = (checker.evaluated, checker.unevaluated)
         shown = events - log.tally.blank.total()
         scope = extent.of_states(declared or spec, *properties, checker.hidden, shown, log.tally, text.log)
+        scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
     else:
         scope = extent.of_rejection(rejection, events)
     return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
@@ -103,6 +106,9 @@ class _StateLog:
         self._readers = {left: self._reader(left, path, spec) for left, path in text.state}
         settings = {**dict(text.model), **sizes}
         model = model or settings.pop("model", None)
+        self.guessed = frozenset({self._role.sort} - settings.keys())
+        self.unseen = set(self._readers)  # the entries of [state] whose field no line has
+        self.lacking: set[str] = set()  # those whose field is missing on a line that has others
         self.nodes = self._nodes(settings.pop(self._role.sort, None))
         self.checker = Checker(spec, {self._role.name: self.nodes}, settings, model, flaws)
 
@@ -155,7 +161,6 @@ class _StateLog:
         return value if number is None else number
 
     def _observations(self) -> Iterator[tuple[Line, Observation]]:
-        unseen = set(self._readers)
         for line in self.lines:
             node = self._node_of(line)
             if node not in self.nodes:
@@ -166,16 +171,19 @@ class _StateLog:
                 view = self.checker.snapshot(node, shown)
             except SpecError as wrong:
                 raise SpecError([dataclasses.replace(one, span=line.span) for one in wrong.diagnostics]) from None
-            unseen -= {left for left, (_, value) in values.items() if value is not ABSENT}
+            present = {left for left, (_, value) in values.items() if value is not ABSENT}
+            self.unseen -= present
             if self._text.log.restart is not None and str(self._kind(line.record)) == self._text.log.restart:
                 yield line, Observation(node, None, "crash", None)
             elif not shown:
                 self.tally.blank[line.file] += 1
+            else:
+                self.lacking |= values.keys() - present
             yield line, Observation(node, view or None, "step", None)
         for left, path in self._text.state:
-            if left in unseen and not str(path).endswith("?"):
+            if left in self.unseen and not str(path).endswith("?"):
                 raise error("E0831", f"no event has the field {path}", self._text.place(str(path)), "is it misspelt?")
-        if unseen == set(self._readers):
+        if self.unseen == set(self._readers):
             message = "no line has any field of [state]: nothing was validated"
             raise error("E0830", message, self._text.place("state"), "compare the paths with a line of the log")
 
