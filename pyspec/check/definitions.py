@@ -28,7 +28,7 @@ _CHAINS = {
     "eventually_always_steps": (OR_STUTTER, "always", "eventually"),
 }
 #: Groups in which a name is only a label: nothing gets a verdict under it.
-_NAMELESS = ("assume", "terminal", "fairness", "assert", "limit", "view")
+_NAMELESS = ("assume", "terminal", "fairness", "assert", "limit", "view", "dormant")
 
 
 @dataclass(frozen=True)
@@ -78,6 +78,7 @@ class Definitions:
             *self._flaws(),
             *self._of_model(),
             *self._constants(),
+            *self._fault_modes(),
         ]
 
     def used_by(self, definition: Definition) -> dict[str, int]:
@@ -196,6 +197,32 @@ class Definitions:
                         "int" if isinstance(const.type, ty.Int) else self.forms.of(const.type)
                     )  # not the model's range
                     yield Definition("const", "const", const.name, {"its type": form})
+
+    def _fault_modes(self) -> Iterator[Definition]:
+        """What faults may do to the fields and messages of both versions, whether this model has faults or not."""
+        for var in self.spec.vars:
+            if var.kind == "field" and not var.stable and (name := self.forms.name_shared(var.name)):
+                yield Definition("field", "loss in a crash of", name, {})
+        common = {message.type.name for message in self._other.messages}
+        for message in self.spec.messages:
+            if message.type.name in common:
+                network = (message.network, message.lossy, message.duplicating)
+                yield Definition("message", "message", message.type.name, {"its network": network})
+
+    def dormant_actions(self, other: Instance) -> Iterator[Definition]:
+        """The actions that a flaw or a constant switches off in both instances, so that no compared run has them."""
+        running = {action.name for instance in (self.instance, other) for action in instance.spec.actions}
+        for action in self.spec.actions:
+            if action.kind != "fault" and action.name not in running and self.constants_in(action):
+                form = self.forms.of_action(action.name)
+                yield Definition("dormant", "switched-off action", action.name, {"its steps": form}, (action,))
+
+    def constants_in(self, action: core.Action) -> set[str]:
+        """The constants and flaws that an action reads, also through functions, without the fault budgets."""
+        called = reachable(callees(action), call_graph(self.spec.functions))
+        roots = (action, *(function.body for function in self.spec.functions if function.name in called))
+        names = {node.name for node in walk(roots) if isinstance(node, core.Const)}
+        return {name for name in names if not name.startswith("budget.")}
 
     def _of_model(self) -> Iterator[Definition]:
         """What decides how much of the behaviour is searched, or which violations pass."""

@@ -98,6 +98,10 @@ class NormalForms:
         domains, inside = self._ranges(((param.name, param.domain) for param in action.params), Binders())
         return self.number("action", domains, *self._statements(action.body, inside))
 
+    def name_shared(self, variable: str) -> str | None:
+        """The name of a variable that is the same in both versions; None if the other version lacks it."""
+        return None if variable in self._own_variables else max(sorted(self._variables[variable]), key=len)
+
     def inside_action(self, name: str) -> Binders:
         """The binders of the parameters of an action."""
         return self.bind(Binders(), (param.name for param in self._actions[name].params))

@@ -182,8 +182,6 @@ model ci: Node = 2
         (("Node", "Peer", "sent = true", "sent = false"), 1),
         (("v: bool", "w: bool", "Ping(true)", "Ping(false)"), 3),
         (("v: bool", "v: 0..1", "Ping(true)", "Ping(0)"), 3),
-        (("message", "network fifo\nmessage", "Ping(true)", "Ping(false)"), 3),
-        (("message", "network bag\nmessage", "Ping(true)", "Ping(false)"), 3),
     ],
 )
 def test_what_both_versions_have_is_compared_or_skipped(
@@ -192,6 +190,13 @@ def test_what_both_versions_have_is_compared_or_skipped(
     result = compare_texts(tmp_path, PING, edit(PING, *replacements))
     assert result.exit_code == code, result.text
     assert any(not item.excused for item in result.skipped) == (code == 3)
+
+
+@pytest.mark.parametrize("kind", ["fifo", "bag"])
+def test_another_network_is_a_change_and_its_messages_are_skipped(tmp_path: Path, kind: str) -> None:
+    result = compare_texts(tmp_path, PING, edit(PING, "message", f"network {kind}\nmessage"))
+    assert result.exit_code == 1 and "message Ping: its network changed" in result.text
+    assert any(not item.excused for item in result.skipped)
 
 
 @pytest.mark.parametrize(

@@ -28,12 +28,14 @@ class DefinitionComparison:
         self._given = {name for version in (old, new) for name, _ in version[2].consts}
         self.old = Definitions(old[0], old[1], new[0], self._given, self._numbers)
         self.new = Definitions(new[0], new[1], old[0], self._given, self._numbers)
-        before = self.old.all()
-        self.of_new = self.new.all()
+        before = [*self.old.all(), *self.old.dormant_actions(new[1])]
+        self.of_new = [*self.new.all(), *self.new.dormant_actions(old[1])]
         if old[0].origin is not None and new[0].origin is not None:
             before = _with_premises(before, self.paths[0], old[0], new[0])
             self.of_new = _with_premises(self.of_new, self.paths[1], new[0], old[0])
         self._removed, self._added = find_unmatched(before, self.of_new)
+        #: Whether the versions are written with other steps or states. They may then differ with other settings.
+        self.differ_in_steps = _describe_system(self.old) != _describe_system(self.new)
 
     @property
     def differ_in_fairness(self) -> bool:
@@ -58,11 +60,34 @@ class DefinitionComparison:
         after = dict(self._other_models(self.new, self.old))
         return [name for name in after | before if before.get(name) != after.get(name)]
 
+    def list_uncompared_settings(self) -> list[str]:
+        """The models, flaws and values of constants with which the versions may have other runs after all."""
+        if not self.differ_in_steps:
+            return []
+        spec = self.new.spec
+        differing = {self.new.instance.model.name, *self.list_other_models()}
+        settings = [f"model {model.name}" for model in spec.models if model.name not in differing]
+        settings += [f"the runs with flaw {flaw.name}" for flaw in spec.flaws]
+        read = {name for side in (self.old, self.new) for item in side.spec.actions for name in side.constants_in(item)}
+        if constants := [const.name for const in spec.consts if const.name in read and spec.origin is None]:
+            settings.append(f"other values of {', '.join(constants)}")
+        return settings
+
     def _other_models(self, version: Definitions, other: Definitions) -> Iterator[tuple[str, Hashable]]:
         for model in version.spec.models:
             if model.name != version.instance.model.name:
                 forms = NormalForms(version.spec, model, other.spec, self._given, self._numbers)
                 yield model.name, frozenset(map(forms.of, (*model.settings, *model.expects)))
+
+
+def _describe_system(version: Definitions) -> Hashable:
+    """The normal forms of the actions, the variables and the initial states, for any model."""
+    forms = version.forms
+    actions = frozenset(forms.of_action(action.name) for action in version.spec.actions)
+    variables = frozenset(
+        (forms.name_shared(var.name), forms.of((var.type, var.init, var.choices))) for var in version.spec.vars
+    )
+    return actions, variables, frozenset(map(forms.of, version.spec.init_where))
 
 
 def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, other: core.Spec) -> list[Definition]:

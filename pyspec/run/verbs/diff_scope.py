@@ -76,6 +76,8 @@ def _list_uncovered(definitions: DefinitionComparison) -> Iterator[SkippedClaim]
     """What differs between the versions, and is never a part of a comparison."""
     for name in definitions.list_other_models():
         yield SkippedClaim(f"model {name}", "it differs, but one model is compared: choose it with -m", excused=True)
+    for setting in definitions.list_uncompared_settings():
+        yield SkippedClaim(setting, "the actions or variables differ, and one model is compared", excused=True)
     before, after = (
         {expect for expect in version.instance.model.expects if expect.kind != "violated"}
         for version in (definitions.old, definitions.new)
