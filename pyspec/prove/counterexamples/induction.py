@@ -20,12 +20,14 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.model.traces.trace import Trace
 from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.free import in_initial_values, names, settled
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import NAMED, STEP, Given, Obligation, Obligations
 from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
+from pyspec.prove.counterexamples.extensional import state_extensionality
 from pyspec.prove.counterexamples.initial import first_initial
 from pyspec.prove.counterexamples.sizes import (
     Sizes,
@@ -257,8 +259,18 @@ class Search:
 
     def solve(self, until: float, polish: float = 3.0) -> Trace | None:
         """Returns a counterexample or None. `polish` is the CPU time in seconds for simplifying it."""
+        try:
+            return self._solve(until, polish, [])
+        except EngineDisagreement:
+            # Extensionality slows the solver down, so it is added only if its absence may be the cause.
+            if not (extensionality := state_extensionality(self.problem.encoder.u)):
+                raise
+        self.confirmation.error = None
+        return self._solve(until, polish, extensionality)
+
+    def _solve(self, until: float, polish: float, axioms: list[Truth]) -> Trace | None:
         with self.place.solver(self.run, self.obligation) as self.solver:
-            self._add(neg(self.obligation.goal))
+            self._add(conj((*axioms, neg(self.obligation.goal))))
             if self.run is not None and self.obligation.part is not None:  # evaluation errors have their own target
                 self._add(conj(implies(check.guard, check.cond) for check in self.run.checks))
             first = self._check(until)

@@ -29,7 +29,8 @@ def equal(u: Universe, a: Val, b: Val) -> Truth:
     if a is b:
         return True
     have_idents = getattr(a, "ident", None) is not None and getattr(b, "ident", None) is not None
-    if have_idents and a.ident.sort().eq(b.ident.sort()):
+    # A small set of an instance is stored by its members, so they decide. Two idents might differ for equal sets.
+    if have_idents and a.ident.sort().eq(b.ident.sort()) and not (isinstance(a, SetVal) and u.is_flattened(a.item)):
         return same(a.ident, b.ident)
     return _EQUAL.get(type(a), _scalars)(u, a, b)
 

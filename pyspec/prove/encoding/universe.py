@@ -107,6 +107,11 @@ class Universe:
             self._kind_names[of] = self._kinds[kind]
         return self._kind_names[of]
 
+    def list_ident_types(self) -> list[ty.Type]:
+        """A collection type for each sort of idents that was made so far."""
+        types = {name: of for of, name in self._kind_names.items() if isinstance(of, COLLECTIONS)}
+        return [of for name, of in types.items() if name in self._sorts]
+
     def _declared(self, name: str) -> Term:
         if name not in self._sorts:
             self._sorts[name] = z3.DeclareSort(symbol("sort", name), self.ctx)
@@ -267,6 +272,10 @@ class Universe:
         if of not in self._shapes:
             self._shapes[of] = self._make_shapes(of)
         return self._shapes[of]
+
+    def is_flattened(self, item: ty.Type) -> bool:
+        """Whether a nested set of these items is stored as scalars, and not as an ident."""
+        return self.finite and self.shapes(ty.Set(item))[0].leaves != (ty.Set(item),)
 
     def _make_shapes(self, of: ty.Type) -> tuple[Shape, ...]:
         if isinstance(of, ty.Option):

@@ -21,6 +21,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.prove.conditions import free, limits
 from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
 from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
@@ -238,6 +239,10 @@ class Induction:
             trace = found.confirmed(Decoder(self.problem.encoder.u, step.solver.model()))
         except (TooLarge, Unconfirmed):
             return None
+        except EngineDisagreement:
+            if self.problem.encoder.u.list_ident_types():  # the model may tell equal collections apart
+                return None
+            raise
         return Cti(target, self.sizes, trace, self.instance)
 
     def inductive(self, lemmas: Sequence[core.Property], until: float) -> bool:
