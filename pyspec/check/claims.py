@@ -163,9 +163,7 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
     for prop in instance.spec.properties:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
-    for protocol, names in instance.spec.unimported:
-        listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
-        yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)
+    yield from list_unimported(instance.spec)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     for fault in ("crashes", "byzantine"):
         common = budgets.get(f"budget.{fault}", 0)
@@ -179,3 +177,10 @@ def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     omitted = [warning for warning in result.warnings if warning.code == NOT_TRANSLATED]
     unapplied = instance.spec.origin.unapplied if instance.spec.origin else ()
     return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]
+
+
+def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
+    """The properties of imported protocols, which are no claims of the importing one."""
+    for protocol, names in spec.unimported:
+        listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
+        yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)

@@ -97,3 +97,10 @@ model ci
 """
     result = run.prove(written(tmp_path, text), search=False, seconds=0.2, max_seconds=0.5, threads=1)
     assert result.exit_code == 3
+
+
+def test_the_properties_that_an_import_leaves_out_are_listed(tmp_path: Path) -> None:
+    (tmp_path / "lamp.pspec").write_text("protocol lamp\nvar lit: bool = false\ninvariant dark: not lit\n")
+    (tmp_path / "room.pspec").write_text("protocol room\nimport lamp\ninvariant known: lit or not lit\n")
+    result = run.prove(tmp_path / "room.pspec", cache=False)
+    assert result.ok and [omission.claim for omission in result.skipped] == ["dark of lamp"]

@@ -123,10 +123,12 @@ def _of_violation(report: Report, spec: core.Spec, violation: Violation, seconds
 def _scope(spec: core.Spec, found: Suggestions, asked: Asked) -> VerdictScope:
     """What the last proof covered. Unless the search succeeded, that proof had other lemmas than the printed ones, so
     nothing counts as checked."""
+    from pyspec.check.claims import list_unimported
     from pyspec.prove.conditions.faults import excluded_faults
 
     asked_for = replace(spec, properties=tuple(p for p in spec.properties if p.kind not in ("refines", "law")))
     skipped = [*left_out(spec, asked_for, "--suggest; `pyspec prove` proves this"), *of_translation(spec)]
+    skipped += list_unimported(spec)
     skipped += [SkippedClaim(f"flaw {flaw}", "lemmas are searched with every flaw off") for flaw in asked.flaws]
     if excluded_faults(spec):
         faults = (name for name, _ in asked.consts if name.rpartition(".")[2] in ("crashes", "disconnects"))
