@@ -13,6 +13,7 @@ from typing import Any
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import expressions, rewritten
@@ -45,7 +46,13 @@ def freed(spec: core.Spec) -> core.Spec:
         return plain(free[expr.name].type) if isinstance(expr, core.Const) and expr.name in free else None
 
     frozen = tuple(core.Var(d.name, d.type, plain(d.type), None, span=d.span) for d in free.values())
-    about = {p.name for p in spec.properties if any(read(node) for node in expressions(p))}
+    graph = call_graph(spec.functions)
+    readers = {function.name for function in spec.functions if any(map(read, expressions(function)))}
+    about = {
+        prop.name
+        for prop in spec.properties
+        if any(map(read, expressions(prop))) or not readers.isdisjoint(reachable(callees(prop), graph))
+    }
     properties = (_property(prop, read, prop.name in about) for prop in spec.properties)
     return dataclasses.replace(
         spec,
