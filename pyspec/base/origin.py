@@ -38,6 +38,7 @@ class Coverage:
     setting: str
     assumed: tuple[str, ...]
     not_covered: tuple[str, ...]
+    hints: tuple[str, ...] = ()  # what to add to the original if the proof fails
 
 
 class Origin(ABC):

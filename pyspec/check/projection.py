@@ -43,8 +43,8 @@ class Projection:
         self._columns: dict[Side, list[tuple[str, _Convert, dict[Value, int]]]] = {"old": [], "new": []}
         self._numbers: dict[Hashable, int] = {}
         old_names, new_names = match_variables(old.spec, new.spec)
-        before = {old_names[var.name]: var for var in old.spec.vars}
-        after = {new_names[var.name]: var for var in new.spec.vars}
+        before = {old_names[var.name]: var for var in _own_variables(old.spec, new.spec)}
+        after = {new_names[var.name]: var for var in _own_variables(new.spec, old.spec)}
         self.shared = tuple(name for name in after | before if self._share(name, before.get(name), after.get(name)))
         #: Whether a shared variable is the protocol's own, and not one that counts or marks its faults.
         self.has_state = any(after[name].kind not in ("budget", "up", "byzantine") for name in self.shared)
@@ -90,6 +90,13 @@ class Projection:
         self._columns["old"].append((old.name, pair[0], {}))
         self._columns["new"].append((new.name, pair[1], {}))
         return True
+
+
+def _own_variables(spec: core.Spec, other: core.Spec) -> tuple[core.Var, ...]:
+    """The variables to compare. Between two translations, those that only a translation has are not among them."""
+    if spec.origin is None or other.origin is None:
+        return spec.vars
+    return tuple(var for var in spec.vars if var.name in spec.origin.variables)
 
 
 def match_variables(old: core.Spec, new: core.Spec) -> tuple[dict[str, str], dict[str, str]]:

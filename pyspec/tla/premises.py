@@ -9,11 +9,14 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Literal
 
 from pyspec.base.program import digest
+from pyspec.base.source import Span
 from pyspec.tla.config import Config
 from pyspec.tla.translate.behaviour import closed, conjuncts
+from pyspec.tla.translate.refined import list_required
 from pyspec.tla.translate.resolve import Resolver
 from pyspec.tla.translate.terms import Symbol, Term, meaning
 from pyspec.tla.translate.values import Table
@@ -21,9 +24,10 @@ from pyspec.tla.translate.values import Table
 
 @dataclass(frozen=True)
 class ModulePremise:
-    """An ASSUME, a temporal conjunct of the specification, or a property. Equal digests mean equal formulas."""
+    """An ASSUME, a temporal conjunct of the specification, an ACTION_CONSTRAINT ("limit"), or a part of a property.
+    Equal digests mean equal formulas."""
 
-    kind: Literal["assume", "fairness", "property"]
+    kind: Literal["assume", "fairness", "limit", "property"]
     name: str
     digest: str
 
@@ -33,14 +37,27 @@ def list_premises(used: Resolver, config: Config, hidden: Container[str]) -> Ite
     resolver = Resolver(used.scopes, used.evaluator, True, {})  # that of the translation may skip fairness
     for assumption, scope in resolver.scopes.assumptions:
         term = resolver.term(assumption.body, scope)
-        yield ModulePremise("assume", assumption.name or "without a name", _digest(term, {}, 0, hidden))
+        yield ModulePremise(
+            "assume", assumption.name or _describe_line(assumption.span, resolver), _digest(term, {}, 0, hidden)
+        )
     for name in (*config.invariants, *config.properties):
         yield ModulePremise("property", name.text, _digest(resolver.named(name), {}, 0, hidden))
+    for name in config.properties:
+        for assumption, scope in list_required(resolver, name):
+            yield ModulePremise("property", name.text, _digest(resolver.term(assumption.body, scope), {}, 0, ()))
+    for name in config.action_constraints:  # here `v' = ...` is a test, also of a hidden variable
+        yield ModulePremise("limit", name.text, _digest(resolver.named(name), {}, 0, ()))
     if config.specification and not (config.init and config.next):
         for bindings, term in conjuncts(resolver.named(config.specification)):
             is_next = term.kind == "always" and meaning(term.args[0]).value == "box"
             if term.temporal and not is_next:
                 yield ModulePremise("fairness", _name_of(term), _digest(closed(bindings, term), {}, 0, hidden))
+
+
+def _describe_line(span: Span, resolver: Resolver) -> str:
+    """A place, without the name of the root module's file, which may differ between versions."""
+    is_root = span.file == resolver.scopes.modules.root.span.file
+    return f"in line {span.line}" if is_root else f"in line {span.line} of {Path(span.file).name}"
 
 
 def _name_of(term: Term) -> str:

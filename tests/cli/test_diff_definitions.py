@@ -259,6 +259,16 @@ def test_tla_models(tmp_path: Path, liveness: str, replacements: tuple[str, ...]
     assert line in result.text and result.exit_code == (0 if "same" in line else 1), result.text
 
 
+@pytest.mark.parametrize(("bound", "code"), [("7", 0), ("8", 1)])
+def test_an_action_constraint_is_compared_as_it_is_written(tmp_path: Path, bound: str, code: int) -> None:
+    module = edit(MODULE, "ASSUME Positive == N > 0", "ASSUME N > 0", "Init ==", "Slow == x' < 7\nInit ==")
+    texts = (module, edit(module, "x' < 7", f"x'  < {bound}"))
+    result = compare(tmp_path, *({"M.tla": text, "M.cfg": CONFIG + "ACTION_CONSTRAINT Slow"} for text in texts))
+    assert (result.exit_code, "Changed: ACTION_CONSTRAINT Slow" in result.text) == (code, bool(code))
+    assert result.shared == ("x", "r")
+    assert "assumed: ASSUME in line " in result.text
+
+
 def test_an_invariant_that_becomes_a_tla_property_holds_only_at_the_start(tmp_path: Path) -> None:
     old, new = ({"M.tla": MODULE, "M.cfg": text} for text in (CONFIG, edit(CONFIG, "INVARIANT", "PROPERTY")))
     assert "Small: its kind changed" in compare(tmp_path, old, new).text

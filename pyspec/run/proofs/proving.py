@@ -62,6 +62,7 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
         report["setting"] = coverage.setting
         report["axioms"] += coverage.assumed
         report["not_covered"] += coverage.not_covered
+        report["hints"] = [] if report["exit_code"] == exits.OK else list(coverage.hints)
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
     report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path)
@@ -369,6 +370,8 @@ def write(out: Printer, report: Report) -> None:
     for prop in report["properties"]:
         _write_property(out, prop)
     _write_rest(out, report)
+    for hint in report.get("hints", ()):
+        out.print(plain(f"  hint: {hint}"))
     out.print(_conclusion(report))
 
 

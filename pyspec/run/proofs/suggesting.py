@@ -172,6 +172,8 @@ def write(out: Printer, report: Report) -> None:
         for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
             out.print(plain(line))
     write_scope(out, VerdictScope.from_json({"assumed": report.get("axioms", ())} | report))
+    for hint in report.get("hints", ()):
+        out.print(plain(f"  hint: {hint}"))
     if "setting" in report:
         _write_for_tla(out, report)
     for left in report["left"]:

@@ -29,6 +29,7 @@ def in_tla(report: Report, path: str, asked: Asked) -> Report:
     assumed = [*report["assumed"], *coverage.assumed]
     checked = [claim | {"extent": claim["extent"].replace("any size", coverage.setting)} for claim in report["checked"]]
     report = report | {"setting": coverage.setting, "axioms": assumed, "assumed": assumed, "checked": checked}
+    report["hints"] = [] if report["status"] == "inductive" else list(coverage.hints)
     try:
         definitions = _definitions(model, report["lemmas"])
         extended = _extended(model, definitions)

@@ -17,6 +17,7 @@ from pyspec.run.search.request import Request
 
 #: A specification as it is written, its instance, and how that was asked for.
 LoadedVersion = tuple[core.Spec, Instance, Request]
+_PREMISE_KINDS = {"assume": "ASSUME", "fairness": "fairness of", "limit": "ACTION_CONSTRAINT"}
 
 
 class DefinitionComparison:
@@ -66,7 +67,7 @@ class DefinitionComparison:
 
 
 def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, other: core.Spec) -> list[Definition]:
-    """Takes ASSUMEs and properties from a TLA+ model itself, and fairness unless both translations have that."""
+    """Takes ASSUMEs, action constraints and properties from a TLA+ model, and fairness unless both have that."""
     has_fairness = all(any(prop.kind in core.LIVENESS for prop in one.properties) for one in (spec, other))
     digests: dict[tuple[str, str], set[str]] = defaultdict(set)
     for premise in tla.imported(path).list_premises(_variables(spec) - _variables(other)):
@@ -80,7 +81,7 @@ def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, ot
         elif has_fairness or definition.group not in ("fairness", "assume"):
             kept.append(definition)
     return kept + [
-        Definition(kind, "ASSUME" if kind == "assume" else "fairness of", name, {"its formula": frozenset(formulas)})
+        Definition(kind, _PREMISE_KINDS[kind], name, {"its formula": frozenset(formulas)})
         for (kind, name), formulas in digests.items()
         if kind != "property"
     ]

@@ -52,7 +52,8 @@ def of_comparison(
     skipped += _list_uncovered(definitions)
     checked = [CheckedClaim(claim, "exhaustive", extent) for claim in claims]
     checked.append(CheckedClaim("definitions", "exhaustive", "properties, assumptions, fairness and the model"))
-    assumed = [item.name for item in definitions.of_new if item.group == "assume"]
+    assumptions = [item for item in definitions.of_new if item.group == "assume"]
+    assumed = [f"ASSUME {item.name}" if item.kind == "ASSUME" else item.name for item in assumptions]
     return VerdictScope(tuple(checked), tuple(assumed), tuple(skipped))
 
 

@@ -9,11 +9,14 @@ from pathlib import Path
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.tla.config import Config, Name
+from pyspec.tla.syntax.tree import Assumption
 from pyspec.tla.translate.conjuncts import allows_every_prefix, fixed_by_subscript, is_fairness
 from pyspec.tla.translate.initial import initial_states
+from pyspec.tla.translate.refined import list_required
 from pyspec.tla.translate.replacements import ConfiguredLines
 from pyspec.tla.translate.resolve import Resolver
 from pyspec.tla.translate.result import Omission
+from pyspec.tla.translate.scopes import Scope
 from pyspec.tla.translate.steps import Planner, Statement
 from pyspec.tla.translate.terms import (
     Symbol,
@@ -75,6 +78,7 @@ class Property:
     span: Span
     comment: Sequence[str]
     formula: Term
+    part: str = ""  # what its declaration adds to the name, if it is an ASSUME that a refinement requires
 
 
 def conjuncts(term: Term, bindings: tuple[Binding, ...] = ()) -> Iterator[tuple[tuple[Binding, ...], Term]]:
@@ -187,6 +191,7 @@ class Behaviour:
         self._account_for_conjuncts(fairness, config)
         if any(one.kind == "liveness" for one in self.properties):
             self._fairness(fairness)
+        required = self._require_refined_assumptions(config)
         self.read = dict(resolver.read)  # without what only limits a search
         self.limits = [self._required("CONSTRAINT", name) for name in config.constraints]
         self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
@@ -197,7 +202,7 @@ class Behaviour:
         omissions, unapplied = lines.account()
         self.omissions += omissions
         self.unapplied += unapplied
-        self._check_instanced_assumptions()
+        self._check_instanced_assumptions(required)
 
     def _account_for_tlc_settings(self, config: Config) -> None:
         for name in (*config.postconditions, *config.possible, *filter(None, [config.periodic])):
@@ -248,25 +253,48 @@ class Behaviour:
                 raise error("E0027", "this assumption is false for the configured constants", assumption.span)
             if holds is None and not term.unsupported and parameters_in(term):
                 name = assumption.name or f"line_{assumption.span.line}"
+                if term.kind == "call" and not term.value.recursive:  # so that it names its quorum systems itself
+                    term = unfolded(term)
                 self.properties.append(Property("constants", name, assumption.span, assumption.comment, term))
             elif holds is not True:
                 why = term.unsupported.value if term.unsupported else "it is undefined or too large to evaluate"
                 self.omissions.append(Omission(assumption.name or "ASSUME", why, assumption.span))
 
-    def _check_instanced_assumptions(self) -> None:
-        """Evaluates the assumptions of the instances that are used. TLC does not, and no verdict rests on them."""
+    def _instanced_term(self, assumption: Assumption, scope: Scope) -> Term:
+        try:
+            return self.resolver.term(assumption.body, scope)
+        except SpecError:
+            return Term("undefined", assumption.span)
+
+    def _require_refined_assumptions(self, config: Config) -> set[Span]:
+        """Evaluates the ASSUMEs of refined modules, or makes them claims of the refinement. Returns their places."""
+        places = set()
+        for name in config.properties:
+            for assumption, scope in list_required(self.resolver, name):
+                span = assumption.span
+                places.add(span)
+                term = self._instanced_term(assumption, scope)
+                holds = self.resolver.evaluator.value(term)
+                if holds is None and not term.unsupported and not term.free and parameters_in(term):
+                    part = f"_needs_{assumption.name or f'ASSUME_line_{span.line}'}"
+                    self.properties.append(Property("initially", name.text, span, (), term, part))
+                elif holds is not True:
+                    problem = "is false" if holds is False else "cannot be evaluated"
+                    reason = f"{name.text} needs this assumption of the refined module, which {problem}"
+                    self.omissions.append(Omission(assumption.name or "ASSUME", reason, span))
+        return places
+
+    def _check_instanced_assumptions(self, required: set[Span]) -> None:
+        """Evaluates the assumptions of the instances that are used. TLC does not. Those at the places `required` are
+        already accounted for where a verdict rests on them."""
         resolver = self.resolver
         read = dict(resolver.read)
         for assumption, scope in list(resolver.scopes.instanced_assumptions):
-            try:
-                term = resolver.term(assumption.body, scope)
-            except SpecError:
-                term = Term("undefined", assumption.span)
-            holds = resolver.evaluator.value(term)
-            if holds is False:
+            holds = resolver.evaluator.value(self._instanced_term(assumption, scope))
+            if holds is False and not any(omission.span == assumption.span for omission in self.omissions):
                 reason = "this assumption of an instanced module is false"
                 self.omissions.append(Omission(assumption.name or "ASSUME", reason, assumption.span))
-            elif holds is not True:
+            elif holds is not True and assumption.span not in required:
                 reason = "in an instanced module, and neither evaluated nor assumed"
                 self.unapplied.append(Omission(f"the ASSUME at {_place(assumption.span)}", reason, assumption.span))
         resolver.read = read  # the translation does not need the constants that only these assumptions mention

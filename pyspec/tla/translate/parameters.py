@@ -1,7 +1,8 @@
 """Chooses the constants that a proof leaves open, and describes what such a proof covers.
 
 A set of model values is a sort of any size. A constant whose value has elements of a sort is any value of its type, and
-so is one that an ASSUME mentions. Every other constant keeps its configured value.
+so is one that an ASSUME mentions. Every other constant keeps its configured value, and quorums that no ASSUME mentions
+keep their configured definition, because nothing else would say that they intersect.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from pyspec.base.origin import Coverage
 from pyspec.tla.config import Assignment, ModelValue, Name, Override
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.scopes import value_of
-from pyspec.tla.translate.terms import Parameter, quoted
+from pyspec.tla.translate.terms import Parameter, parameters_in, quoted, walk
 from pyspec.tla.translate.values import Order, Table, Value, is_atom, shown
 
 Sorts = Mapping[frozenset[Value], str]
@@ -38,6 +39,12 @@ def parameters_of(behaviour: Behaviour) -> dict[str, Parameter]:
             term = quoted(value, units[name].span, resolver.evaluator.order)
             found[name] = Parameter(units[name], kind, value, term, of, needed=depends)
     return found
+
+
+def keep_defined_quorums(configured: Behaviour, parameters: Mapping[str, Parameter]) -> dict[str, Parameter]:
+    """The parameters without the quorum systems that the configuration defines with `<-` and no ASSUME mentions."""
+    defined = {name for name, given in configured.read.items() if isinstance(given, Override)} - configured.assumed
+    return {name: item for name, item in parameters.items() if item.kind != "quorums" or name not in defined}
 
 
 def _atoms(value: Value) -> Iterator[Value]:
@@ -93,8 +100,9 @@ def _are_quorums(value: Value, sorts: Sorts) -> bool:
     return is_family and all(one & other for one, other in combinations_with_replacement(value, 2))
 
 
-def coverage(behaviour: Behaviour, reasons: Mapping[str, str]) -> Coverage:
-    """What a proof of a behaviour covers. `reasons` says why some constants cannot vary."""
+def coverage(behaviour: Behaviour, reasons: Mapping[str, str], quorums: Sequence[str]) -> Coverage:
+    """What a proof of a behaviour covers. `reasons` says why some constants cannot vary, and `quorums` which intersect
+    in the configuration."""
     resolver, read = behaviour.resolver, behaviour.read
     varying = [one for name, one in resolver.parameters.items() if name in read]
     others = [one for one in varying if one.kind != "sort"]
@@ -117,7 +125,18 @@ def coverage(behaviour: Behaviour, reasons: Mapping[str, str]) -> Coverage:
         assumed.append(f"{subject} outside {_listed(sorts)}" if sorts else f"{subject} of the configuration")
     advice = [f"other values than {text}: {reasons.get(name) or _advice(given[name])}" for name, text in fixed.items()]
     setting = ", ".join(part for part in parts if isinstance(part, str)) or "the values written in the module"
-    return Coverage(setting, tuple(assumed), tuple(advice))
+    return Coverage(setting, tuple(assumed), tuple(advice), tuple(_suggest_assumptions(behaviour, quorums)))
+
+
+def _suggest_assumptions(behaviour: Behaviour, quorums: Sequence[str]) -> Iterator[str]:
+    """The ASSUME to add for each of the quorum systems that none with an intersection mentions."""
+    formulas = [prop.formula for prop in behaviour.properties if prop.kind == "constants"]
+    meeting = [formula for formula in formulas if any(term.kind == "intersection" for term in walk([formula]))]
+    stated = {parameter.unit.name for formula in meeting for parameter in parameters_in(formula)}
+    for name in quorums:
+        if name in behaviour.read and name not in stated:
+            assumption = f"ASSUME \\A Q1, Q2 \\in {name} : Q1 \\cap Q2 # {{}}"
+            yield f"if the proof needs the sets of {name} to intersect, add: {assumption}"
 
 
 def _listed(names: Sequence[str]) -> str:

@@ -11,7 +11,7 @@ from pyspec.tla.translate import statements
 from pyspec.tla.translate.behaviour import Action, Behaviour, FairActions, Property
 from pyspec.tla.translate.code import Code, Level
 from pyspec.tla.translate.layout import Doc, block, bracketed, filled, group, indent, is_long
-from pyspec.tla.translate.output import Declaration, Frame, identifier, numbered
+from pyspec.tla.translate.output import SELF, Declaration, Frame, identifier, numbered
 from pyspec.tla.translate.reps import BOOL, set_of
 from pyspec.tla.translate.result import Bounds, Form, Origin
 from pyspec.tla.translate.scopes import Variable
@@ -58,9 +58,11 @@ class Specification:
         self.w.declarations.append(Declaration(section, name, doc, "", span, comment))
         return self.w.declarations[-1]
 
-    def _label(self, original: str, span: Span, parameters: Sequence[tuple[str, Form]] = (), suffix: str = "") -> str:
-        """The name of an action or property."""
-        wish = identifier(original)
+    def _label(
+        self, original: str, span: Span, parameters: Sequence[tuple[str, Form]] = (), suffix: str = "", part: str = ""
+    ) -> str:
+        """The name of an action or property. It ends in `part`, and in `suffix` if it is otherwise taken."""
+        wish = identifier(original + part)
         wish += suffix if wish in self.labels else ""
         name = numbered(wish, lambda one: one in self.labels or one in self.forms or one in self.w.locals)
         self.w.labels.add(name)
@@ -145,6 +147,15 @@ class Specification:
             self._property(one, formulas[one])
         for fair in behaviour.fair:
             self._fair(fair)
+        self._declare_quorums([formulas[prop].text for prop in behaviour.properties if prop.kind == "constants"])
+
+    def _declare_quorums(self, assumptions: Sequence[str]) -> None:
+        """Declares a constant as a quorum system only if an assumption names it: a proof takes any other system to
+        intersect, and TLA+ does not."""
+        for declaration in self.w.declarations:
+            sort = self.w.quorum_sorts.get(declaration.original) if declaration.section == "constants" else None
+            if sort and any(re.search(rf"(?<![.\w]){declaration.name}\b(?!:)", text) for text in assumptions):
+                declaration.doc = f"quorum {SELF} of {sort}"
 
     def _formula(self, formula: Term) -> Code:
         w = self.w
@@ -162,7 +173,8 @@ class Specification:
             kind, formula = (
                 ("initially", formula) if kind == "liveness" else (kind, Code(f"always {formula.text}", formula.rep))
             )
-        head = f"{'assume' if kind == 'constants' else kind} {self._label(one.name, one.span, suffix='_' + kind)}"
+        label = self._label(one.name, one.span, suffix=f"_{kind}", part=one.part)
+        head = f"{'assume' if kind == 'constants' else kind} {label}"
         lines = formula.as_body()
         if kind in ("liveness", "assume"):
             lines = formula.lines if len(formula.lines) == 1 else (formula.doc,)

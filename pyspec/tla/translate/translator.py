@@ -24,7 +24,7 @@ from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.infer import Inference
 from pyspec.tla.translate.layout import Comment, Doc, group
 from pyspec.tla.translate.output import Frame, identifier
-from pyspec.tla.translate.parameters import coverage, parameters_of
+from pyspec.tla.translate.parameters import coverage, keep_defined_quorums, parameters_of
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import INT, set_of
 from pyspec.tla.translate.resolve import Resolver
@@ -111,7 +111,10 @@ def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parame
 
 def _generalized(configured: Behaviour, modules: Modules, config: Config) -> tuple[Behaviour, Inference, Coverage]:
     """The behaviour in which as many constants as possible are parameters, its types, and what a proof of it covers."""
-    parameters, reasons = parameters_of(configured), dict[str, str]()
+    parameters = parameters_of(configured)
+    quorums = [name for name, parameter in parameters.items() if parameter.kind == "quorums"]
+    parameters = keep_defined_quorums(configured, parameters)
+    reasons = {name: f"to cover them, say in an ASSUME what {name} must satisfy" for name in quorums}
     while True:
         try:
             behaviour = _behaviour(modules, replace(config, symmetry=None), parameters)
@@ -126,7 +129,7 @@ def _generalized(configured: Behaviour, modules: Modules, config: Config) -> tup
             fixed = [one.unit.name for one in types.in_domains if not one.needed]
             why = "the domain of a function depends on it; to cover any size, use a set of model values"
             if not fixed:
-                return behaviour, types, coverage(behaviour, reasons)
+                return behaviour, types, coverage(behaviour, reasons, quorums)
         reasons |= dict.fromkeys(fixed, why)
         parameters = {name: one for name, one in parameters.items() if name not in fixed}
 

@@ -37,6 +37,7 @@ class Writer(Ordering):
         self.recursions: dict[Function, tuple[str, list[Symbol]]] = {}
         self.plain_calls: dict[Function, Code] = {}
         self.for_proofs = False
+        self.quorum_sorts: dict[str, str] = {}  # for each open constant whose configured value is a quorum system
 
     def rep(self, of: Term | Symbol) -> Rep:
         """The representation of a term or symbol."""
@@ -255,9 +256,8 @@ class Writer(Ordering):
         with self.inside(Frame(elements=[])):
             setting = group(f"{SELF} = ", self.emit(parameter.term, rep).hanging())
         if parameter.kind == "quorums" and rep.kind == rep.item.kind == "set" and self.is_sort(rep.item.item):
-            head = f"quorum {SELF} of {self.type(rep.item.item)}"
-        else:
-            head = f"const {SELF}: {self.type(rep, unit.name)}"
+            self.quorum_sorts[unit.name] = self.type(rep.item.item)
+        head = f"const {SELF}: {self.type(rep, unit.name)}"
         declaration = Declaration("constants", unit.name, head, unit.name, unit.span, unit.comment, setting=setting)
         return Code(self.declare(declaration), rep)
 

@@ -95,11 +95,92 @@ def test_an_assume_that_is_too_weak_proves_nothing(command: Command) -> None:
     assert command(f"{PROVE} --max-seconds 1 --json").json["properties"][0]["verdict"] in ("not inductive", "undecided")
 
 
-def test_quorums_without_an_assume_are_assumed_to_intersect(command: Command) -> None:
-    model(CONSENSUS % "", QUORUMS)
-    found = command(PROVE)
-    assert found.code == 0
-    assert "assumed: any two quorums of Quorum have an element in common" in found.out
+MEET = r"ASSUME \A Q1, Q2 \in Quorum : Q1 \cap Q2 # {}"
+PAIRS = r"""EXTENDS Naturals, FiniteSets
+CONSTANTS Node, Quorum
+VARIABLE apart
+Pairs == {s \in SUBSET Node : Cardinality(s) >= 2}
+Most == {s \in SUBSET Node : 2 * Cardinality(s) > Cardinality(Node)}
+Filled == \A Q \in Quorum : Q # {}
+Meet == \A P, Q \in Quorum : P \cap Q # {}
+%s
+Init == apart = FALSE
+Next == \E P, Q \in Quorum : apart' = (P \cap Q = {})
+Inv == ~apart"""
+
+
+@pytest.mark.parametrize(
+    ("assumption", "given", "proved"),
+    [
+        ("", "= {{a, b}, {b, c}}", False),
+        ("", "<- Pairs", False),
+        ("ASSUME \\E n \\in Node :\n  \\* no Quorum here\n  \\E m \\in Node : n # m", "= {{a, b}, {b, c}}", False),
+        ("ASSUME Filled", "<- Pairs", False),
+        (r"ASSUME Filled /\ Node # {}", "<- Pairs", False),
+        (r"ASSUME Quorum \subseteq SUBSET Node", "<- Pairs", False),
+        ("", "<- Most", True),
+        (MEET, "<- Pairs", True),
+        ("ASSUME Meet", "<- Pairs", True),
+        (r"ASSUME Meet /\ Filled", "<- Pairs", True),
+    ],
+)
+def test_quorums_intersect_only_by_an_assume_or_their_definition(
+    command: Command, assumption: str, given: str, proved: bool
+) -> None:
+    model(PAIRS % assumption, f"Node = {{a, b, c}} Quorum {given}")
+    done = command(PROVE)
+    assert done.code in ((0,) if proved else (1, 3))
+    assert (MEET in done.out) != proved
+
+
+def test_no_lemma_is_suggested_from_an_intersection_that_is_not_stated(command: Command) -> None:
+    model(PAIRS % "", "Node = {a, b, c} Quorum = {{a, b}, {b, c}}")
+    done = command("prove M.tla --suggest --threads 1 --max-seconds 1")
+    assert done.code in (1, 3)
+    assert MEET in done.out
+
+
+def refine(own: str, required: str, instance: str = "B == INSTANCE Upper\nR == B!Spec") -> None:
+    """Writes M.tla, which refines a copy of itself that has another ASSUME."""
+    body = "EXTENDS Naturals\nCONSTANT K\nASSUME %s\nVARIABLE x\nInit == x = 0\nNext == x < K /\\ x' = x + 1\n"
+    write("Upper", body % required + "Spec == Init /\\ [][Next]_x\nLow == x >= 0", None)
+    write("Middle", "CONSTANT K\nVARIABLE x\nINSTANCE Upper", None)
+    write("M", body % own + instance, "INIT Init NEXT Next CHECK_DEADLOCK FALSE PROPERTY R CONSTANT K = 2")
+
+
+@pytest.mark.parametrize(("own", "code"), [(r"K \in Nat", 1), (r"K \in 1..2", 0)])
+@pytest.mark.parametrize("module", ["Upper", "Middle"])
+def test_a_refinement_proves_the_assumes_of_the_refined_module(
+    command: Command, module: str, own: str, code: int
+) -> None:
+    refine(own, "K <= 2", f"B == INSTANCE {module}\nR == B!Spec")
+    done = command(f"{PROVE} --json")
+    verdicts = {prop["name"]: prop["verdict"] for prop in done.json["properties"]}
+    assert (done.code, verdicts["R_needs_ASSUME_line_4"] == "proved") == (code, code == 0)
+
+
+@pytest.mark.parametrize("words", ["check M.tla --engine python", PROVE])
+@pytest.mark.parametrize(
+    ("instance", "code"),
+    [
+        ("B == INSTANCE Upper\nR == B!Spec", 3),
+        ("B(k) == INSTANCE Upper WITH K <- k\nR == B(K)!Spec", 3),
+        ("B == INSTANCE Upper\nR == B!Low", 0),
+    ],
+)
+def test_an_assume_that_cannot_be_evaluated_is_not_excused_in_a_refinement(
+    command: Command, words: str, instance: str, code: int
+) -> None:
+    refine(r"K \in Nat", r"\A n \in Nat : n * n # K + 2", instance)
+    assert command(words).code == code
+
+
+def test_a_changed_assume_of_a_refined_module_is_a_difference(command: Command) -> None:
+    refine(r"K \in Nat", "K <= 2")
+    Path("old").mkdir()
+    for name in ("M.tla", "M.cfg", "Upper.tla"):
+        Path("old", name).write_text(Path(name).read_text().replace("K <= 2", "K <= 3"))
+    assert command("diff old/M.tla M.tla --engine python").code == 1
 
 
 def test_a_definition_over_a_set_of_any_size_keeps_its_meaning(command: Command) -> None:
