@@ -118,7 +118,7 @@ class Explored:
             return self._row("state", partial(side, prop.name, args=arguments[atom // 2]))
 
         try:
-            return within_limit(result, obligations_of_form(prop.kind, len(arguments)), self._products(row))
+            return within_limit(result, obligations_of_form(prop, len(arguments)), self._products(row))
         except TooLarge as large:
             return unknown(prop, f"liveness: {large}")
 

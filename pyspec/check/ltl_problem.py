@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
 from pyspec.check import ltl_formulas as ltl
-from pyspec.check.cut_runs import Obligation, Runs, within_limit
+from pyspec.check.cut_runs import Obligation, Runs, assumes_limits, within_limit
 from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
@@ -74,6 +74,8 @@ class Problem:
         `limited` has the searches of the graph if a limit cut off one of its steps.
         """
         prop = self.prop
+        if assumes_limits(prop, machine.instance.limits):
+            limited = None
 
         def run(*formulas: Formula) -> tuple[Sequence[State], int] | None:
             return next(filter(None, map(find, ltl.cases(ltl.joined("and", (*formulas, self.assumed))))), None)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 
-from pyspec.check.cut_runs import CONTINUES, INITIAL, LEAVES
+from pyspec.check.cut_runs import CONTINUES, INITIAL, LEAVES, STRANDS
 from pyspec.check.liveness import Graph, Lasso, components, cycle_through, fair_parts
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge, truth
 from pyspec.check.ltl_tableau import START, Tableau
@@ -80,8 +80,10 @@ class Product:
         flags = bytearray(len(self.base.edges))
         for state in self.base.initial:
             flags[state] = INITIAL
-        for flag, targets in ((CONTINUES, continuing), (LEAVES, leaving)):
-            for node in _reaching(targets, sources):
+        continuing = _reaching(continuing, sources)
+        leaving = _reaching(leaving, sources)
+        for flag, nodes in ((CONTINUES, continuing), (LEAVES, leaving), (STRANDS, leaving - continuing)):
+            for node in nodes:
                 flags[self.nodes[node][0]] |= flag
         return bytes(flags)
 

@@ -78,10 +78,61 @@ def test_the_states_on_no_fair_run_are_listed_as_skipped() -> None:
     assert skipped.claim == "ends in 3 states" and skipped.excused
 
 
-def test_under_other_assumptions_the_left_side_must_be_true_on_a_fair_run() -> None:
-    text = JOB.format(start="= false", jams="true", fair="fair") + "assume slow: always tries' <= tries + 1\n"
-    text += "liveness jammed: stuck leads to done\nliveness idle: not stuck leads to done or stuck\n"
-    assert [prop.verdict for prop in judged(text).properties] == ["unknown", "holds"]
+@pytest.mark.parametrize("assumption", ["always tries' <= tries + 1", "eventually tries >= 0", "eventually tries != 1"])
+def test_an_assumption_that_the_cut_runs_may_satisfy_excuses_nothing(assumption: str) -> None:
+    text = JOB.format(start="= false", jams="true", fair="fair") + f"assume harmless: {assumption}\n"
+    text += "".join(f"liveness p{number}: {formula}\n" for number, formula in enumerate(FALSE))
+    text += "liveness idle: not stuck leads to done or stuck\n"
+    assert [prop.verdict for prop in judged(text).properties] == ["unknown"] * len(FALSE) + ["holds"]
+
+
+def test_what_must_last_forever_is_unknown_of_a_run_that_is_cut_off() -> None:
+    formulas = [
+        "not stuck leads to always not stuck",
+        "tries == 0 leads to always tries == 0",
+        "eventually always tries' == tries",
+        "eventually always tries != 1",  # true where the run is cut
+    ]
+    assert decide(formulas) == ["unknown"] * len(formulas)
+    assert decide(["done leads to always done"]) == ["holds"]
+
+
+def test_a_property_that_every_run_settles_before_it_is_cut_off_holds() -> None:
+    formulas = ["eventually tries == 1", "tries == 0 until tries == 1", "tries == 1 leads to tries == 1"]
+    assert decide([*formulas, "eventually tries == 5"], start="= true") == ["holds"] * 3 + ["unknown"]
+
+
+@pytest.mark.parametrize(
+    ("assumption", "verdict"),
+    [("always tries < 3", "holds"), ("always not stuck", "holds"), ("always tries < 4", "unknown")],
+)
+def test_an_assumption_may_rule_out_the_cut_runs(assumption: str, verdict: str) -> None:
+    text = JOB.format(start="= false", jams="true", fair="fair")
+    assert judged(f"{text}assume few: {assumption}\nliveness ends: eventually done\n").verdict == verdict
+
+
+def test_assuming_the_limit_needs_a_fair_run_and_every_limit() -> None:
+    claims = "assume few: always tries < 3\nliveness ends: eventually done\n"
+    assert judged(JOB.format(start="= true", jams="true", fair="fair") + claims).verdict == "unknown"
+    text = JOB.format(start="= false", jams="true", fair="fair") + "model less from ci: limit tries < 2\n" + claims
+    assert search.check(instantiate(load_text(text), "less")).verdict == "unknown"
+
+
+def test_a_state_is_stranded_if_one_prefix_that_ends_in_it_cannot_satisfy_the_assumptions() -> None:
+    """The runs that skip stage 1 must pass the limit to satisfy `visit`, and they never finish."""
+    text = """protocol detour
+var stage: 0..4 = 0
+action enter(next: 1..2):
+    when stage < next
+    stage = next
+action leave:
+    when stage == 2
+    stage = 3
+assume visit: eventually stage == 1 or stage == 3
+liveness first: eventually stage == 1
+model ci: limit stage < 3
+"""
+    assert judged(text).verdict == "unknown"
 
 
 @pytest.mark.parametrize("fairness", ["weak", "assumed"])

@@ -136,9 +136,7 @@ def _natively(
             try:
                 if one.problem is None:
                     found = _result(prop, lambda _: lassos.violation(one), evidence)
-                    return (
-                        within_limit(found, obligations_of_form(prop.kind, one.count), products) if limited else found
-                    )
+                    return within_limit(found, obligations_of_form(prop, one.count), products) if limited else found
                 found = one.problem.decide(
                     lassos.machine,
                     lambda case: lassos.run(products.lasso(case)),

@@ -7,7 +7,7 @@
 
 #define MOST_SUCCESSORS 1024
 enum { ROW_STATE, ROW_STEP, ROW_ENABLED, ROW_SECOND };
-enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4 }; /* as in pyspec/check/cut_runs.py */
+enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4, STRANDS = 8 }; /* as in pyspec/check/cut_runs.py */
 
 /* Writes the successors of an automaton state on a letter. Returns twice their number, plus 1 if the state accepts the letter
  * repeated forever; or -1. */
@@ -288,8 +288,10 @@ API I product_survey(Product *p, uint8_t *states) {
         }
         product_spread(l, first, from, flags, CONTINUES);
         product_spread(l, first, from, flags, LEAVES);
-        for (N i = 0; i < l->n; i++)
+        for (N i = 0; i < l->n; i++) {
+            if (flags[i] == LEAVES) flags[i] |= STRANDS;
             states[p->node[i].state] |= (uint8_t)(flags[i] | (p->node[i].parent == BLOCKED ? INITIAL : 0));
+        }
     }
     free(first); free(from); free(all); free(flags);
     return fault ? fault : l->fault;
