@@ -1,9 +1,9 @@
 """Decides whether a liveness property without a counterexample holds only because a limit cuts off the fair runs.
 
-No run takes a step beyond a limit, but fairness or an assumption may require one. A state is *stranded* if a run through
-it can leave the limit, and no fair run that satisfies the assumptions continues it within the limit. The search for a
-counterexample learns nothing about a *cut* run, which leaves the limit from such a state. So the verdict is `unknown` if
-a cut run that has not refuted the assumptions
+No run takes a step beyond a limit, but fairness or an assumption may require one. A state is *stranded* if a run
+through it can leave the limit, and no fair run that satisfies the assumptions continues it within the limit. The search
+for a counterexample learns nothing about a *cut* run, which leaves the limit from such a state. So the verdict is
+`unknown` if a cut run that has not refuted the assumptions
 
 - still waits for an `eventually` or `until`;
 - owes something that only its infinite rest can show, such as `eventually always q`; or
