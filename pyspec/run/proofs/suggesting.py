@@ -35,7 +35,6 @@ FIRST_SECONDS, LAST_SECONDS = 1.0, 10.0
 CONFIRM_SHARE = 0.25
 #: The kinds of properties that the suggested lemmas must prove.
 SUGGESTED_FOR = ("invariant", "lemma", "step", "initially")
-NO_INVARIANT = SkippedClaim("the proof", "there is no invariant, lemma or step property")
 #: The message for each status of the search.
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
@@ -60,8 +59,6 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     spec = load(path)
     report: Report = {"file": path, "protocol": spec.name, "status": "nothing", "lemmas": [], "left": [], "errors": []}
     report |= {"reason": "", "rounds": 0, "seconds": 0.0, "exit_code": exits.BUDGET}
-    if not any(prop.kind in SUGGESTED_FOR for prop in spec.properties):
-        return with_scope(report | {"reason": NO_INVARIANT.reason}, VerdictScope(skipped=(NO_INVARIANT,)))
     searchable = not has_many_starts(spec)
     if searchable and (violation := _find_violation(spec, asked, max_seconds)) is not None:
         return _of_violation(report, spec, violation, cpu_time() - began)
