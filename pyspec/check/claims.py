@@ -81,7 +81,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
     skipped += _unused_parts(instance)
-    assumed = forging_assumptions(p for p in instance.spec.properties if p.kind not in LIVENESS)
+    assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
     return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(instance, result)))
 
 
@@ -144,7 +144,7 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
     """Forged messages, and for liveness the fairness and temporal assumptions. Those about constants are evaluated."""
     spec = instance.spec
     written = spec.origin.name if spec.origin else str
-    yield from forging_assumptions(p for p in spec.properties if written(p.name) in searched)
+    yield from forging_assumptions(spec, (p for p in spec.properties if written(p.name) in searched))
     liveness = [p for p in spec.properties if p.kind in LIVENESS and written(p.name) in searched]
     if not liveness:
         return

@@ -201,21 +201,21 @@ model ci: Node = 2, byzantine = 1
 
 
 @pytest.mark.parametrize(
-    ("predicate", "relies"),
+    ("predicate", "verdict"),
     [
-        ("finished() implies heard(2)", True),
-        ("heard(1) implies finished()", False),
-        ("heard(2) == heard(1)", True),
-        ("finished() or enabled(finish)", False),
+        ("finished() implies heard(2)", "holds"),
+        ("heard(1) implies finished()", "violated"),
+        ("heard(2) == heard(1)", "violated"),
+        ("finished() or enabled(finish)", "violated"),
     ],
 )
-def test_an_invariant_and_always_agree(predicate: str, relies: bool) -> None:
+def test_an_invariant_and_always_agree(predicate: str, verdict: str) -> None:
     outcomes = set()
     for claim in ("invariant p: {}", "liveness p: always ({})", "liveness p: not eventually not ({})"):
         instance = instantiate(load_text(f"{ACKS}{claim.format(predicate)}\n"))
         result = search.check(instance)
         outcomes.add((result.verdict, scope_of_search(instance, result).assumed))
-    assert outcomes == {("holds", ("every forged Ack message counts as sent, in p",)) if relies else ("violated", ())}
+    assert outcomes == {(verdict, ())}
 
 
 @pytest.mark.parametrize(
@@ -238,6 +238,6 @@ def test_staying_silent_is_no_step_in_a_temporal_formula() -> None:
 
 
 def test_a_proof_lists_the_forged_messages_that_it_relies_on() -> None:
-    spec = load_text(f"{ACKS}invariant p: finished() implies heard(2)\n")
+    spec = load_text(f"{ACKS}lemma p: finished() implies heard(2)\n")
     result = prove(spec, options=Options(threads=1, use_cache=False))
     assert result.verdict == "proved" and "every forged Ack message counts as sent, in p" in result.axioms

@@ -264,6 +264,8 @@ class MessageInfo:
     duplicating: bool = False
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    #: Whether its forged messages count as sent where that may skip a test of the bounds of a type.
+    assumed_in_bounds: bool = field(default=False, compare=False, repr=False)
 
 
 @tree_node

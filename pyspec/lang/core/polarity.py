@@ -89,6 +89,8 @@ class Polarity:
         return frozenset({(e.name, True)}) if e.name in self._watched else NONE
 
     def _op(self, e: c.Op, known: Locals) -> Signs:
+        if e.op in self._watched:  # an operator can stand for a variable, as `taken(...)` does
+            return _signed(self._parts(e, known), "?") | {(e.op, True)}
         how = _operands(e)
         return NONE.union(*(_signed(self.of(arg, known), how[min(i, len(how) - 1)]) for i, arg in enumerate(e.args)))
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -28,7 +29,7 @@ from pyspec.lang.desugar.lower import (
     lower_init,
     lower_property,
 )
-from pyspec.lang.desugar.refine import refinement
+from pyspec.lang.desugar.refine import mapped_values, refinement
 from pyspec.lang.desugar.settings import flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
 from pyspec.lang.desugar.taken import expand_taken
@@ -61,7 +62,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     fairness = declared_fairness(linked.decls, out)
     if out.found:
         raise SpecError(out.found[:50])
-    fairness = lower_byzantine(out, fairness)
+    fairness = lower_byzantine(out, fairness, _observers(linked, out))
     expand_taken(out)
     for a in linked.abstracts:
         out.attempt(partial(refined, a, linked, out))
@@ -91,8 +92,30 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     return out
 
 
-def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
-    """Lower the abstract protocol of a `refines`, and add the refinement property."""
+def _observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
+    """Yields the limits, views and refinement mappings, typed before the way of forging messages is chosen.
+
+    They are typed again afterwards, and that reports their errors.
+    """
+    models: dict[str, c.Model] = {}
+    settings: list[c.Setting] = []
+    for d in linked.decls:
+        if isinstance(d, s.ModelDecl):
+            with suppress(SpecError):
+                own = tuple(setting for setting in d.settings if setting.kind != "violated")
+                models[d.name] = model_of(replace(d, settings=own), out.names, [], models)
+                settings += models[d.name].settings
+    for d in linked.decls:
+        if isinstance(d, s.FlawDecl):
+            with suppress(SpecError):
+                settings += flaw_of(replace(d, violates=()), out.names, [], models).overrides
+    yield from (setting.value for setting in settings if setting.kind in ("limit", "view") and setting.value)
+    for a in linked.abstracts:
+        with suppress(SpecError):
+            yield from mapped_values(a, _lower_abstract(a, linked, out), out)
+
+
+def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     found: list[Diagnostic] = []
     names = declare(linked.decls + a.decls, found)
     names.watch = out.names.watch
@@ -108,8 +131,15 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     found += below.found + constant_calls(below.functions, names)
     if found:
         raise SpecError(found)
-    out.names.constant_calls |= names.constant_calls
     lower_byzantine(below, ())
+    return below
+
+
+def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
+    """Lower the abstract protocol of a `refines`, and add the refinement property."""
+    below = _lower_abstract(a, linked, out)
+    names = below.names
+    out.names.constant_calls |= names.constant_calls
     properties, refines = refinement(a, below, out)
     for prop in properties:
         if any(prop.name == known.name for known in out.properties):
@@ -215,7 +245,7 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         for r in names.roles.values()
     )
     messages = tuple(
-        c.MessageInfo(m.record, m.network, m.var, m.lossy, m.duplicating, m.decl.doc, span=m.decl.span)
+        c.MessageInfo(m.record, m.network, m.var, m.lossy, m.duplicating, m.decl.doc, m.decl.span, m.assumed_in_bounds)
         for m in names.messages.values()
     )
     return c.Spec(

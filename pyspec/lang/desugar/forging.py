@@ -1,7 +1,7 @@
 """Desugars forged messages, which a Byzantine node may or may not send.
 
 If more messages only ever enable more steps, every forgeable message counts as already sent, which adds no states. That
-would hide behaviours of an action that can observe a missing message. Such a message type, and every type in a fifo
+would hide whatever depends on a missing message. Such a message type (`forging_choice.py`), and every type in a fifo
 channel, is instead forged by an action `forge_M` and read like any other.
 
 Until the mode is chosen, a read of the network refers to the Byzantine senders by a placeholder
@@ -17,10 +17,8 @@ from typing import Any, TypeVar
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.ghosts import reads
-from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.typeops import BOOL, INT, value_type
-from pyspec.lang.desugar.invariance import conjuncts, is_invariance
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, channel_at, forged, placeholder, store
 from pyspec.lang.typing.names import Env, Message
@@ -35,42 +33,6 @@ def forgeable(out: Lowered) -> dict[str, Message]:
     """The message types that a Byzantine node can send, by the names of their placeholders."""
     messages = (m for m in out.names.messages.values() if m.sender is not None)
     return {placeholder(m): m for m in messages if byzantine_nodes(m.sender, out.names, m.decl.span) is not None}
-
-
-def forged_by_steps(out: Lowered) -> list[Message]:
-    """The message types for which it matters which forged messages have been sent so far."""
-    messages = forgeable(out)
-    polarity = Polarity(out.functions, messages)
-    found = {name for action in out.actions for name, grows in polarity.of_action(action) if not grows}
-    for prop in out.properties:
-        if prop.kind in PROGRESS:
-            found |= _read_both_ways(prop, polarity)
-    return [m for name, m in messages.items() if name in found or m.network == "fifo"]
-
-
-def _read_both_ways(prop: c.Property, polarity: Polarity) -> set[str]:
-    """The message types of which a claim of progress has no worst case, since it reads their presence and absence.
-
-    All parts of a claim must see the same messages: both sides of `leads to`, and a formula and its assumptions.
-    """
-
-    def signs_of(formulas: Iterable[c.Expr | None], negated: bool = False) -> set[tuple[str, bool]]:
-        return {(name, grows != negated) for formula in formulas for name, grows in polarity.of(formula)}
-
-    invariances: list[c.Expr] = []
-    assumed = set[tuple[str, bool]]()
-    if prop.kind == "leads_to":
-        signs = signs_of([prop.body], negated=True) | signs_of([prop.second])
-    elif prop.kind == "temporal":
-        invariances = [part for part in conjuncts(prop.body) if is_invariance(part, polarity)]
-        assumed = signs_of([prop.second], negated=True)
-        signs = assumed | signs_of(part for part in conjuncts(prop.body) if part not in invariances)
-    else:
-        signs = signs_of([prop.body])
-    # An invariance sees every forged message. An assumption sees none where they would make it false.
-    withheld = {name for name, grows in assumed if grows}
-    both = {name for name, grows in signs if (name, not grows) in signs}
-    return both | {name for name, grows in signs_of(invariances) if (name, not grows) in assumed or name in withheld}
 
 
 def fault_name(name: str, out: Lowered) -> str:

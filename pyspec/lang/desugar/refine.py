@@ -36,6 +36,7 @@ from pyspec.lang.desugar.temporal_obligations import claim_assumptions, prepare_
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.infer import check
+from pyspec.lang.typing.messaging import messages_in_network
 from pyspec.lang.typing.names import Env, Names, Role
 
 T = TypeVar("T")
@@ -81,6 +82,15 @@ def _mapping(a: Abstract, below: Lowered, out: Lowered) -> dict[str, c.Expr]:
     return found
 
 
+def mapped_values(a: Abstract, below: Lowered, out: Lowered) -> list[c.Expr]:
+    """What a refinement reads of this protocol. That includes the forged messages which the abstract one must see."""
+    _leave_out_ghosts(a, below, out)
+    stepwise = {a.own_name(m.var) for m in forgeable(below).values() if m.forging == "steps"}
+    shared = (m for m in forgeable(out).values() if m.var in stepwise and m.network != "fifo")
+    pools = [messages_in_network(m.record.name, Env(out.names), a.decl.span) for m in shared]
+    return [*_mapping(a, below, out).values(), *pools]
+
+
 def _is_mapped(a: Abstract, full: str, out: Lowered) -> bool:
     """Whether the mapping, or a variable of the same name, gives an abstract variable a value."""
     name = a.own_name(full)
@@ -122,8 +132,9 @@ def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered
             )
         except SpecError:
             raise wrong from None
+    own = out.names.vars.keys() | forgeable(out).keys()
     for node in walk(found):
-        if isinstance(node, c.StateVar) and node.name not in out.names.vars:
+        if isinstance(node, c.StateVar) and node.name not in own:
             raise error(
                 "E0422",
                 f"`{node.name}` belongs to the abstract protocol",
@@ -175,6 +186,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
         message = f"refines {a.alias}: it has fifo channels, which cannot be mapped"
         raise error("E0422", message, span, "refine a protocol without messages, or with `network set`")
     required = list_obligations(a, below)
+    relied_on = tuple(a.own_name(m.record.name) for m in below.names.messages.values() if m.awaited)
     _leave_out_ghosts(a, below, out)
     mapping = _mapping(a, below, out)
     below.names.types |= {n: m.record for n, m in below.names.messages.items() if n not in out.names.messages}
@@ -204,7 +216,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     obligations, private = _set_apart([(text, mapped(e)) for text, e in required], a, below)
     obligations += [(f"{a.own_name(n)} is a value of its type", e) for n, e in ranges.tests(mapping).items()]
     start = conj((*(e for _, e in obligations), _initial(below, mapped, mapping, span)), span)
-    prop = c.Property("refines", f"refines_{a.alias}", body, start, span=span)
+    prop = c.Property("refines", f"refines_{a.alias}", body, start, span=span, counted_as_sent=relied_on)
     temporal = claim_assumptions(a, below, out, mapping, mapped)
     return [prop, *private, *temporal], c.Refines(a.alias, tuple(mapping.items()), allowed, span, tuple(obligations))
 

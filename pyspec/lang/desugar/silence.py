@@ -5,11 +5,12 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 - Fairness requires a step only while an unaided one is enabled. Any step that is taken counts, aided or not.
 - If only aided steps remain, the fault `stay_silent` disables them, and the engines find an ordinary deadlock.
 - A claim of progress ignores forged messages where they would make it true. An invariant, also one written
-  `always p`, sees them all, and records those that it relies on in `Property.counted_as_sent`.
+  `always p`, sees them all. A step of a proof may rely on them, and records that in `Property.counted_as_sent`.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial, reduce
 
@@ -25,16 +26,17 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.fairness import Fairness, Member, parameters
+from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import (
     PROGRESS,
     fault_name,
     filled,
     forge_action,
     forgeable,
-    forged_by_steps,
     nobody,
     resolve,
 )
+from pyspec.lang.desugar.forging_choice import SAFETY, choose_forged_by_steps
 from pyspec.lang.desugar.invariance import is_invariance, rewrite_conjuncts
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, placeholder
@@ -44,11 +46,16 @@ from pyspec.lang.typing.names import Message
 SILENT = "byzantine.silent"
 
 
-def lower_byzantine(out: Lowered, fairness: tuple[Fairness, ...]) -> tuple[Fairness, ...]:
-    """Desugar Byzantine roles. Returns the fairness conditions, restricted to unaided steps."""
+def lower_byzantine(
+    out: Lowered, fairness: tuple[Fairness, ...], observers: Iterable[c.Expr] = ()
+) -> tuple[Fairness, ...]:
+    """Desugar Byzantine roles. Returns the fairness conditions, restricted to unaided steps.
+
+    `observers` yields what else reads the state. It is not consumed unless a role is Byzantine.
+    """
     if not any(role.decl.byzantine for role in out.names.roles.values()):
         return fairness
-    by_steps = forged_by_steps(out)
+    by_steps = choose_forged_by_steps(out, tuple(observers))
     silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
     out.properties[:] = [silence.worst_case(p) for p in out.properties]
     if any(p.kind in PROGRESS and p.kind != "terminal" for p in out.properties):
@@ -85,7 +92,7 @@ class _Silence:
 
     def __init__(self, out: Lowered, implicit: list[Message]) -> None:
         self.out, self.nobody = out, nobody(implicit)
-        self.messages = {placeholder(message): message.record.name for message in implicit}
+        self.messages = {placeholder(message): message for message in implicit}
         self.unfolder = Unfolder(out.functions)
         self.polarity = Polarity(out.functions, self.nobody)
         self.completion = Completion(self.unfolder, {v.name: v.type for v in out.vars})
@@ -106,7 +113,7 @@ class _Silence:
             return replace(prop, body=body, second=assumed, counted_as_sent=self._relied_on(body))
         if prop.kind in PROGRESS:
             return replace(prop, body=self._withheld(prop.body, True))
-        if prop.kind in ("invariant", "lemma", "step", "initially"):
+        if prop.kind in (*SAFETY, "initially"):
             body = self._without_aid_in_enabled(prop.body)
             return replace(prop, body=body, counted_as_sent=self._relied_on(body))
         return prop
@@ -122,8 +129,8 @@ class _Silence:
     def _relied_on(self, formula: c.Expr) -> tuple[str, ...]:
         """The message types whose forged messages count as sent in a formula, and may be what makes it true."""
         # A new analysis, since rewriting may have added copies of recursive functions.
-        signs = Polarity(self.out.functions, self.nobody).of(formula) if self.nobody else frozenset()
-        return tuple(message for name, message in self.messages.items() if (name, True) in signs)
+        signs = ForgedReads(self.out, self.messages).signs(formula) if self.nobody else ()
+        return tuple(message.record.name for name, message in self.messages.items() if (name, True) in signs)
 
     def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
         signs = self.polarity.of(formula)

@@ -7,10 +7,13 @@ from collections.abc import Iterable
 from pyspec.lang import core as c
 
 
-def forging_assumptions(properties: Iterable[c.Property]) -> list[str]:
-    """A sentence for each message type whose forged messages may be what makes one of these properties true."""
+def forging_assumptions(spec: c.Spec, properties: Iterable[c.Property]) -> list[str]:
+    """A sentence for each message type that may make one of these properties true, and one for evaluation errors."""
     users: dict[str, dict[str, None]] = {}
     for prop in properties:
         for message in prop.counted_as_sent:
             users.setdefault(message, {})[prop.name] = None
-    return [f"every forged {message} message counts as sent, in {', '.join(names)}" for message, names in users.items()]
+    lines = [f"every forged {kind} message counts as sent, in {', '.join(names)}" for kind, names in users.items()]
+    if skipping := [message.type.name for message in spec.messages if message.assumed_in_bounds]:
+        lines.append(f"values stay within their types in conditions that a forged {' or '.join(skipping)} cuts short")
+    return lines

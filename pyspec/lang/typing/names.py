@@ -64,6 +64,8 @@ class Message:
     var: str = ""
     channel: t.Union | None = None
     forging: str = "undecided"  # how a Byzantine sender sends it: "implicit" or "steps" (desugar/forging.py)
+    awaited: bool = False  # whether an action reads forged messages of this type that only count as sent
+    assumed_in_bounds: bool = False  # see `MessageInfo`
 
     @property
     def sender(self) -> t.Type | None:

@@ -28,7 +28,7 @@ def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[
     own = (f"assumption {prop.name}" for prop in spec.properties if prop.kind == "assume")
     verb = "has" if len(spec.sorts) == 1 else "each have"
     sorts = [f"{', '.join(spec.sorts)} {verb} at least one element"] if spec.sorts and not universe.finite else []
-    forged = forging_assumptions(prop for prop in spec.properties if prop.kind not in core.LIVENESS)
+    forged = forging_assumptions(spec, (prop for prop in spec.properties if prop.kind not in core.LIVENESS))
     return tuple(dict.fromkeys((*axioms, *own, *ranges, *sorts, *forged)))
 
 

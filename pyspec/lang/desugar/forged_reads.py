@@ -1,0 +1,163 @@
+"""Finds the reads of the network in an expression that can see a forged message.
+
+A read cannot if a condition around it says that the sender is correct, as in `all r in correct(R): M(from = r) in
+network` or `r in byzantine(R) or M(from = r) in network`. The expressions built here are analysed, never evaluated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from typing import Any
+
+from pyspec.lang import core as c
+from pyspec.lang.core import types as t
+from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.polarity import Polarity, Signs
+from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.desugar.abstract_steps import bound_names
+from pyspec.lang.desugar.completes import FALSE
+from pyspec.lang.desugar.lower import Lowered
+from pyspec.lang.typing.names import Message
+
+#: Pairs of a node and the variable of a Byzantine role that does not contain it.
+Correct = frozenset[tuple[c.Expr, str]]
+_UNKNOWN: Correct = frozenset()
+
+
+class ForgedReads:
+    """Analyses expressions for the forgeable `messages`, which are given by the names of their placeholders."""
+
+    def __init__(self, out: Lowered, messages: Mapping[str, Message]) -> None:
+        self.functions = list(out.functions)  # a copy, since unfolding adds to it
+        self._unfolder = Unfolder(self.functions)
+        self._byzantine = {var.name: var.type for var in out.vars if var.kind == "byzantine"}
+        self._placeholders = {name: c.StateVar(t.Set(m.sender), name) for name, m in messages.items() if m.sender}
+        self._analysis = Polarity(self.functions, messages)
+        self._analysed = len(self.functions)
+
+    @property
+    def polarity(self) -> Polarity:
+        """An analysis that knows the functions which the results of `expose` call."""
+        if self._analysed != len(self.functions):
+            self._analysis = Polarity(self.functions, self._placeholders)
+            self._analysed = len(self.functions)
+        return self._analysis
+
+    def expose(self, e: c.Expr) -> c.Expr:
+        """Inline the functions that read forgeable messages, and drop the reads whose sender is correct."""
+        exposed: c.Expr = self._prune(self._unfolder.expr(e, self._placeholders), _UNKNOWN)
+        return exposed
+
+    def signs(self, e: c.Expr | None) -> Signs:
+        """How forged messages can change the value of an expression."""
+        exposed = e and self.expose(e)
+        return self.polarity.of(exposed)
+
+    def _prune(self, node: Any, correct: Correct) -> Any:
+        if isinstance(node, tuple):
+            return tuple(self._prune(item, correct) for item in node)
+        if not isinstance(node, c.Expr | c.Gen):
+            return node
+        if isinstance(node, c.Op) and node.op == "set.in" and self._is_placeholder(node.args[1]):
+            if self._is_correct(_sender(node.args[0]), correct):
+                return FALSE
+        elif isinstance(node, c.IfExpr):
+            then = self._prune(node.then, self._given(node.cond, True, correct))
+            other = self._prune(node.other, self._given(node.cond, False, correct))
+            return replace(node, cond=self._prune(node.cond, correct), then=then, other=other)
+        correct = self._inside(node, _still_valid(node, correct))
+        if isinstance(node, c.Quant):
+            deciding = self._given(node.body, node.kind == "exists", correct)
+            node = replace(node, domain=self._without_forged(node.var, node.domain, deciding))
+        elif isinstance(node, c.SetComp):
+            gens = (replace(gen, domain=self._without_forged(gen.var, gen.domain, correct)) for gen in node.gens)
+            node = replace(node, gens=tuple(gens))
+        return replace(node, **{f.name: self._prune(getattr(node, f.name), correct) for f in fields(node)})
+
+    def _inside(self, node: object, correct: Correct) -> Correct:
+        """What may be assumed in the parts of a node, since their values do not matter otherwise."""
+        if isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
+            return self._given(node, node.op == "and", correct)
+        if isinstance(node, c.LetExpr):
+            return correct | _copied(node.value, c.Local(node.value.type, node.name), correct)
+        if isinstance(node, c.Quant):
+            return correct | self._of_element(node.var, node.domain)
+        if isinstance(node, c.SetComp):
+            return self._given(node.cond, True, correct.union(*(self._of_element(g.var, g.domain) for g in node.gens)))
+        return correct
+
+    def _given(self, cond: c.Expr | None, truth: bool, correct: Correct) -> Correct:
+        """Add the nodes that are correct if a condition has this truth value."""
+        if not isinstance(cond, c.Op):
+            return correct
+        if cond.op == "not":
+            return self._given(cond.args[0], not truth, correct)
+        if cond.op == ("and" if truth else "or"):
+            for part in cond.args:
+                correct = self._given(part, truth, correct)
+            return correct
+        if cond.op == "implies" and not truth:
+            return self._given(cond.args[1], False, self._given(cond.args[0], True, correct))
+        if cond.op == ("eq" if truth else "ne"):
+            left, right = cond.args
+            return correct | _copied(left, right, correct) | _copied(right, left, correct)
+        if cond.op == "set.in":
+            excluded = _subtracted(cond.args[1]) if truth else cond.args[1]
+            if isinstance(excluded, c.StateVar) and excluded.name in self._byzantine:
+                return correct | {(cond.args[0], excluded.name)}
+        return correct
+
+    def _of_element(self, name: str, domain: c.Expr) -> Correct:
+        excluded = _subtracted(domain)
+        if isinstance(excluded, c.StateVar) and excluded.name in self._byzantine and isinstance(domain.type, t.Set):
+            return frozenset({(c.Local(domain.type.item, name), excluded.name)})
+        return _UNKNOWN
+
+    def _without_forged(self, name: str, domain: c.Expr, correct: Correct) -> c.Expr:
+        """Reduce `network.M` to the sent messages, if only the elements with a correct sender matter."""
+        if not (isinstance(domain, c.Op) and domain.op == "set.union" and len(domain.args) == 2):
+            return domain
+        sent, forged = domain.args
+        if not (isinstance(forged, c.SetComp) and self._is_placeholder(forged.gens[0].domain)):
+            return domain
+        record = forged.body.type
+        assert isinstance(record, t.Record)
+        sender = c.Field(dict(record.fields)["from"], c.Local(record, name), "from")
+        return sent if self._is_correct(sender, correct) else domain
+
+    def _is_placeholder(self, e: c.Expr) -> bool:
+        return isinstance(e, c.StateVar) and e.name in self._placeholders
+
+    def _is_correct(self, node: c.Expr, correct: Correct) -> bool:
+        """Whether a node is correct in every role, since one that is Byzantine in any of them can forge."""
+        roles = [name for name, nodes in self._byzantine.items() if nodes == t.Set(node.type)]
+        return bool(roles) and all((node, name) in correct for name in roles)
+
+
+def _still_valid(node: object, correct: Correct) -> Correct:
+    """Drop what a node invalidates in its parts: by binding a name again, or by reading the next state."""
+    binders = node.gens if isinstance(node, c.SetComp) else (node.gen if isinstance(node, c.SeqComp) else node,)
+    bound = {name for binder in binders for name in bound_names(binder).values()}
+
+    def changes(part: object) -> bool:
+        if isinstance(part, c.Local):
+            return part.name in bound and not isinstance(node, c.Gen)  # its comprehension has dropped those
+        return isinstance(node, c.Prime) and isinstance(part, c.StateVar | c.Call)
+
+    return frozenset(fact for fact in correct if not any(map(changes, walk(fact[0]))))
+
+
+def _copied(source: c.Expr, target: c.Expr, correct: Correct) -> Correct:
+    return frozenset((target, role) for node, role in correct if node == source)
+
+
+def _subtracted(nodes: c.Expr) -> c.Expr | None:
+    return nodes.args[1] if isinstance(nodes, c.Op) and nodes.op == "set.diff" else None
+
+
+def _sender(e: c.Expr) -> c.Expr:
+    """Simplify `M(from = r).from` to `r`."""
+    if isinstance(e, c.Field) and isinstance(e.item, c.RecordExpr) and isinstance(e.item.type, t.Record):
+        return e.item.fields[[name for name, _ in e.item.type.fields].index(e.name)]
+    return e

@@ -1,0 +1,144 @@
+"""Chooses the message types that are forged by steps: all for which counting them as sent could hide a failure.
+
+With every forged message counted as sent, a search sees the runs in which the Byzantine nodes send everything first.
+If actions only wait for messages, those runs reach every state of the other variables. They are the worst runs for a
+claim about one state that messages can only make false. Any other claim needs the runs with fewer messages too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from pyspec.lang import core as c
+from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.polarity import NONE, Polarity, Signs
+from pyspec.lang.core.temporal import is_temporal
+from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
+from pyspec.lang.desugar.forged_reads import ForgedReads
+from pyspec.lang.desugar.forging import PROGRESS, forgeable
+from pyspec.lang.desugar.hidden_errors import BOUNDED, PARTIAL, HiddenErrors
+from pyspec.lang.desugar.invariance import conjuncts, is_invariance
+from pyspec.lang.desugar.lower import Lowered
+from pyspec.lang.typing.names import Message
+
+#: Kinds of properties that claim something of every state or step.
+SAFETY = ("invariant", "lemma", "step")
+
+
+def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> list[Message]:
+    """The message types for which it matters which forged messages have been sent so far.
+
+    `observers` are the limits, views and refinement mappings. Notes in the other types what rests on their reading.
+    """
+    messages = forgeable(out)
+    choice = _Choice(out, ForgedReads(out, messages))
+    errors = HiddenErrors(out, choice.reads)
+    chosen = {name for name, message in messages.items() if message.network == "fifo"}
+    for action in out.actions:
+        chosen |= _names(choice.polarity.of_action(action), False) | choice.asserted(action)
+        errors.add_action(action)
+    for observer in (*observers, *out.init_where):
+        chosen |= _names(choice.reads.signs(observer))
+    for prop in _claims(out.properties):
+        chosen |= choice.needed_by(prop)
+        for formula in filter(None, (prop.body, prop.second)):
+            errors.add_formula(formula)
+    chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
+    awaited = _names(NONE.union(*map(choice.polarity.of_action, out.actions)))
+    for name, message in messages.items():
+        message.awaited = name not in chosen and name in awaited
+        message.assumed_in_bounds = name not in chosen and errors.risks.get(name) == BOUNDED
+    return [message for name, message in messages.items() if name in chosen]
+
+
+def _claims(properties: list[c.Property]) -> list[c.Property]:
+    """The properties other than the steps of a proof, which may count forged messages as sent and then say so."""
+    cited = {name for prop in properties if prop.kind in SAFETY for name in prop.premises}
+    proof_steps = {prop.name for prop in properties if prop.kind in SAFETY and prop.name in cited}
+    return [prop for prop in properties if prop.kind not in ("lemma", "hint") and prop.name not in proof_steps]
+
+
+def _names(signs: Signs, grows: bool | None = None) -> set[str]:
+    """The placeholders that have this sign, or any."""
+    return {name for name, sign in signs if grows in (None, sign)}
+
+
+class _Choice:
+    """Says which placeholders each kind of claim needs to be forged by steps."""
+
+    def __init__(self, out: Lowered, reads: ForgedReads) -> None:
+        self.out = out
+        self.reads = reads
+        self.polarity = Polarity(out.functions, forgeable(out))
+
+    def asserted(self, action: c.Action) -> set[str]:
+        """The messages that can make an assertion true. It fails in the runs that a guard of its negation allows."""
+        return _names(self.polarity.of_action(replace(action, body=_failing(action.body))), False)
+
+    def needed_by(self, prop: c.Property) -> set[str]:
+        if prop.kind in PROGRESS:
+            return self._of_progress(prop)
+        if prop.kind == "reachable":
+            return _names(self.reads.signs(prop.body), False)
+        return self._of_safety(prop.body, about_one_state=prop.kind == "invariant")
+
+    def _of_safety(self, formula: c.Expr, about_one_state: bool) -> set[str]:
+        # No order of forging is the worst for a claim about a step, and nothing is forged in an initial state.
+        needed = _names(self.reads.signs(formula), True if about_one_state else None)
+        if about_one_state:  # `silence.py` evaluates these without forged messages
+            needed -= self.polarity.through(formula, PREFIX) - _names(self.polarity.of(formula), False)
+        return needed | self._of_taken(formula)
+
+    def _of_taken(self, formula: c.Expr) -> set[str]:
+        """The messages that the actions in `taken(...)` read, where being taken can make a formula true."""
+        taken = {node.op for node in walk(formula) if is_taken(node)}
+        helping = _names(Polarity(self.out.functions, taken).of(formula), True) if taken else set()
+        names = {self.out.names.functions[name].name for name in helping}
+        return _names(NONE.union(*(self.polarity.of_action(a) for a in self.out.actions if a.name in names)))
+
+    def _of_progress(self, prop: c.Property) -> set[str]:
+        """A claim of progress is evaluated without forged messages, which needs that they can only make it true.
+
+        Counting them as sent instead would not do: fairness would ignore messages that the claim sees.
+        """
+        claimed = [prop.body]
+        assumed = []
+        invariances = []
+        if prop.kind == "leads_to" and prop.second is not None:
+            claimed = [prop.second]
+            assumed = [prop.body]
+        elif prop.kind == "temporal":
+            invariances = [part for part in conjuncts(prop.body) if is_invariance(part, self.polarity)]
+            claimed = [part for part in conjuncts(prop.body) if part not in invariances]
+            assumed = [prop.second] if prop.second else []
+        signs = NONE.union(*map(self.polarity.of, claimed))
+        premises = frozenset((name, not grows) for part in assumed for name, grows in self.polarity.of(part))
+        # All parts of a claim must see the same messages, so here the reads with a correct sender count too.
+        needed = _names(signs | premises, True) & _names(signs | premises, False)
+        needed |= _names(premises, True) & _names(NONE.union(*map(self.polarity.of, invariances)))
+        needed |= _names(NONE.union(*map(self.reads.signs, claimed)), False)
+        needed |= _names(NONE.union(*map(self.reads.signs, assumed)), True)
+        for part in invariances:
+            needed |= self._of_safety(part, about_one_state=_is_of_every_state(part))
+        return needed
+
+
+def _is_of_every_state(invariance: c.Expr) -> bool:
+    """Whether a formula that `is_invariance` claims nothing of a step, nor only of the initial state."""
+    return is_temporal(invariance) and not of_steps(invariance)
+
+
+def _failing(block: c.Block) -> c.Block:
+    """The statements, with a guard that it is false in place of each assertion."""
+
+    def rewrite(stmt: c.Stmt) -> c.Stmt:
+        if isinstance(stmt, c.Assert):
+            return c.When(c.Op(stmt.cond.type, "not", (stmt.cond,)))
+        if isinstance(stmt, c.If):
+            return replace(stmt, then=_failing(stmt.then), other=_failing(stmt.other))
+        if isinstance(stmt, c.Either):
+            return replace(stmt, branches=tuple(map(_failing, stmt.branches)))
+        return replace(stmt, body=_failing(stmt.body)) if isinstance(stmt, c.For) else stmt
+
+    return tuple(map(rewrite, block))
