@@ -64,6 +64,7 @@ class Answer:
     viewed: bool = False
     forges_by_steps: bool = False
     counted_as_sent: frozenset[str] = frozenset()  # the properties whose verdict lists that assumption
+    safety: frozenset[str] = frozenset()  # the properties about single states and steps
 
     @classmethod
     def read(cls, report: Mapping[str, Any], exit_code: int) -> Answer:
@@ -79,7 +80,9 @@ class Answer:
         forges = any("forge_" in action["name"] for action in report["actions"])
         users = (line.partition("counts as sent, in ")[2].split(", ") for line in report.get("assumed", ()))
         disclosed = frozenset(name for names in users for name in names)
-        return cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"], forges, disclosed)
+        kinds = ("invariant", "lemma", "step", "initially")
+        safety = frozenset(entry["name"] for entry in report["properties"] if entry["kind"] in kinds)
+        return cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"], forges, disclosed, safety)
 
     def names_with(self, verdict: str) -> list[str]:
         return [name for name, given in self.verdicts.items() if given == verdict]
@@ -210,13 +213,19 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
 
 
 def _require_sound_shortcut(implicit: Answer, exact: Answer) -> None:
-    """A property that reads a forged message both ways makes it forged by steps, for the other properties too.
+    """One property can make a message forged by steps for all, which must not change the verdicts of the others.
 
-    Those verdicts are exact. The others may be stricter, and may be weaker only where they list their assumption.
+    A step of a proof may hold by an assumption that it lists. Progress may be judged more strictly where
+    messages count as sent, since it then ignores even those that an earlier step used.
     """
-    for name in implicit.names_with("holds"):
-        if exact.verdicts.get(name) == "violated" and name not in implicit.counted_as_sent:
-            raise Disagreement(f"{name} holds without an assumption, but is violated if messages are forged by steps")
+    if implicit.viewed:  # a view may miss behaviours, and other ones in each search
+        return
+    for name, verdict in implicit.verdicts.items():
+        verdicts = {verdict, exact.verdicts.get(name)}
+        if verdicts not in ({"holds", "violated"}, {"reached", "unreachable"}) or name in implicit.counted_as_sent:
+            continue
+        if verdict != "violated" or name in implicit.safety:
+            raise Disagreement(f"{name}: {verdict}, but {exact.verdicts[name]} if messages are forged by steps")
 
 
 def _is_undecided(verdict: str, expected: str, answer: Answer, question: Question) -> bool:

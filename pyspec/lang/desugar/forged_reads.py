@@ -54,6 +54,10 @@ class ForgedReads:
         exposed = e and self.expose(e)
         return self.polarity.of(exposed)
 
+    def lists_forged(self, e: object) -> bool:
+        """Whether an expression is the set of all forged messages of a type."""
+        return isinstance(e, c.SetComp) and self._is_placeholder(e.gens[0].domain)
+
     def _prune(self, node: Any, correct: Correct) -> Any:
         if isinstance(node, tuple):
             return tuple(self._prune(item, correct) for item in node)
@@ -119,9 +123,10 @@ class ForgedReads:
         if not (isinstance(domain, c.Op) and domain.op == "set.union" and len(domain.args) == 2):
             return domain
         sent, forged = domain.args
-        if not (isinstance(forged, c.SetComp) and self._is_placeholder(forged.gens[0].domain)):
+        if not self.lists_forged(forged):
             return domain
-        record = forged.body.type
+        assert isinstance(forged.type, t.Set)
+        record = forged.type.item
         assert isinstance(record, t.Record)
         sender = c.Field(dict(record.fields)["from"], c.Local(record, name), "from")
         return sent if self._is_correct(sender, correct) else domain

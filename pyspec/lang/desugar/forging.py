@@ -65,6 +65,20 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     return c.Action(fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span)
 
 
+def is_forge_step(message: Message, out: Lowered) -> c.Expr:
+    """Whether a step adds a message of a Byzantine sender to the set or bag of this type."""
+    span, record = message.decl.span, message.record
+    senders = byzantine_nodes(message.sender, out.names, span)
+    assert senders is not None and message.sender is not None
+    before = c.StateVar(value_type(out.names.vars[message.var].type), message.var, span=span)
+    added = op(f"{message.network}.diff", before.type, span, c.Prime(before.type, before, span=span), before)
+    if message.network == "bag":
+        added = op("bag.support", t.Set(record), span, added)
+    msg = c.Local(record, "msg..0", span=span)
+    is_forged = op("set.in", BOOL, span, c.Field(message.sender, msg, "from", span=span), senders)
+    return c.Quant(BOOL, "exists", msg.name, added, is_forged, span=span)
+
+
 def _read_by_handler(message: Message, out: Lowered) -> bool:
     """Whether a handler that has taken a message of this type can see a second copy of it."""
     functions = reading(out.functions)

@@ -17,7 +17,7 @@ from pyspec.lang.core.temporal import is_temporal
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import PROGRESS, forgeable
-from pyspec.lang.desugar.hidden_errors import BOUNDED, PARTIAL, HiddenErrors
+from pyspec.lang.desugar.hidden_errors import PARTIAL, TOTAL, HiddenErrors
 from pyspec.lang.desugar.invariance import conjuncts, is_invariance
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.typing.names import Message
@@ -40,15 +40,19 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
         errors.add_action(action)
     for observer in (*observers, *out.init_where):
         chosen |= _names(choice.reads.signs(observer))
-    for prop in _claims(out.properties):
+    claims = _claims(out.properties)
+    for prop in claims:
         chosen |= choice.needed_by(prop)
         for formula in filter(None, (prop.body, prop.second)):
             errors.add_formula(formula)
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
+    for prop in out.properties:
+        if prop.kind in SAFETY and prop not in claims:
+            errors.add_formula(prop.body)
     awaited = _names(NONE.union(*map(choice.polarity.of_action, out.actions)))
     for name, message in messages.items():
         message.awaited = name not in chosen and name in awaited
-        message.assumed_in_bounds = name not in chosen and errors.risks.get(name) == BOUNDED
+        message.assumed_in_bounds = name not in chosen and errors.risks.get(name, TOTAL) != TOTAL
     return [message for name, message in messages.items() if name in chosen]
 
 

@@ -62,6 +62,8 @@ class HiddenErrors:
 
     def _visit(self, node: object, known: Locals, present: Present) -> int:
         """Record the failures in an expression that forged messages may hide, and return the worst of all."""
+        if self._reads.lists_forged(node):
+            return TOTAL
         if isinstance(node, c.LetExpr):
             inner = {**known, node.name: self._reads.polarity.of(node.value, known)}
             narrowed = present | narrowing.of_let(node.name, node.value, present)

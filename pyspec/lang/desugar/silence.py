@@ -10,7 +10,7 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial, reduce
 
@@ -18,7 +18,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import children
+from pyspec.lang.core.ghosts import children, walk
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
@@ -33,10 +33,12 @@ from pyspec.lang.desugar.forging import (
     filled,
     forge_action,
     forgeable,
+    is_forge_step,
     nobody,
     resolve,
 )
 from pyspec.lang.desugar.forging_choice import SAFETY, choose_forged_by_steps
+from pyspec.lang.desugar.hidden_errors import PARTIAL, HiddenErrors
 from pyspec.lang.desugar.invariance import is_invariance, rewrite_conjuncts
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, placeholder
@@ -60,6 +62,7 @@ def lower_byzantine(
     out.properties[:] = [silence.worst_case(p) for p in out.properties]
     if any(p.kind in PROGRESS and p.kind != "terminal" for p in out.properties):
         fairness = tuple(silence.conditional(one, number) for number, one in enumerate(fairness))
+    silence.ignore_forging(by_steps)
     forging = [forge_action(message, out) for message in by_steps]
     deadlock = next((p for p in out.properties if p.kind == "deadlock_free"), None)
     if deadlock is not None:
@@ -118,6 +121,28 @@ class _Silence:
             return replace(prop, body=body, counted_as_sent=self._relied_on(body))
         return prop
 
+    def ignore_forging(self, by_steps: list[Message]) -> None:
+        """Make `forge_M` stuttering to the step predicates that cannot see it, as it is where M counts as sent."""
+        messages = {placeholder(m): m for m in by_steps if m.network != "fifo" and self._sent_only_by_correct(m)}
+        if not messages:
+            return
+        reads = ForgedReads(self.out, messages)
+
+        def unseen(step: c.Expr) -> list[c.Expr]:
+            seen = {name for name, _ in reads.signs(step)}
+            return [is_forge_step(message, self.out) for name, message in messages.items() if name not in seen]
+
+        self.out.properties[:] = [_as_stuttering(prop, unseen) for prop in self.out.properties]
+
+    def _sent_only_by_correct(self, message: Message) -> bool:
+        """Whether no action sends in the name of a Byzantine node. Such a step could not be told from forging."""
+        for action in self.out.actions:
+            stores = (node for node in walk(action.body) if isinstance(node, c.Assign) and node.var == message.var)
+            for sender in filter(None, map(_sender, stores)):
+                if not self._own(sender, action) or self._by_correct_node(action):
+                    return False
+        return True
+
     def _worst_conjunct(self, formula: c.Expr) -> c.Expr:
         if is_invariance(formula, self.polarity):
             return self._without_aid_in_enabled(formula)
@@ -127,10 +152,14 @@ class _Silence:
         return self._withheld(formula, True, self.polarity.through(formula, PREFIX))
 
     def _relied_on(self, formula: c.Expr) -> tuple[str, ...]:
-        """The message types whose forged messages count as sent in a formula, and may be what makes it true."""
+        """The message types whose forged messages count as sent in a formula, and may make it true or defined."""
         # A new analysis, since rewriting may have added copies of recursive functions.
-        signs = ForgedReads(self.out, self.messages).signs(formula) if self.nobody else ()
-        return tuple(message.record.name for name, message in self.messages.items() if (name, True) in signs)
+        reads = ForgedReads(self.out, self.messages)
+        errors = HiddenErrors(self.out, reads)
+        errors.add_formula(formula)
+        helping = {name for name, grows in reads.signs(formula) if grows}
+        helping |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
+        return tuple(message.record.name for name, message in self.messages.items() if name in helping)
 
     def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
         signs = self.polarity.of(formula)
@@ -286,12 +315,20 @@ def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
 
     No step follows it, so it is the only one after which `silent` is true. `eventually always` ignores a single step.
     """
+    if prop.kind == "eventually_always_steps":
+        return prop
+    return _as_stuttering(prop, lambda step: [c.Prime(BOOL, silent, span=step.span)])
+
+
+def _as_stuttering(prop: c.Property, ignored: Callable[[c.Expr], list[c.Expr]]) -> c.Property:
+    """Treat some steps as stuttering in a property. `ignored` gives their tests for each of its step predicates."""
 
     def exempt(step: c.Expr) -> c.Expr:
-        return op("or", BOOL, step.span, c.Prime(BOOL, silent, span=step.span), step)
+        return _some([*ignored(step), step], step.span)
 
     def exclude(step: c.Expr) -> c.Expr:
-        return op("and", BOOL, step.span, op("not", BOOL, step.span, c.Prime(BOOL, silent, span=step.span)), step)
+        tests = ignored(step)
+        return op("and", BOOL, step.span, op("not", BOOL, step.span, _some(tests, step.span)), step) if tests else step
 
     def rewrite(formula: c.Expr) -> c.Expr:
         if not is_temporal(formula):
@@ -301,12 +338,12 @@ def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
         assert isinstance(formula, c.Op)
         if formula.op in (OR_STUTTER, CHANGING):
             return replace(formula, args=((exempt if formula.op == OR_STUTTER else exclude)(formula.args[0]),))
-        # Fairness says when it is enabled, and asks for infinitely many steps, so one step does not matter to it.
+        # Fairness says itself when it is enabled, and which steps count.
         return formula if formula.op in FAIRNESS else replace(formula, args=tuple(map(rewrite, formula.args)))
 
     if prop.kind == "temporal":
         return replace(prop, body=rewrite(prop.body), second=prop.second and rewrite(prop.second))
-    return replace(prop, body=exempt(prop.body)) if prop.kind == "step" else prop
+    return replace(prop, body=exempt(prop.body)) if prop.kind in ("step", "eventually_always_steps") else prop
 
 
 def _sender(stmt: c.Assign) -> c.Expr | None:
