@@ -174,7 +174,9 @@ def compare_checks(session: Session, question: Question) -> None:
     has_premises = question.exported and subject.has_temporal_assumption
     if has_premises and "unknown" in session.check(session.write(subject)).verdicts.values():
         raise NotCompared("the assumptions may have no behaviour")
-    require_agreement(session.reference, answer, question)
+    # `enabled` is a claim of progress, also in an invariant.
+    safety = session.reference.safety - {claim.name for claim in subject.claims if "enabled(" in claim.text}
+    require_agreement(replace(session.reference, safety=safety), replace(answer, safety=safety), question)
 
 
 def require_agreement(plain: Answer, changed: Answer, question: Question) -> None:

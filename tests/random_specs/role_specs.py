@@ -18,7 +18,7 @@ def _assigned(run: Run, value: int) -> list[Run]:
 
 
 class RandomProtocol:
-    """`noticed` are the message types whose absence an action can notice, or that travel in fifo channels."""
+    """`noticed` are the message types whose absence an action or a goal can notice, or in fifo channels."""
 
     def __init__(self, seed: int, byzantine: bool) -> None:
         self.rng = rng = random.Random(seed)
@@ -32,6 +32,7 @@ class RandomProtocol:
         if self.p.stable and not self.p.restart_later and not self.noticed:  # a crash would change nothing
             budgets.pop("crashes", None)
         self.readable = sorted(networks.keys() - self.noticed)
+        self.read_by: dict[str, set[str]] = {}
         self.lines = self._head()
         for name, receives in [("a", None), ("b", None), *((f"on_{kind}", kind) for kind in networks)]:
             self._action(name, receives)
@@ -70,7 +71,8 @@ class RandomProtocol:
         head = f"on {receives}(k) from sender" if receives else f"action {name}(k: 0..1)"
         self.lines += [f"    {fair}{head}:", *(f"        {line}" for lines, _ in body for line in lines)]
         text = " ".join(line for lines, _ in body for line in lines)
-        if receives and (f"{receives}(v = " in text or f"network.{receives}" in text):
+        self.read_by[name] = {kind for kind in self.p.networks if f"{kind}(v = " in text or f"network.{kind}" in text}
+        if receives in self.read_by[name]:
             self.p.reread.add(receives)
         self.p.actions.append(Action(name, receives, [meaning for _, meaning in body]))
         if fair:
@@ -169,11 +171,12 @@ class RandomProtocol:
         return f"{word} n in {self.correct}: n.{name} != {value}", holds
 
     def _goal(self) -> Formula:
-        """A formula to be made true; it counts a forged message only where that makes it false."""
+        """A formula to be made true; it sees no message that only counts as sent."""
         form = self.rng.randrange(8)
         if form == 0:
             return "enabled(b)", lambda graph, state: any(s.action == "b" for s in graph.unaided[state])
         if form == 1:
+            self.noticed |= self.read_by["b"]
             return "not enabled(b)", lambda graph, state: all(s.action != "b" for s in graph.steps[state])
         if form == 2 and self.readable:
             kind = self.rng.choice(self.readable)
