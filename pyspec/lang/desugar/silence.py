@@ -5,11 +5,12 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 - Fairness requires a step only while an unaided one is enabled. Any step that is taken counts, aided or not.
 - If only aided steps remain, the fault `stay_silent` disables them, and the engines find an ordinary deadlock.
 - A claim of progress ignores forged messages where they would make it true. An invariant, also one written
-  `always p`, sees them all, and records those that it relies on in `Property.counted_as_sent`.
+  `always p`, sees them all. A step of a proof may rely on them, and records that in `Property.counted_as_sent`.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial, reduce
 
@@ -17,7 +18,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import children
+from pyspec.lang.core.ghosts import children, walk
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
@@ -25,16 +26,19 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.fairness import Fairness, Member, parameters
+from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import (
     PROGRESS,
     fault_name,
     filled,
     forge_action,
     forgeable,
-    forged_by_steps,
+    is_forge_step,
     nobody,
     resolve,
 )
+from pyspec.lang.desugar.forging_choice import SAFETY, choose_forged_by_steps
+from pyspec.lang.desugar.hidden_errors import PARTIAL, HiddenErrors
 from pyspec.lang.desugar.invariance import is_invariance, rewrite_conjuncts
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, placeholder
@@ -44,15 +48,21 @@ from pyspec.lang.typing.names import Message
 SILENT = "byzantine.silent"
 
 
-def lower_byzantine(out: Lowered, fairness: tuple[Fairness, ...]) -> tuple[Fairness, ...]:
-    """Desugar Byzantine roles. Returns the fairness conditions, restricted to unaided steps."""
+def lower_byzantine(
+    out: Lowered, fairness: tuple[Fairness, ...], observers: Iterable[c.Expr] = ()
+) -> tuple[Fairness, ...]:
+    """Desugar Byzantine roles. Returns the fairness conditions, restricted to unaided steps.
+
+    `observers` yields what else reads the state. It is not consumed unless a role is Byzantine.
+    """
     if not any(role.decl.byzantine for role in out.names.roles.values()):
         return fairness
-    by_steps = forged_by_steps(out)
+    by_steps = choose_forged_by_steps(out, tuple(observers))
     silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
     out.properties[:] = [silence.worst_case(p) for p in out.properties]
     if any(p.kind in PROGRESS and p.kind != "terminal" for p in out.properties):
         fairness = tuple(silence.conditional(one, number) for number, one in enumerate(fairness))
+    silence.ignore_forging(by_steps)
     forging = [forge_action(message, out) for message in by_steps]
     deadlock = next((p for p in out.properties if p.kind == "deadlock_free"), None)
     if deadlock is not None:
@@ -85,7 +95,7 @@ class _Silence:
 
     def __init__(self, out: Lowered, implicit: list[Message]) -> None:
         self.out, self.nobody = out, nobody(implicit)
-        self.messages = {placeholder(message): message.record.name for message in implicit}
+        self.messages = {placeholder(message): message for message in implicit}
         self.unfolder = Unfolder(out.functions)
         self.polarity = Polarity(out.functions, self.nobody)
         self.completion = Completion(self.unfolder, {v.name: v.type for v in out.vars})
@@ -106,10 +116,32 @@ class _Silence:
             return replace(prop, body=body, second=assumed, counted_as_sent=self._relied_on(body))
         if prop.kind in PROGRESS:
             return replace(prop, body=self._withheld(prop.body, True))
-        if prop.kind in ("invariant", "lemma", "step", "initially"):
+        if prop.kind in (*SAFETY, "initially"):
             body = self._without_aid_in_enabled(prop.body)
             return replace(prop, body=body, counted_as_sent=self._relied_on(body))
         return prop
+
+    def ignore_forging(self, by_steps: list[Message]) -> None:
+        """Make `forge_M` stuttering to the step predicates that cannot see it, as it is where M counts as sent."""
+        messages = {placeholder(m): m for m in by_steps if m.network != "fifo" and self._sent_only_by_correct(m)}
+        if not messages:
+            return
+        reads = ForgedReads(self.out, messages)
+
+        def unseen(step: c.Expr) -> list[c.Expr]:
+            seen = {name for name, _ in reads.signs(step)}
+            return [is_forge_step(message, self.out) for name, message in messages.items() if name not in seen]
+
+        self.out.properties[:] = [_as_stuttering(prop, unseen) for prop in self.out.properties]
+
+    def _sent_only_by_correct(self, message: Message) -> bool:
+        """Whether no action sends in the name of a Byzantine node. Such a step could not be told from forging."""
+        for action in self.out.actions:
+            stores = (node for node in walk(action.body) if isinstance(node, c.Assign) and node.var == message.var)
+            for sender in filter(None, map(_sender, stores)):
+                if not self._own(sender, action) or self._by_correct_node(action):
+                    return False
+        return True
 
     def _worst_conjunct(self, formula: c.Expr) -> c.Expr:
         if is_invariance(formula, self.polarity):
@@ -120,10 +152,14 @@ class _Silence:
         return self._withheld(formula, True, self.polarity.through(formula, PREFIX))
 
     def _relied_on(self, formula: c.Expr) -> tuple[str, ...]:
-        """The message types whose forged messages count as sent in a formula, and may be what makes it true."""
+        """The message types whose forged messages count as sent in a formula, and may make it true or defined."""
         # A new analysis, since rewriting may have added copies of recursive functions.
-        signs = Polarity(self.out.functions, self.nobody).of(formula) if self.nobody else frozenset()
-        return tuple(message for name, message in self.messages.items() if (name, True) in signs)
+        reads = ForgedReads(self.out, self.messages)
+        errors = HiddenErrors(self.out, reads)
+        errors.add_formula(formula)
+        helping = {name for name, grows in reads.signs(formula) if grows}
+        helping |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
+        return tuple(message.record.name for name, message in self.messages.items() if name in helping)
 
     def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
         signs = self.polarity.of(formula)
@@ -279,12 +315,20 @@ def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
 
     No step follows it, so it is the only one after which `silent` is true. `eventually always` ignores a single step.
     """
+    if prop.kind == "eventually_always_steps":
+        return prop
+    return _as_stuttering(prop, lambda step: [c.Prime(BOOL, silent, span=step.span)])
+
+
+def _as_stuttering(prop: c.Property, ignored: Callable[[c.Expr], list[c.Expr]]) -> c.Property:
+    """Treat some steps as stuttering in a property. `ignored` gives their tests for each of its step predicates."""
 
     def exempt(step: c.Expr) -> c.Expr:
-        return op("or", BOOL, step.span, c.Prime(BOOL, silent, span=step.span), step)
+        return _some([*ignored(step), step], step.span)
 
     def exclude(step: c.Expr) -> c.Expr:
-        return op("and", BOOL, step.span, op("not", BOOL, step.span, c.Prime(BOOL, silent, span=step.span)), step)
+        tests = ignored(step)
+        return op("and", BOOL, step.span, op("not", BOOL, step.span, _some(tests, step.span)), step) if tests else step
 
     def rewrite(formula: c.Expr) -> c.Expr:
         if not is_temporal(formula):
@@ -294,12 +338,12 @@ def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
         assert isinstance(formula, c.Op)
         if formula.op in (OR_STUTTER, CHANGING):
             return replace(formula, args=((exempt if formula.op == OR_STUTTER else exclude)(formula.args[0]),))
-        # Fairness says when it is enabled, and asks for infinitely many steps, so one step does not matter to it.
+        # Fairness says itself when it is enabled, and which steps count.
         return formula if formula.op in FAIRNESS else replace(formula, args=tuple(map(rewrite, formula.args)))
 
     if prop.kind == "temporal":
         return replace(prop, body=rewrite(prop.body), second=prop.second and rewrite(prop.second))
-    return replace(prop, body=exempt(prop.body)) if prop.kind == "step" else prop
+    return replace(prop, body=exempt(prop.body)) if prop.kind in ("step", "eventually_always_steps") else prop
 
 
 def _sender(stmt: c.Assign) -> c.Expr | None:
