@@ -131,7 +131,7 @@ class Session(Texts):
         return link_file(s.File(str(path), standing_alone(self.version(path).decls)), self)
 
     def readable(self, path: Path) -> Linked:
-        """Like `linked`, but skips imports that fail and supplies a missing header."""
+        """Like `linked`, but skips imports and `network` lines that fail, and supplies a missing header."""
         decls = standing_alone(self.version(path).decls)
         if not any(isinstance(d, s.Header) for d in decls):
             decls = (s.Header("protocol", path.stem, (), None, span=Span(str(path), 1, 1, 1, 1)), *decls)
@@ -140,7 +140,8 @@ class Session(Texts):
                 return link_file(s.File(str(path), decls), self)
             except SpecError as wrong:
                 spans = [one.span for one in wrong.diagnostics]
-                rest = tuple(d for d in decls if not (isinstance(d, s.Import | s.RefinesDecl) and d.span in spans))
+                linking = s.Import | s.RefinesDecl | s.NetworkDecl
+                rest = tuple(d for d in decls if not (isinstance(d, linking) and d.span in spans))
                 if len(rest) == len(decls):  # the error is not at one import: drop them all
                     rest = tuple(d for d in decls if not isinstance(d, s.Import | s.RefinesDecl))
                 if len(rest) == len(decls):

@@ -85,7 +85,9 @@ def test_the_harm_comes_first(pyspec_command: Any, engine: str) -> None:
 def test_a_single_property(pyspec_command: Any) -> None:
     done = pyspec_command("check spec.pspec --property tidy", BROKEN)
     assert "Counterexample to tidy" in done.out
-    assert "small" not in done.out
+    assert [line for line in done.out.splitlines() if "small" in line] == [
+        "  skipped: small, unharmed (not named with --property)"
+    ]
     assert "did you mean `tidy`?" in pyspec_command("check spec.pspec --property tidi").err
     assert pyspec_command("check spec.pspec --property tidi").code == exits.WRONG
     alone = pyspec_command("check spec.pspec --property tidy", CHAIN)

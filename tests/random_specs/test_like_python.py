@@ -62,7 +62,7 @@ STATEMENTS = [
     ("m[i] = none", "m = {k: v for k, v in m.items() if k != i}"),
     ("m -= {i, j + 1}", "m = {k: v for k, v in m.items() if k not in {i, j + 1}}"),
     ("m = m & (i..j)", "m = {k: v for k, v in m.items() if i <= k <= j}"),
-    ("m |= {i: x, j: i}", "m = m | {i: x, j: i}"),
+    ("when i != j; m |= {i: x, j: i}", "assert i != j; m = m | {i: x, j: i}"),
     ("m = {i: j} | m", "m = {i: j} | m"),
     ("m = {k: x for k in i..j if k != x}", "m = {k: x for k in range(i, j + 1) if k != x}"),
     ("m = {k: (m[k] + i) % 3 for k in m}", "m = {k: (m[k] + i) % 3 for k in m}"),

@@ -62,8 +62,8 @@ def _of_check(parts: Sequence[Report], ci: Reports, as_json: bool) -> int:
         write_search(console, {**report, "diagnostics": [*map(diagnostics.from_json, report["errors"])]}, strict)
     story.list_failures(console, result)
     console.print()
-    table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
     write_summary(console, join_reports(reports, flawed))
+    table.show(console, summary_rows(reports, flawed, strict), COLUMNS)
     for line in drift:
         console.print(plain(line))
     return result.exit_code

@@ -44,7 +44,9 @@ def settings_of(
     decls: tuple[s.SettingDecl, ...], names: Names, inherited: dict[str, t.Sort]
 ) -> tuple[list[c.Setting], list[c.Expect]]:
     """Type the lines of a model block."""
-    names.elements = inherited | element_names(decls, names)
+    resized = {d.name for d in decls}
+    kept = {element: sort for element, sort in inherited.items() if sort.name not in resized}
+    names.elements = kept | element_names(decls, names)
     try:
         settings: list[c.Setting] = []
         expects: list[c.Expect] = []

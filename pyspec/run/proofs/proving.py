@@ -480,6 +480,8 @@ def _conclusion(report: Report) -> Line:
         if not open_ and MAY_BE_VACUOUS.claim not in unchecked:
             open_ = unchecked
         return Line(f"undecided: {', '.join(map(plain, open_)) or VACUOUS}{cached}", "bold yellow")
+    if not report["properties"]:
+        return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
     if report["verdict"] == "proved":

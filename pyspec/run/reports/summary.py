@@ -23,8 +23,8 @@ def show_table(
     elif len(reports) > 1 or flawed:
         story.list_failures(out, result)
         out.print()
-        table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
         write_summary(out, join_reports(reports, flawed))
+        table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
 
 
 def in_short(reports: Sequence[Report], group: Report | None, strict: bool) -> Line | None:
@@ -133,7 +133,7 @@ def show_flaws(out: Printer, groups: Sequence[Report], trace: bool = False) -> N
         out.print()
     rows = [row for g in groups for row in flaw_rows(g, alone=True)]
     if rows:
-        table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
         write_summary(out, join_reports((), groups))
+        table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
     else:
         out.print("no flaw is declared")
