@@ -107,13 +107,20 @@ def _may_have_ended_early(result: CheckResult) -> bool:
 
 def _with_sizes(extent: str, instance: Instance) -> str:
     budgets = [
-        f"{name.removeprefix('budget.')} <= {value}"
+        _describe_budget(name.removeprefix("budget."), value)
         for name, value in instance.constants.items()
         if name.startswith("budget.") and isinstance(value, int) and value >= 0  # a negative budget is not set
     ]
     flaws = [f"flaw {name}" for name in instance.flaws]
     sizes = ", ".join(filter(None, (describe_constants(instance), *budgets, *flaws)))
     return f"{extent}, with {sizes}" if sizes else extent
+
+
+def _describe_budget(name: str, value: int) -> str:
+    """A model has at most so many crashes or losses, but exactly so many Byzantine nodes, however it is written."""
+    if name == "byzantine":
+        return f"byzantine = {value} in each role"
+    return f"{name} {'=' if name.endswith('.byzantine') else '<='} {value}"
 
 
 def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, extent: str) -> CheckedClaim:
@@ -131,7 +138,9 @@ def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
         return prop.evidence
     if result.stopped_by:
         return BUDGETS[result.stopped_by]
-    return "the search ended at an error" if result.error else "the search ended at a violation"
+    if result.error:
+        return "the search ended at an error"
+    return "the search beyond a violation did not decide it" if result.beyond else "the search ended at a violation"
 
 
 def _written_names(instance: Instance) -> list[str]:

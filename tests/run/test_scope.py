@@ -175,3 +175,16 @@ def test_no_command_passes_with_a_claim_skipped_without_excuse(write):
     results = [check(path), run.flaws(path, engine="python"), run.simulate(path, runs=2)]
     assert [(result.exit_code, claims(result.skipped)) for result in results] == [(3, ["crashes = 1"])] * 3
     assert not pyspec.load(path).simulate(runs=2).ok
+
+
+@pytest.mark.parametrize(("model", "code"), [("limit slips < 2", 3), ("limit slips < 9", 1)])
+def test_a_flaw_is_not_caught_because_a_limit_hides_its_goal(write, model, code):
+    text = "protocol slope\nvar height, slips: 0..5 = 0\nflaw icy violates summit\nreachable summit: height == 4\n"
+    text += "action climb:\n    when height < 5\n    height += 1\n    if icy: slips += 1\n"
+    assert run.flaws(write(f"{text}model ci: {model}\n"), engine="python").exit_code == code
+
+
+def test_the_extent_says_that_the_number_of_byzantine_nodes_is_exact(write):
+    text = "protocol few\nbyzantine role Node:\n    lit: bool = false\n    action start: lit = true\n"
+    (claim,) = check(write(text + "model ci: Node = 2, byzantine <= 1\n")).checked
+    assert claim.extent.endswith("Node = 2, byzantine = 1 in each role")

@@ -325,7 +325,9 @@ def flaw_note(found: Json) -> str:
         return f"{', '.join(found['clean']['violated'])}: violated without the flaw, too"
     if found["verdict"] == "missed" and found["changes_nothing"]:
         return f"does not violate {names}: it changes nothing, as many states as without it"
-    return f"does not violate {names}" if found["verdict"] == "missed" else "a budget ran out"
+    if found["verdict"] == "missed":
+        return f"does not violate {names}"
+    return "a budget ran out" if found["stopped_by"] else "a search with or without the flaw was not decided"
 
 
 def of_proof(report: Json) -> list[Outcome]:

@@ -187,6 +187,12 @@ def _key(control: Request, flaw: Flaw) -> object:
     return control.model, flaw.overrides, control.without, control.only
 
 
+def _may_hide_a_goal(flaw: Flaw, flawed: Report) -> bool:
+    """Whether a goal that the flaw should put out of reach may only lie beyond the model's limit or view."""
+    names_goal = any(p["kind"] == "reachable" and p["name"] in flaw.violates for p in flawed["properties"])
+    return names_goal and bool(flawed["limited"] or flawed["viewed"])
+
+
 def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, already: Sequence[str]) -> str:
     """`caught`, or why not: `missed`, `not clean` (something is violated without the flaw), `error`, `incomplete`."""
     if already or clean["errors"]:
@@ -196,5 +202,7 @@ def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, alrea
     if not set(flaw.violates) <= violated:
         undecided = any(p["verdict"] == "unknown" for p in flawed["properties"])
         return "incomplete" if flawed["stopped_by"] or undecided else "missed"
+    if _may_hide_a_goal(flaw, flawed):
+        return "incomplete"
     undecided = any(p["verdict"] in ("incomplete", "unknown") for p in clean["properties"])
     return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" or undecided else "caught"
