@@ -52,7 +52,29 @@ def test_a_change_that_this_model_hides_is_reported(tmp_path: Path, before: str,
 def test_other_settings_are_listed_if_an_action_is_written_differently(tmp_path: Path) -> None:
     result = compare(tmp_path, "count = 1", "count = 0")
     listed = [omission.claim for omission in result.skipped]
-    assert result.ok and listed == ["model big", "the runs with flaw hasty", "other values of EAGER"]
+    assert result.ok and listed == [
+        "model big",
+        "the runs with flaw hasty",
+        "other values of EAGER",
+        "other sizes of Node",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "listed"),
+    [
+        ("count < 2", "count < 3", ["calm of p"]),
+        ("invariant calm", "invariant other: true\ninvariant calm", ["calm of p", "other, calm of p"]),
+        ("big: Node = 2", "big:\n    Node = 2\n    crashes <= 1", ["calm of p", "the fault budgets of big of p"]),
+    ],
+)
+def test_what_an_import_leaves_out_is_listed(tmp_path: Path, before: str, after: str, listed: list[str]) -> None:
+    for side, text in (("old", SPEC), ("new", SPEC.replace(before, after))):
+        (tmp_path / side).mkdir()
+        (tmp_path / side / "p.pspec").write_text(text)
+        (tmp_path / side / "top.pspec").write_text("protocol top\nimport p\nmodel ci: Node = 1\n")
+    result = run.diff(tmp_path / "old" / "top.pspec", tmp_path / "new" / "top.pspec", engine="python", cache=False)
+    assert result.ok and [omission.claim for omission in result.skipped] == listed
 
 
 def test_nothing_is_listed_for_a_renamed_action(tmp_path: Path) -> None:

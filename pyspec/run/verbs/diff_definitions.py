@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from pyspec.check.behaviour import Behaviour
 from pyspec.check.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
+from pyspec.check.ghost_updates import GhostUpdates
 from pyspec.check.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
@@ -31,6 +32,9 @@ class DefinitionComparison:
         self.new = Definitions(new[0], new[1], old[0], self._given, self._numbers)
         before = [*self.old.all(), *self.old.dormant_actions(new[1])]
         self.of_new = [*self.new.all(), *self.new.dormant_actions(old[1])]
+        old_ghosts, new_ghosts = _define_ghosts(self.old, self.new)
+        before += old_ghosts
+        self.of_new += new_ghosts
         if old[0].origin is not None and new[0].origin is not None:
             before = _with_premises(before, self.paths[0], old[0], new[0])
             self.of_new = _with_premises(self.of_new, self.paths[1], new[0], old[0])
@@ -61,8 +65,13 @@ class DefinitionComparison:
         after = dict(self._other_models(self.new, self.old))
         return [name for name in after | before if before.get(name) != after.get(name)]
 
+    def list_imported_budgets(self) -> list[str]:
+        """The models of imported protocols whose fault budgets differ between the versions."""
+        before, after = (dict(_describe_imported_budgets(version)) for version in (self.old, self.new))
+        return [name for name in after | before if before.get(name) != after.get(name)]
+
     def list_uncompared_settings(self) -> list[str]:
-        """The models, flaws and values of constants with which the versions may have other runs after all."""
+        """The models, flaws, sizes and values of constants with which the versions may have other runs after all."""
         if not self.differ_in_steps:
             return []
         spec = self.new.spec
@@ -72,6 +81,8 @@ class DefinitionComparison:
         read = {name for side in (self.old, self.new) for item in side.spec.actions for name in side.constants_in(item)}
         if constants := [const.name for const in spec.consts if const.name in read and spec.origin is None]:
             settings.append(f"other values of {', '.join(constants)}")
+        if spec.sorts and spec.origin is None:
+            settings.append(f"other sizes of {', '.join(spec.sorts)}")
         return settings
 
     def _other_models(self, version: Definitions, other: Definitions) -> Iterator[tuple[str, Hashable]]:
@@ -79,6 +90,24 @@ class DefinitionComparison:
             if model.name != version.instance.model.name:
                 forms = NormalForms(version.spec, model, other.spec, self._given, self._numbers)
                 yield model.name, frozenset(map(forms.of, (*model.settings, *model.expects)))
+
+
+def _define_ghosts(old: Definitions, new: Definitions) -> Iterator[list[Definition]]:
+    """For each version, the updates of the shared variables that a claim of either version reads as ghosts."""
+    sides = [(version, GhostUpdates(version.spec, version.forms)) for version in (old, new)]
+    # A ghost that only one version has needs no definition: the claim or update that reads it differs already.
+    claimed = {version.forms.name_shared(name) for version, ghosts in sides for name in ghosts.list_claimed()}
+    for version, ghosts in sides:
+        shared = {var.name: version.forms.name_shared(var.name) for var in version.spec.vars}
+        names = {name: common for name, common in shared.items() if common is not None and common in claimed}
+        updates = ghosts.describe(set(names))
+        yield [Definition("ghost", "ghost", names[name], {"its updates": tuple(updates[name])}) for name in names]
+
+
+def _describe_imported_budgets(version: Definitions) -> Iterator[tuple[str, Hashable]]:
+    for model in version.spec.imported_models:
+        if budgets := [setting for setting in model.settings if setting.kind == "budget"]:
+            yield model.name, frozenset(map(version.forms.of, budgets))
 
 
 def _describe_system(version: Definitions) -> Hashable:

@@ -74,7 +74,13 @@ def _list_untranslated(path: str, side: str) -> Iterator[SkippedClaim]:
 
 
 def _list_uncovered(definitions: DefinitionComparison) -> Iterator[SkippedClaim]:
-    """What differs between the versions, and is never a part of a comparison."""
+    """What differs or may differ between the versions, and is never a part of a comparison."""
+    from pyspec.check.claims import list_unimported
+
+    yield from dict.fromkeys((*list_unimported(definitions.old.spec), *list_unimported(definitions.new.spec)))
+    for name in definitions.list_imported_budgets():
+        reason = "they differ, but only proofs use the models of an import"
+        yield SkippedClaim(f"the fault budgets of {name}", reason, excused=True)
     for name in definitions.list_other_models():
         yield SkippedClaim(f"model {name}", "it differs, but one model is compared: choose it with -m", excused=True)
     for setting in definitions.list_uncompared_settings():
