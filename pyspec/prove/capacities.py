@@ -23,6 +23,7 @@ from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, WRITTEN_OUT
 from pyspec.prove.dependencies import is_part, property_name
+from pyspec.prove.models import discharge_ranges
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, folded, result_of
 
 NAME = "capacities"
@@ -51,7 +52,8 @@ def discharge_capacities(
             if proof.status != "proved":
                 return _naming(result, proof.action or "")
             proofs.append(proof)
-        return replace(_with_claim(result, proofs), seconds=result.seconds + cpu_time() - started)
+        proved = replace(_with_claim(result, proofs), seconds=result.seconds + cpu_time() - started)
+        return proved if instance else discharge_ranges(spec, proved)
     return replace(result, out_of_time=True)
 
 

@@ -44,6 +44,7 @@ from pyspec.prove.counterexamples.finder import FLAWED as FLAWED
 from pyspec.prove.counterexamples.finder import Finder
 from pyspec.prove.counterexamples.induction import Cti, Target
 from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, is_part, resting, used_properties
+from pyspec.prove.models import discharge_ranges
 from pyspec.prove.quorums import discharge_quorums
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
 from pyspec.prove.verdicts import of_proof, of_properties
@@ -66,7 +67,7 @@ def prove(
     if strict != written and not proof.holds_with_clamping(result):
         result = _Proof(written, flaws, replace(options, max_seconds=until - cpu_time()), None, progress).run()
     if not options.trust_quorums:
-        result = discharge_quorums(spec, result, options, until)
+        result = discharge_ranges(spec, discharge_quorums(spec, result, options, until))
     return replace(result, axioms=(*excluded_faults(spec), *result.axioms))
 
 
@@ -356,8 +357,7 @@ class _Proof:
                     item.result = replace(by.result, by="witnesses")
 
     def _witnessed(self, item: _Item, part: Part) -> list[Obligation]:
-        action = self._action_of(item)
-        return [one for one in self.problem.witnessed(action, part) if one.name == item.result.name]
+        return [one for one in self.problem.witnessed(self._action_of(item), part) if one.name == item.result.name]
 
     def _action_of(self, item: _Item) -> core.Action:
         return next(a for a in self.spec.actions if a.name == Target.of(item.obligation).action)

@@ -15,7 +15,6 @@ from typing import Any
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.scope import SkippedClaim
 from pyspec.lang import core
 from pyspec.model.data.operators import elements
 from pyspec.model.data.values import show
@@ -33,6 +32,7 @@ from pyspec.prove.counterexamples.start import Question, without_steps
 from pyspec.prove.dependencies import is_part, property_name
 from pyspec.prove.encoding.constants import byzantine_quorums, intersection_text, is_listed
 from pyspec.prove.encoding.logic import neg
+from pyspec.prove.models import collect_hypotheses, list_models, skip_model
 from pyspec.prove.result import ProofResult, PropertyProof, folded, result_of
 
 KIND = "intersection"
@@ -44,16 +44,16 @@ def discharge_quorums(spec: core.Spec, result: ProofResult, options: Options, un
     """Adds a claim for each defined quorum system whose intersection the proof used, and lists the models that break
     an axiom. What rests on an unproved claim is no longer proved."""
     for decl in spec.consts:
-        if decl.quorum == "custom" and _axiom(decl) in _used(result):
+        if decl.quorum == "custom" and _axiom(decl) in collect_hypotheses(result):
             result = _with_claim(result, decl, *_prove_definition(spec, decl, result.flaws, options, until))
-    used = _used(result)
+    used = collect_hypotheses(result)
     listed = [decl for decl in spec.consts if _axiom(decl) in used]
     if not any(decl.quorum and is_listed(spec, decl.name) for decl in spec.consts):
         listed = []
     tolerant = [pair for pair in byzantine_quorums(spec) if f"axiom correct {pair[1].name} of {pair[0].name}" in used]
     skipped = [
-        SkippedClaim(f"model {model.name}", reason, excused=any(line.kind == "violated" for line in model.expects))
-        for model in _models(spec, result.flaws)
+        skip_model(model, reason)
+        for model in list_models(spec, result.flaws)
         for reason in _broken_axioms(spec, model, result.flaws, listed, tolerant)
     ]
     # For a listed system the line stays: it says which other values of that constant the proof covers.
@@ -64,10 +64,6 @@ def discharge_quorums(spec: core.Spec, result: ProofResult, options: Options, un
 
 def _axiom(decl: core.ConstDecl) -> str:
     return f"axiom quorums {decl.name}"
-
-
-def _used(result: ProofResult) -> set[str]:
-    return {label for prop in result.properties for obligation in prop.obligations for label in obligation.core}
 
 
 def describe_disjoint(system: Any) -> str:
@@ -174,15 +170,6 @@ def _resting_on(axiom: str, properties: Sequence[PropertyProof]) -> set[str]:
 
 
 # ------------------------------------------------------------------------------------------------------ models
-
-
-def _models(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[core.Model]:
-    """The models, also the imported ones, and those of the enabled flaws."""
-    yield from (*spec.models, *spec.imported_models)
-    for flaw in spec.flaws:
-        if flaw.name in flaws and flaw.overrides:
-            model = choose_model(spec, flaw.model)
-            yield core.Model(f"{model.name} with flaw {flaw.name}", (*model.settings, *flaw.overrides))
 
 
 def _broken_axioms(

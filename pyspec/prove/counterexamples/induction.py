@@ -7,6 +7,7 @@ from collections.abc import Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import chain
 from typing import Any
 
 import z3
@@ -35,9 +36,11 @@ from pyspec.prove.counterexamples.sizes import (
     flipped,
     instance,
     larger,
+    list_model_sizes,
     smaller,
     starting,
     with_constants,
+    zero_constants,
 )
 from pyspec.prove.encoding.decode import Decoder, TooLarge
 from pyspec.prove.encoding.defined import defined
@@ -159,7 +162,20 @@ def find(
         found = at_sizes(spec, target, candidate, flaws, until, places)
         if found is not None or cpu_time() > until:
             break
+    if found is None and not glance and cpu_time() < until:
+        others = chain(zero_constants(sizes, spec), list_model_sizes(spec, flaws))
+        found = _find_in_time(spec, target, others, flaws, until)
     return None if found is None else _shrink(spec, found, flaws, max(until, cpu_time() + SHRINKING), places)
+
+
+def _find_in_time(
+    spec: core.Spec, target: Target, candidates: Iterator[Sizes], flaws: tuple[str, ...], until: float
+) -> Cti | None:
+    """A counterexample at one of these sizes. A model can be large, so its encoding is interrupted at `until`, and is
+    not kept."""
+    with suppress(OutOfTime), limits.cpu_limit(until):
+        return next(filter(None, (at_sizes(spec, target, sizes, flaws, until, {}) for sizes in candidates)), None)
+    return None
 
 
 def first_of(

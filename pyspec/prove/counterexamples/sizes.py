@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -162,6 +163,35 @@ def smaller(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
 def flipped(sizes: Sizes) -> list[Sizes]:
     """Every variant of these sizes with one Boolean constant negated."""
     return [sizes.but(name, not value) for name, value in sizes.values if isinstance(value, bool)]
+
+
+def zero_constants(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
+    """The variants of these sizes with one integer constant at 0, and then the one with all of them at 0."""
+    others = (*spec.sorts, "crashes")
+    numbers = [name for name, value in sizes.values if name not in others and type(value) is int and value != 0]
+    variants = [sizes.but(name, 0) for name in numbers]
+    if len(numbers) > 1:
+        variants.append(replace(sizes, values=tuple((n, 0 if n in numbers else v) for n, v in sizes.values)))
+    return variants
+
+
+def instantiate_models(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
+    """The instances of the file's models. Those with an empty sort are outside a proof for any size, and those that
+    expect a violation may be, so they are left out."""
+    for model in spec.models:
+        if all(line.kind != "violated" for line in model.expects):
+            made = resized(spec, model, {}, flaws)
+            if made is not None and all(made.sort(name).elements for name in spec.sorts):
+                yield made
+
+
+def list_model_sizes(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Sizes]:
+    """The sizes, and the integer and Boolean constants, of each of the file's models."""
+    for made in instantiate_models(spec, flaws):
+        sorts = {name: len(made.sort(name).elements or ()) for name in spec.sorts}
+        given = {setting.name for setting in made.model.settings if setting.kind == "const"}
+        values = {name: value for name, value in made.constants.items() if name in given and isinstance(value, int)}
+        yield Sizes(tuple((sorts | dict(_constants(spec, made)) | values).items()))
 
 
 def with_constants(sizes: Sizes, spec: core.Spec) -> list[Sizes]:

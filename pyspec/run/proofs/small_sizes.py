@@ -14,7 +14,7 @@ from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, starting
+from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, instantiate_models, starting, zero_constants
 from pyspec.run.proofs.falsifying import violated
 from pyspec.run.proofs.scope import CLAIMS
 from pyspec.run.search.runner import Request, execute
@@ -60,7 +60,8 @@ def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) ->
 
 
 def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
-    """The default model at other sizes, the smallest first, also with other values of its constants."""
+    """The default model at other sizes, the smallest first, also with other values of its constants. The
+    file's models follow the smallest size."""
     own = starting(spec, flaws, 1)
     if own is None:
         return
@@ -68,8 +69,10 @@ def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
         rows = itertools.product(range(1, largest + 1), repeat=len(spec.sorts))
         for row in (row for row in rows if max(row, default=1) == largest):
             sized = Sizes(tuple((dict(own.values) | dict(zip(spec.sorts, row, strict=True))).items()))
-            variants = (instance(spec, sizes, flaws) for sizes in (sized, *flipped(sized), *_moved(sized, spec)))
-            yield from filter(None, variants)
+            variants = dict.fromkeys((sized, *flipped(sized), *_moved(sized, spec), *zero_constants(sized, spec)))
+            yield from filter(None, (instance(spec, sizes, flaws) for sizes in variants))
+        if largest == 1:
+            yield from instantiate_models(spec, flaws)
 
 
 def _moved(sizes: Sizes, spec: core.Spec) -> Iterator[Sizes]:

@@ -54,7 +54,7 @@ class Instance:
         """Adds reachable states to the known ones. `refutes` returns those that violate lemmas. Such states are rare,
         so some of the later walks start there."""
         walker = self.walker
-        sweeps = min(max(WORK // walker.gates, SWEEPS[0]), SWEEPS[1])
+        sweeps = min(max(WORK // max(walker.gates, 1), SWEEPS[0]), SWEEPS[1])  # no gates without actions
         start = walker.initial(self.checks.solver, self.checks.start, WALKS, self.counterexamples[::-1])
         if rare := self._rare[-MOST_RARE:]:
             start += walker.repeated(rare, WALKS // len(rare))
