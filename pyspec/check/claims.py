@@ -11,7 +11,7 @@ from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
-from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
 
 #: Kinds of declarations that are no claims: they restrict constants, excuse deadlocks or help the prover.
@@ -28,6 +28,8 @@ BUDGETS = {
 }
 #: More names than these would not fit on the line of a result.
 MOST_NAMES = 4
+#: The faults that never happen without a budget.
+NEED_A_BUDGET = ("crashes", "disconnects", "byzantine")
 NOT_NAMED = "not named with --property"
 
 
@@ -158,19 +160,42 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
 
 
 def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
-    """A lone `terminal`, the claims of imported protocols, and a common budget that every role overrides."""
+    """A lone `terminal`, the claims and faults of imported protocols, and a common budget that every role overrides."""
     kinds = {prop.kind for prop in instance.spec.properties}
     for prop in instance.spec.properties:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
     yield from list_unimported(instance.spec)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
+    yield from _list_unimported_faults(instance, budgets)
     for fault in ("crashes", "byzantine"):
         common = budgets.get(f"budget.{fault}", 0)
         own = [value for name, value in budgets.items() if re.fullmatch(rf"budget\..+\.{fault}", name)]
         if own and min(own) >= 0 and sum(own) < common:
             reason = f"every role has a smaller budget of its own (`ROLE.{fault}`)"
             yield SkippedClaim(f"{fault} = {common}", reason)
+
+
+def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:
+    """The faults that a model of an imported protocol allows, and for which this search has no budget, not even 0.
+
+    A model of the importing file is the user's choice of faults. Without one, nobody chose to leave them out.
+    """
+    given = {
+        name.removeprefix("budget.") for name, value in budgets.items() if name.startswith("budget.") and value >= 0
+    }
+    missing: dict[str, None] = {}
+    for model in instance.spec.imported_models:
+        for setting in model.settings:
+            fault = setting.name.rpartition(".")[2]
+            is_zero = isinstance(setting.value, core.Lit) and setting.value.value == 0
+            allows = setting.kind == "budget" and fault in NEED_A_BUDGET and not is_zero
+            is_set = bool({fault, setting.name} & given) or any(name.endswith(f".{setting.name}") for name in given)
+            if allows and not is_set and not model.name.startswith("flaw "):
+                missing[f"{setting.name} of {model.name.rpartition(' of ')[2]}"] = None
+    for faults in missing:
+        reason = "an import leaves out models, and no budget is set here"
+        yield SkippedClaim(faults, reason, excused=instance.model.name != NO_MODEL)
 
 
 def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:

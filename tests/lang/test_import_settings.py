@@ -6,7 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_spec
-from pyspec.run import check
+from pyspec.run import check, flaws
 
 COUNT = "var x: 0..2 = 0\naction up:\n    when x < 2\n    x += 1\n"
 
@@ -25,6 +25,10 @@ def write(folder: Path, main: str, others: dict[str, str]) -> Path:
         ("import part(N = 1, N = 2)", {"part": "module part(N: int)"}, "E0116"),
         ("network bag\nnetwork set", {}, "E0201"),
         ("import a\nimport b\nmessage M", {"a": "module a\nnetwork bag", "b": "module b\nnetwork set"}, "E0201"),
+        ("import a\nnetwork bag duplicating", {"a": "module a\nnetwork bag\nmessage M"}, "E0201"),
+        ("import a\nnetwork bag", {"a": "protocol a\nmessage M"}, "E0201"),
+        ("import a\nimport b", {"a": "protocol a\nnetwork bag", "b": "module b\nmessage M"}, "E0201"),
+        ("import a\nimport b", {"a": "module a\ndeadlock free", "b": "module b\nterminal over: true"}, "E0201"),
         ("import part as p", {"part": f"module part\n{COUNT}refines high", "high": "protocol high"}, "E0422"),
     ],
 )
@@ -59,3 +63,59 @@ def test_the_properties_of_an_imported_protocol_are_listed_as_skipped(tmp_path: 
     result = check(write(tmp_path, "import base\ninvariant low: x < 3", {"base": base}), engine="python")
     (skipped,) = result.scope.skipped
     assert skipped.claim.endswith("still, deadlock_free of base") and skipped.excused and result.exit_code == 0
+
+
+NETWORKS = {
+    "bag_module": "module bag_module\nnetwork bag\nmessage B",
+    "bag_protocol": "protocol bag_protocol\nnetwork bag\nmessage B",
+    "open_module": "module open_module\nmessage M",
+    "set_protocol": "protocol set_protocol\nmessage M",
+}
+
+
+@pytest.mark.parametrize(
+    ("main", "expected"),
+    [
+        ("import bag_module\nmessage M", {"B": "bag", "M": "set"}),
+        ("import bag_module\nimport open_module", {"B": "bag", "M": "set"}),
+        ("import bag_module\nimport open_module as p", {"B": "bag", "p.M": "set"}),
+        ("import set_protocol\nimport bag_module", {"B": "bag", "M": "set"}),
+        ("import set_protocol\nimport bag_protocol", {"B": "bag", "M": "set"}),
+        ("import set_protocol\nnetwork bag\nmessage B", {"B": "bag", "M": "set"}),
+        ("import bag_protocol\nmessage M", {"B": "bag", "M": "bag"}),
+        ("import open_module\nnetwork bag", {"M": "bag"}),
+    ],
+)
+def test_a_network_line_reaches_no_unrelated_file(tmp_path: Path, main: str, expected: dict[str, str]) -> None:
+    spec = load_spec(write(tmp_path, main, NETWORKS))
+    assert {message.type.name: message.network for message in spec.messages} == expected
+
+
+@pytest.mark.parametrize("alias", ["", " as p"])
+def test_the_terminal_of_a_module_does_not_excuse_the_importer(tmp_path: Path, alias: str) -> None:
+    part = {"part": f"module part\n{COUNT}deadlock free\nterminal over: x == 2"}
+    assert check(write(tmp_path, f"import part{alias}", part), engine="python").exit_code == 0
+    result = check(write(tmp_path, f"import part{alias}\ndeadlock free", part), engine="python")
+    assert result.exit_code == 1
+    assert sum(claim.claim.endswith("deadlock_free") for claim in result.scope.checked) == 1
+
+
+@pytest.mark.parametrize(
+    ("model", "consts", "code", "is_listed"),
+    [("", {}, 3, True), ("model ci", {}, 0, True), ("", {"crashes": 0}, 0, False), ("", {"R.crashes": 1}, 0, False)],
+)
+def test_the_faults_of_an_imported_protocol_are_listed(
+    tmp_path: Path, model: str, consts: dict[str, int], code: int, is_listed: bool
+) -> None:
+    base = "protocol base\nrole R:\n    on_: bool = false\n    action go: on_ = true\nmodel ci: R = 1  crashes <= 1"
+    path = write(tmp_path, f"import base\ninvariant fine: true\n{model}", {"base": base})
+    result = check(path, consts={"R": 1, **consts}, engine="python")
+    assert result.exit_code == code
+    assert any(skipped.claim.endswith("crashes of base") for skipped in result.scope.skipped) == is_listed
+
+
+def test_the_flaws_of_an_imported_protocol_are_listed(tmp_path: Path) -> None:
+    base = f"protocol base\n{COUNT}flaw hasty violates low\ninvariant low: x < 3"
+    result = flaws(write(tmp_path, "import base", {"base": base}), engine="python")
+    (skipped,) = result.scope.skipped
+    assert skipped.claim.endswith("flaw hasty of base") and skipped.excused and result.exit_code == 0

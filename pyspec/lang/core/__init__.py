@@ -304,6 +304,8 @@ class Spec:
     messages: tuple[MessageInfo, ...] = ()
     # Each imported protocol, with the names of its properties, which are not imported.
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    # The flaws of imported protocols that are off for good, each as `FLAW of PROTOCOL`.
+    unimported_flaws: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs

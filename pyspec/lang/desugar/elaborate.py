@@ -265,6 +265,7 @@ def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tupl
         messages=messages,
         refines=tuple(out.refines),
         unimported=linked.unimported,
+        unimported_flaws=linked.unimported_flaws,
         files=linked.files,
         origin=linked.origin,
         assumptions=tuple(out.assumptions.items()),

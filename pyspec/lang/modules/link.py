@@ -16,8 +16,10 @@ from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
+from pyspec.lang.modules import terminals
+from pyspec.lang.modules.networks import settle_networks, with_default_stated
 from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, uses_majority
-from pyspec.lang.modules.rename import behind_aliases, closed, one_network, side_by_side, under_alias
+from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
@@ -35,6 +37,7 @@ class Linked:
     decls: tuple[s.Decl, ...]
     files: tuple[str, ...]
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = dataclasses.field(default=(), kw_only=True)
+    unimported_flaws: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
     imported_models: tuple[s.ModelDecl, ...] = ()
@@ -42,11 +45,12 @@ class Linked:
 
 @dataclasses.dataclass(frozen=True)
 class Files:
-    """The files that were read for one specification, in order, and the claims of each imported protocol."""
+    """The files that were read for one specification, in order, and the claims and flaws that imports left out."""
 
     names: list[str]
     texts: Texts
     unimported: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
+    unimported_flaws: list[str] = dataclasses.field(default_factory=list)
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -130,17 +134,18 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
             "write `protocol name` first",
         )
     expanded = _expand(main, Path(main.path), files, ())
-    decls = tuple(d for d in expanded if not _is_imported_model(d))
+    decls = terminals.with_one_deadlock_claim(tuple(d for d in expanded if not _is_imported_model(d)))
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
     linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
-    return dataclasses.replace(linked, unimported=tuple(files.unimported.items()))
+    flaws = tuple(dict.fromkeys(files.unimported_flaws))
+    return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
 
 
 def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
     """Read the protocol that a `refines` names."""
     found = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
-    apart = dataclasses.replace(files, unimported={})
+    apart = dataclasses.replace(files, unimported={}, unimported_flaws=[])
     other = _expand(files.open(found, d.span), found, apart, ())
     made = abstract(d, found, other, decls)
     if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {found}):
@@ -174,15 +179,18 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     if not imports:
         return own
     parts: list[tuple[s.Decl, ...]] = []
+    is_protocol: list[bool] = []
     for d in imports:
         here = closed((*_parameters_of(file), *own, *chain(*parts)))
-        parts.append(_import(d, path, files, (*above, path.resolve()), here, own))
+        part, kind = _import(d, path, files, (*above, path.resolve()), here, own)
+        parts.append(part)
+        is_protocol.append(kind != "module")
+    terminals.refuse_foreign_terminals(parts)
     links = behind_aliases(tuple(x for d, part in zip(imports, parts, strict=True) if d.alias for x in part), own)
     own = tuple(links.apply(d) for d in own) if links.uses else own
     own, *plain = side_by_side([own, *(part for d, part in zip(imports, parts, strict=True) if not d.alias)])
-    own, parts = one_network(
-        own, [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
-    )
+    parts = [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
+    own, parts = settle_networks(own, parts, is_protocol)
     rest, modules = iter(own), iter(parts)
     in_order = (
         next(modules) if isinstance(d, s.Import) else (next(rest),)
@@ -222,8 +230,8 @@ def find(d: s.Import, path: Path) -> Path:
 
 def _import(
     d: s.Import, path: Path, files: Files, above: tuple[Path, ...], here: Renaming, own: tuple[s.Decl, ...]
-) -> tuple[s.Decl, ...]:
-    """The declarations of an imported module. `here` resolves the names in the import's arguments."""
+) -> tuple[tuple[s.Decl, ...], str]:
+    """The declarations of an imported file, and its kind. `here` resolves the names in the arguments."""
     found = find(d, path)
     if found.resolve() in above:
         raise error("E0005", f"{found.name} imports itself", d.span)
@@ -236,11 +244,18 @@ def _import(
         files.unimported[header.name] = claims
     if header.kind != "module":
         flaws = {one.name for one in own if isinstance(one, s.FlawDecl)}
-        return (*_behaviour(decls, flaws), *_imported_models(decls, header.name))
+        off = (one.name for one in decls if isinstance(one, s.FlawDecl) and one.name not in flaws)
+        files.unimported_flaws.extend(f"{name} of {header.name}" for name in off)
+        behaviour = with_default_stated(_behaviour(decls, flaws), header.span)
+        return (*behaviour, *_imported_models(decls, header.name)), header.kind
+    if terminals.claims_no_deadlock(own):
+        if ends := terminals.list_terminals(decls):
+            files.unimported[header.name] = tuple(f"terminal {end.name}" for end in ends)
+        decls = terminals.without_terminals(decls)
     given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
     if d.alias:
-        return under_alias(decls, d.alias, given)
-    return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls
+        return under_alias(decls, d.alias, given), header.kind
+    return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls, header.kind
 
 
 def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:

@@ -14,7 +14,8 @@ from pathlib import Path
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
-from pyspec.lang.modules.rename import Decls, closed, declared, vocabulary, with_network
+from pyspec.lang.modules.networks import DEFAULT, with_network
+from pyspec.lang.modules.rename import Decls, closed, declared, vocabulary
 from pyspec.lang.modules.resolved import TopLevel
 from pyspec.lang.modules.scopes import Renaming, dotted
 from pyspec.lang.text.messages import closest
@@ -81,7 +82,7 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     same = ((types & _named(concrete, _TYPES)) | (constants & _named(concrete, _CONSTANTS))) - {*given}
     same -= _different(tuple(x for x in other if getattr(x, "name", None) not in given), concrete)
     change = _change(alias, other, given, same)
-    kept = (_without(x, same | {*given}) for x in with_network(other, _SET) if _is_kept(x))
+    kept = (_without(x, same | {*given}) for x in with_network(other, DEFAULT) if _is_kept(x))
     moved = tuple(change.apply(x) for x in kept if x is not None)
     used = {f"{alias}.{name}": use for name, use in {**change.uses, **change.given}.items()}
     mapping = Renaming(uses=used, cases=change.cases, aliases=frozenset({alias}) - _declared(concrete))
@@ -145,9 +146,6 @@ def _list_quorums(decls: Decls, settings: frozenset[str]) -> tuple[Quorums, ...]
 
 def _is_temporal(node: s.Node) -> bool:
     return isinstance(node, s.Temporal) or (isinstance(node, s.Name) and node.name in FAIRNESS)
-
-
-_SET = (s.Name("set"),)  # the default kind of network
 
 
 def _named(decls: Decls, kinds: tuple[type, ...]) -> set[str]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
+from pyspec.lang.modules.networks import with_network
 from pyspec.lang.modules.resolved import Member, TopLevel
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.typing.names import short
@@ -142,25 +143,3 @@ def _contested(own: Vocabulary, others: list[Vocabulary], visible: list[Vocabula
         elif any(name in one.members for one in others):
             uses[name] = TopLevel(name)
     return uses
-
-
-def one_network(own: Decls, parts: list[Decls]) -> tuple[Decls, list[Decls]]:
-    """Apply each file's `network` declaration to its own messages. The importer's is the default for its modules."""
-    stated = [with_network(part) for part in (own, *parts)]
-    if any(isinstance(d, s.NetworkDecl) for d in own):
-        stated[1:] = [tuple(d for d in part if not isinstance(d, s.NetworkDecl)) for part in stated[1:]]
-    elif any(isinstance(d, s.MessageDecl) and d.via is None for part in stated for d in part):
-        networks = [d for part in stated for d in part if isinstance(d, s.NetworkDecl)]
-        for network in networks:
-            if network.words != networks[0].words:  # the order of the imports would decide
-                hint = "write `network KIND` in the importing file"
-                raise error("E0201", "the imported files declare different networks", network.span, hint)
-    return stated[0], stated[1:]
-
-
-def with_network(decls: Decls, otherwise: tuple[s.Name, ...] | None = None) -> Decls:
-    """Give messages without `via` the network kind that their file declares, if any."""
-    words = next((d.words for d in reversed(decls) if isinstance(d, s.NetworkDecl)), otherwise)
-    if words is None:
-        return decls
-    return tuple(replace(d, via=words) if isinstance(d, s.MessageDecl) and d.via is None else d for d in decls)

@@ -17,10 +17,14 @@ from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, is_lit, spent_from_the_start
 from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.symmetry import symmetric_sorts
 from pyspec.model.instances.unroll import key_by_key
 from pyspec.model.instances.walk import assigned, bodies, nodes
+
+#: The name of the empty model of a specification that declares none.
+NO_MODEL = "(none)"
 
 
 @dataclass(frozen=True)
@@ -41,6 +45,12 @@ class Instance:
     notes: tuple[str, ...] = ()
     files: tuple[str, ...] = ()
     capped: bool = True  # if false, collections may lack a capacity, and the native engine cannot hold them
+    #: The actions that the model disables, and that are kept because they may fail before their false guard.
+    switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
+
+    def list_counted_actions(self) -> list[core.Action]:
+        """The actions whose steps a result counts: those that are meant to fire."""
+        return [action for action in self.spec.actions if action.name not in self.switched_off]
 
     def var(self, name: str) -> core.Var:
         """A state variable by name."""
@@ -63,7 +73,7 @@ def choose_model(spec: core.Spec, model: core.Model | str | None) -> core.Model:
         return model
     named = {block.name: block for block in spec.models}
     if model is None:
-        first = spec.models[0] if spec.models else core.Model("(none)", ())
+        first = spec.models[0] if spec.models else core.Model(NO_MODEL, ())
         return named.get("ci", first)
     if model not in named:
         close = difflib.get_close_matches(model, named, 1)
@@ -110,7 +120,8 @@ def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:
 
 def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], searched: bool) -> Instance:
     constants = _constants(make)
-    folded = _fold(make)
+    actions, switched_off = _fold_actions(make)
+    folded = _fold(make, actions)
     unrolled = dataclasses.replace(folded, vars=tuple(map(key_by_key, folded.vars)))
     if searched:
         _check_domains(unrolled)
@@ -121,7 +132,8 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     if view is not None and symmetric:
         symmetric, notes = (), ("no reduction by symmetry: the model has a view",)
     files = make.spec.files
-    return Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
+    instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
+    return dataclasses.replace(instance, switched_off=switched_off)
 
 
 def _constants(make: Concretizer) -> dict[str, Value]:
@@ -148,10 +160,29 @@ def _gather(problems: list[Diagnostic], work: object) -> None:
         problems.extend(found.diagnostics)
 
 
-def _fold(make: Concretizer) -> core.Spec:
+def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset[str]]:
+    """The actions of the instance, and the names of those among them that are disabled but may still fail."""
     spec = make.spec
     flaws = frozenset(flaw.name for flaw in spec.flaws)
-    actions = tuple(made for a in spec.actions if not _is_off(made := make.node(a), a, flaws))
+    variables = tuple(dataclasses.replace(var, type=make.var_type(var)) for var in spec.vars)
+    failures = Failures(dataclasses.replace(spec, vars=variables, functions=tuple(make.functions().values())))
+    actions = []
+    switched_off = set()
+    for written in spec.actions:
+        action = make.node(written)
+        if not _is_off(action, written, flaws):
+            actions.append(action)
+            continue
+        guard = next(at for at, statement in enumerate(action.body) if _is_false_guard(statement))
+        start = dataclasses.replace(action, body=action.body[: guard + 1])
+        if failures.action_may_fail(start):
+            actions.append(start)
+            switched_off.add(action.name)
+    return tuple(actions), frozenset(switched_off)
+
+
+def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
+    spec = make.spec
     written = {name for action in actions for name in assigned(action.body)}
     kept = [v for v in spec.vars if v.name in written or not spent_from_the_start(v, make.var_type(v))]
     if isinstance(spec, FairSpec):
@@ -192,7 +223,11 @@ def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) ->
 
 
 def _never(action: core.Action) -> bool:
-    return any(isinstance(statement, core.When) and is_lit(statement.cond, False) for statement in action.body)
+    return any(map(_is_false_guard, action.body))
+
+
+def _is_false_guard(statement: core.Stmt) -> bool:
+    return isinstance(statement, core.When) and is_lit(statement.cond, False)
 
 
 def _constant(make: Concretizer, decl: core.ConstDecl) -> core.ConstDecl:

@@ -64,7 +64,9 @@ def outcome(
         seconds=seconds,
         compile_seconds=compiled.seconds,
         properties=results,
-        actions=tuple(ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.spec.actions),
+        actions=tuple(
+            ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.list_counted_actions()
+        ),
         warnings=_vacuous(compiled, cover, results),
         error=error,
         error_trace=problem[1] if problem else None,

@@ -136,4 +136,6 @@ def show_flaws(out: Printer, groups: Sequence[Report], trace: bool = False) -> N
         write_summary(out, join_reports((), groups))
         table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
     else:
+        if any(group.get("skipped") for group in groups):
+            write_summary(out, join_reports((), groups))
         out.print("no flaw is declared")

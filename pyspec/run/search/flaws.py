@@ -40,6 +40,7 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
         return {**of_spec_error(wrong, path), "protocol": path, "flaws": []}
     report: Report = {"file": path, "protocol": spec.name, "flaws": found, "cached": False}
     unnamed = [SkippedClaim(f"flaw {f.name}", "not named with --flaw", True) for f in spec.flaws if f not in chosen]
+    unnamed += [SkippedClaim(f"flaw {name}", "an import turns flaws off", True) for name in spec.unimported_flaws]
     report |= VerdictScope(tuple(campaign.checked), tuple(campaign.assumed), (*campaign.skipped, *unnamed)).to_json()
     report |= RunResult(tuple(outcomes.of_flaws(report))).to_json()
     if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in found):
