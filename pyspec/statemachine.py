@@ -76,7 +76,7 @@ def stateful(
     import pyspec
 
     loaded = pyspec.load(path, model=model, **overrides)
-    actions = tuple(loaded.instance.list_counted_actions())
+    actions = tuple(loaded.instance.meant_to_fire)
     quiet = _names(silent, actions)
     asked = try_disabled if isinstance(try_disabled, bool) else _names(try_disabled, actions)
 

@@ -211,7 +211,7 @@ class Definitions:
 
     def dormant_actions(self, other: Instance) -> Iterator[Definition]:
         """The actions that a flaw or a constant switches off in both instances, so that no compared run has them."""
-        running = {action.name for instance in (self.instance, other) for action in instance.list_counted_actions()}
+        running = {action.name for instance in (self.instance, other) for action in instance.meant_to_fire}
         for action in self.spec.actions:
             if action.kind != "fault" and action.name not in running and self.constants_in(action):
                 form = self.forms.of_action(action.name)

@@ -363,9 +363,7 @@ class _Report:
             depth=search.depth,
             seconds=search.budget.seconds(),
             properties=properties,
-            actions=tuple(
-                ActionCount(a.name, search.fired[a.name], a.span) for a in search.instance.list_counted_actions()
-            ),
+            actions=tuple(ActionCount(a.name, search.fired[a.name], a.span) for a in search.instance.meant_to_fire),
             warnings=self._warnings(properties),
             error=failure,
             error_trace=self.undefined.trace if self.undefined else self._error_trace(),

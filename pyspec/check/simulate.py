@@ -202,7 +202,7 @@ def result_of(
         depth=walks.depth,
         seconds=seconds,
         properties=properties,
-        actions=tuple(ActionCount(a.name, walks.fired.get(a.name, 0), a.span) for a in instance.list_counted_actions()),
+        actions=tuple(ActionCount(a.name, walks.fired.get(a.name, 0), a.span) for a in instance.meant_to_fire),
         error=failure,
         error_trace=walks.error_trace,
         stopped_by=stopped,

@@ -87,7 +87,7 @@ class Coverage:
         self._run(session, state, action, args)
 
     def _try_all(self, session: Context, state: State) -> None:
-        for action in session.model.instance.list_counted_actions():
+        for action in session.model.instance.meant_to_fire:
             for args in itertools.islice(every_argument(session.model, action, state, ()), ARGUMENTS):
                 self._run(session, state, action, args, only_false=True)
 

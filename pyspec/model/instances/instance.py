@@ -48,8 +48,9 @@ class Instance:
     #: The actions that the model disables, and that are kept because they may fail before their false guard.
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
 
-    def list_counted_actions(self) -> list[core.Action]:
-        """The actions whose steps a result counts: those that are meant to fire."""
+    @property
+    def meant_to_fire(self) -> list[core.Action]:
+        """The actions that are not switched off. A result counts the steps of these."""
         return [action for action in self.spec.actions if action.name not in self.switched_off]
 
     def var(self, name: str) -> core.Var:

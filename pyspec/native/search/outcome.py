@@ -64,9 +64,7 @@ def outcome(
         seconds=seconds,
         compile_seconds=compiled.seconds,
         properties=results,
-        actions=tuple(
-            ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.list_counted_actions()
-        ),
+        actions=tuple(ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.meant_to_fire),
         warnings=_vacuous(compiled, cover, results),
         error=error,
         error_trace=problem[1] if problem else None,
