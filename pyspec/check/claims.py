@@ -9,8 +9,10 @@ from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
+from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
 
@@ -57,6 +59,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
     skipped += _unused_parts(instance)
+    skipped += _list_idle_roles(instance, result)
     return VerdictScope(
         tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
     )
@@ -83,6 +86,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
     if result.stopped_by:
         skipped.append(SkippedClaim(f"the rest of the {runs:,} runs", BUDGETS[result.stopped_by]))
     skipped += _unused_parts(instance)
+    skipped += _list_idle_roles(instance, result)
     assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
     return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(instance, result)))
 
@@ -183,6 +187,19 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         if own and min(own) >= 0 and sum(own) < common:
             reason = f"every role has a smaller budget of its own (`ROLE.{fault}`)"
             yield SkippedClaim(f"{fault} = {common}", reason)
+
+
+def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:
+    """The roles without a correct node, if that left the protocol without any step. Its properties are then vacuous."""
+    faults = {action.name for action in instance.spec.actions if action.kind == "fault"}
+    if not result.distinct or any(action.fired for action in result.actions if action.name not in faults):
+        return
+    for var in instance.spec.vars:
+        if var.kind == "byzantine" and isinstance(var.type, ty.Set):
+            own = instance.constants.get(f"budget.{var.role}.byzantine", -1)
+            number = instance.constants.get("budget.byzantine") if own == -1 else own
+            if number and number == cardinality(var.type.item):
+                yield SkippedClaim(f"the steps of {var.role}", "all its nodes are Byzantine, and nothing else happens")
 
 
 def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:

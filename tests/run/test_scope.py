@@ -188,3 +188,10 @@ def test_the_extent_says_that_the_number_of_byzantine_nodes_is_exact(write):
     text = "protocol few\nbyzantine role Node:\n    lit: bool = false\n    action start: lit = true\n"
     (claim,) = check(write(text + "model ci: Node = 2, byzantine <= 1\n")).checked
     assert claim.extent.endswith("Node = 2, byzantine = 1 in each role")
+
+
+@pytest.mark.parametrize(("liars", "code"), [(1, 1), (2, 3)])
+def test_nothing_holds_for_want_of_a_correct_node(write, liars, code):
+    text = "protocol few\nbyzantine role Node:\n    lit: bool = false\n    action start: lit = true\n"
+    text += f"invariant dark: all n in correct(Node): not n.lit\nmodel ci: Node = 2, byzantine = {liars}\n"
+    assert check(write(text)).exit_code == run.simulate(write(text), runs=5).exit_code == code
