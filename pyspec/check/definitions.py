@@ -139,40 +139,62 @@ class Definitions:
 
     def _assertions(self) -> Iterator[Definition]:
         for action in self.spec.actions:
+            asserts = tuple(node for node in walk(action.body) if isinstance(node, core.Assert))
+            if not asserts:
+                continue
             binders = Binders()
+            guards: set[Hashable] = set()
             for number, param in enumerate(action.params):
+                guards.add(("parameter", number, self.forms.of(param.domain, binders)))
                 binders = binders.define(param.name, self.forms.number("parameter", number))
-            if conditions := frozenset(self._asserted(action.body, binders, ())):
-                asserts = tuple(node for node in walk(action.body) if isinstance(node, core.Assert))
-                name = self._original(action.name)
-                yield Definition("assert", "assertions of", name, {"what they assert": conditions}, asserts)
+            guarded = frozenset(self._asserted(action.body, binders, (), guards))
+            aspects: dict[str, Hashable] = {
+                "what they assert": frozenset(condition for condition, _ in guarded),
+                "what leads to them": guarded,
+            }
+            yield Definition("assert", "assertions of", self._original(action.name), aspects, asserts)
 
-    def _asserted(self, block: core.Block, binders: Binders, path: tuple[Hashable, ...]) -> Iterator[Hashable]:
-        """Each assertion of a block, with the branches that lead to it and the assignments before it."""
+    def _asserted(
+        self, block: core.Block, binders: Binders, path: tuple[Hashable, ...], guards: set[Hashable]
+    ) -> Iterator[tuple[Hashable, Hashable]]:
+        """Each assertion of a block with the guards before it. Adds the guards of the block to `guards`.
+
+        A guard counts even if no run changes with it: an action may do nothing but assert.
+        """
         forms = self.forms
-        if not any(isinstance(node, core.Assert) for node in walk(block)):
-            return
         for statement in block:
             if isinstance(statement, core.Assert):
-                condition = forms.of(statement.cond, binders)
-                used = self._variables_in(statement.cond)
-                yield condition, tuple(step for step in path if not isinstance(step, str) or step in used)
+                yield self._place(statement.cond, binders, path), frozenset(guards)
+            elif isinstance(statement, core.When):
+                guards.add(self._place(statement.cond, binders, path))
             elif isinstance(statement, core.Let):
                 binders = binders.define(statement.name, forms.of(statement.value, binders))
             elif isinstance(statement, core.Any):
+                guards.add(self._place(statement.domain, binders, path))
                 binders = binders.define(statement.var, forms.number("any", forms.of(statement.domain, binders)))
+                if statement.cond is not None:
+                    guards.add(self._place(statement.cond, binders, path))
             elif isinstance(statement, core.Assign):
                 path = (*path, statement.var)
             elif isinstance(statement, core.For):
                 each = forms.number("each", forms.of(statement.domain, binders), len(path))
-                yield from self._asserted(statement.body, binders.define(statement.var, each), (*path, each))
+                yield from self._asserted(statement.body, binders.define(statement.var, each), (*path, each), guards)
             elif isinstance(statement, core.If):
                 condition = forms.of(statement.cond, binders)
-                yield from self._asserted(statement.then, binders, (*path, (condition, True)))
-                yield from self._asserted(statement.other, binders, (*path, (condition, False)))
+                yield from self._asserted(statement.then, binders, (*path, (condition, True)), guards)
+                yield from self._asserted(statement.other, binders, (*path, (condition, False)), guards)
             elif isinstance(statement, core.Either):
-                for branch in statement.branches:
-                    yield from self._asserted(branch, binders, path)
+                # Each branch starts from the same guards, so that their order does not count.
+                branch_guards = [set(guards) for _ in statement.branches]
+                for branch, own in zip(statement.branches, branch_guards, strict=True):
+                    yield from self._asserted(branch, binders, path, own)
+                if any(own != guards for own in branch_guards):
+                    guards.add(frozenset(frozenset(own - guards) for own in branch_guards))
+
+    def _place(self, expr: core.Expr, binders: Binders, path: tuple[Hashable, ...]) -> Hashable:
+        """An expression with the branches that lead to it and the earlier assignments that it reads."""
+        used = self._variables_in(expr)
+        return self.forms.of(expr, binders), tuple(step for step in path if not isinstance(step, str) or step in used)
 
     def _variables_in(self, expr: core.Expr) -> set[str]:
         called = reachable(callees(expr), call_graph(self.spec.functions))
@@ -295,6 +317,8 @@ def describe_changes(
         ]
         if "its strength" in aspects:  # which is a part of the form of the steps
             aspects = ["its strength"]
+        if "what they assert" in aspects:  # which is a part of the form of what leads to them
+            aspects = ["what they assert"]
         used_before = old.used_by(before)
         through = sorted(name for name, form in new.used_by(now).items() if used_before.get(name, form) != form)
         yield DefinitionChange(now.kind, now.name, "changed", " and ".join(aspects), tuple(through))

@@ -47,13 +47,10 @@ class GhostUpdates:
     def describe(self, ghosts: Set[str]) -> dict[str, list[int]]:
         """For each of these variables, the sorted normal forms of what the actions do to it."""
         updates: dict[str, list[int]] = {name: [] for name in ghosts}
-        ghosts_of_spec = ghosts | {var.name for var in self._spec.vars if var.ghost}
         for action in self._spec.actions:
             targets = assigned(action.body)
             if targets & ghosts:
-                # The guards of an action that only records something are the conditions of its updates.
-                reader = _ActionReader(self._forms, self.find_reads, ghosts, with_guards=targets <= ghosts_of_spec)
-                writes = reader.read(action)
+                writes = _ActionReader(self._forms, self.find_reads, ghosts).read(action)
                 for name in targets & ghosts:
                     updates[name].append(writes[name])
         return {name: sorted(forms) for name, forms in updates.items()}
@@ -91,13 +88,10 @@ class _ActionReader:
     Of a variable that is not among the `ghosts`, it keeps only that it was assigned to: the runs compare its values.
     """
 
-    def __init__(
-        self, forms: NormalForms, find_reads: Callable[[object], Set[str]], ghosts: Set[str], *, with_guards: bool
-    ) -> None:
+    def __init__(self, forms: NormalForms, find_reads: Callable[[object], Set[str]], ghosts: Set[str]) -> None:
         self._forms = forms
         self._find_reads = find_reads
         self._ghosts = ghosts
-        self._with_guards = with_guards
         self._guards: set[int] = set()
         self._choices: Counter[int] = Counter()
 
@@ -105,10 +99,12 @@ class _ActionReader:
         """What the action does to each variable."""
         binders = Binders()
         for param in action.params:
-            domain = self._evaluate(param.domain, binders, {}) if self._with_guards else self._forms.of(param.type)
+            domain = self._evaluate(param.domain, binders, {})
+            self._guards.add(domain)
             binders = binders.define(param.name, self._choose(domain))
         writes = self._run(action.body, binders, {})
-        guards = frozenset(self._guards if self._with_guards else ())
+        # The runs need not show a changed guard: the other assignments of the action may change nothing.
+        guards = frozenset(self._guards)
         return {name: self._forms.number("update", form, guards) for name, form in writes.items()}
 
     def _choose(self, domain: int) -> int:

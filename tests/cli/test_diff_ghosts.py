@@ -68,7 +68,7 @@ def test_a_changed_update_is_a_changed_definition(tmp_path: Path, before: str, a
         ("if wrong()", "if 2 < n"),
         ("    moved = true\n    n += 1\n", "    n += 1\n    moved = true\n"),
         ("if wrong(): bad = true\n    if high: seen = true", "if high: seen = true\n    if wrong(): bad = true"),
-        ("when n < 2", "when n <= 1"),
+        ("when n < 2", "when 2 > n"),
         ("n > 4", "n > 9"),
         ("    for k", "    for j in 0..1:\n        if n > 5 + j: unread = true\n    for k"),
     ],
