@@ -45,7 +45,7 @@ def events(log: str = "", after: str = 'count = "count"') -> str:
 def test_each_property_and_variable_is_checked_or_listed(tmp_path: Path) -> None:
     result = validate(tmp_path, events(after='count = "count", sane = true, "low or noisy" = true'), [TICK])
     assert result.ok and [claim.claim for claim in result.checked] == ["the trace is a behaviour", "sane"]
-    assert [omission.claim for omission in result.skipped] == ["low", "grows", "moves"]
+    assert [omission.claim for omission in result.skipped] == ["low", "grows", "moves", "sane in the initial state"]
     assert result.to_json()["skipped"] == result.to_json()["traces"][0]["skipped"] != []
 
 
@@ -81,7 +81,9 @@ def test_a_log_of_states(tmp_path: Path) -> None:
     spec = SPEC + "lemma helps: all n in Node: n.count < 5\n"
     result = validate(tmp_path, '[log]\nnode = "node"\n[state]\ncount = "count"\n', [TICK, {"node": "a"}], spec=spec)
     assert result.ok and [claim.claim for claim in result.checked[1:]] == ["low", "sane", "grows"]
-    assert [item.claim.split(" of ")[0] for item in result.skipped] == ["moves", "helps", "variable noisy", "1 line"]
+    assert [claim.extent for claim in result.checked[1:]] == ["the logged states"] * 2 + ["the inferred run"]
+    claims = [item.claim.split(" of ")[0] for item in result.skipped]
+    assert claims == ["moves", "helps", "low, sane before and between the logged states", "variable noisy", "1 line"]
 
 
 def test_a_rejection_skips_the_rest(tmp_path: Path) -> None:
@@ -126,3 +128,32 @@ def test_the_last_state_is_listed_if_an_invariant_is_required_before_events(tmp_
 def test_a_comparison_that_some_lines_do_not_allow_is_listed(tmp_path: Path, mapping: str) -> None:
     result = validate(tmp_path, mapping, [TICK | {"noisy": True}, TICK | {"count": 2}], spec=SPEC.replace("< 2", "< 5"))
     assert result.ok and "skipped: `noisy` on some lines" in result.text
+
+
+@pytest.mark.parametrize(
+    ("rule", "places"),
+    [
+        ('action = "tick"', ["sane in the initial state"]),
+        ('action = "tick"\nbefore = { sane = true }', []),
+        ('steps = ["tick+"]\nbefore = { sane = true }', ["sane between `steps`"]),
+        ('action = "tick"\n[silent]\nactions = ["tick"]', ["sane in the initial state and after silent steps"]),
+    ],
+)
+def test_the_states_that_no_event_shows_are_listed(tmp_path: Path, rule: str, places: list[str]) -> None:
+    result = validate(tmp_path, f'[log]\nnode = "node"\n[after]\nsane = true\n[[event]]\nname = "tick"\n{rule}', [TICK])
+    assert result.ok and [item.claim for item in result.skipped if item.claim.startswith("sane")] == places
+
+
+@pytest.mark.parametrize("keys", ["1..2", "1..LAST", "1..len(Node)"])
+@pytest.mark.parametrize(("cells", "exit_code"), [({"2": 0, "1": 5}, 0), ({"1": 5, "2": 5}, 1), ({"1": 5}, 2)])
+def test_a_whole_map_with_numbers_as_keys(tmp_path: Path, keys: str, cells: dict[str, int], exit_code: int) -> None:
+    spec = f"""protocol p
+sort Node
+const LAST: int = 2
+type Key = {keys}
+var cells: map[Key, 0..9] = {{k: 0 for k in Key}}
+action fill: cells[1] = 5
+model ci: Node = 2
+"""
+    mapping = '[model]\nNode = 2\n[[event]]\nname = "fill"\naction = "fill"\nafter = { cells = "cells" }\n'
+    assert validate(tmp_path, mapping, [{"event": "fill", "cells": cells}], spec=spec).exit_code == exit_code

@@ -22,6 +22,7 @@ from pyspec.conform.rules.places import aliases
 from pyspec.conform.rules.typed import Alternative, Condition, Post, Put, StepForm, TypedRule
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import LISTABLE, cardinality
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec, Value, show
 from pyspec.model.interpreter.layout import quoted
@@ -30,6 +31,8 @@ from pyspec.model.persistent.operators import State
 from pyspec.model.persistent.values import Pool
 
 Slots = list[Value]
+#: Returns a type with numbers for its bounds.
+Bounded = Callable[[ty.Type], ty.Type]
 
 
 @dataclass
@@ -42,12 +45,14 @@ class Problems:
 class RulePlan:
     """A compiled rule."""
 
-    def __init__(self, typed: TypedRule, model: FastModel, naming: Naming, problems: Problems) -> None:
+    def __init__(
+        self, typed: TypedRule, model: FastModel, naming: Naming, problems: Problems, bounded: Bounded
+    ) -> None:
         self.typed = typed
         self.model = model
-        instance = model.instance
+        types = model.instance.spec.types
         self.readings = [
-            Reading(slot.path, getter(slot.path), decoder(concrete(slot.type, instance.spec.types), naming), slot.type)
+            Reading(slot.path, getter(slot.path), decoder(concrete(slot.type, types, bounded), naming), slot.type)
             for slot in typed.slots
         ]
         self._constants = [slot.constant for slot in typed.slots]
@@ -91,20 +96,21 @@ def selector_of(rule: Rule, where: Check | None, readings: list[Reading]) -> Cal
     return selects
 
 
-def concrete(of: ty.Type, types: dict[str, ty.Type]) -> ty.Type:
-    """Returns the type with the instance's sorts. Bounds are dropped, since decoding ignores them."""
+def concrete(of: ty.Type, types: dict[str, ty.Type], bounded: Bounded) -> ty.Type:
+    """Returns the type with the instance's sorts. Only map keys keep their bounds: decoding ignores the others."""
     if isinstance(of, ty.Sort | ty.Enum | ty.Record | ty.Union) and of.name in types:
         return types[of.name]
     if isinstance(of, ty.Range):
         return ty.Int()
     if isinstance(of, ty.Option):
-        return ty.Option(concrete(of.item, types))
+        return ty.Option(concrete(of.item, types, bounded))
     if isinstance(of, ty.Set | ty.Bag | ty.Seq):
-        return type(of)(concrete(of.item, types))
+        return type(of)(concrete(of.item, types, bounded))
     if isinstance(of, ty.Map):
-        return ty.Map(concrete(of.key, types), concrete(of.value, types))
+        key = concrete(of.key, types, bounded)
+        return ty.Map(key if cardinality(key) <= LISTABLE else bounded(of.key), concrete(of.value, types, bounded))
     if isinstance(of, ty.Tuple):
-        return ty.Tuple(tuple(concrete(part, types) for part in of.items))
+        return ty.Tuple(tuple(concrete(part, types, bounded) for part in of.items))
     return of
 
 

@@ -21,6 +21,8 @@ from pyspec.lang.queries.phrases import load_vocabulary
 
 #: The kinds of property that a run of a program cannot refute.
 _OF_ALL_RUNS = (*core.LIVENESS, "refines")
+#: Where invariants are evaluated. The states in between are one guess of several, so a violation there proves nothing.
+AT_VIEWS = "the logged states"
 
 
 class Checker:
@@ -101,8 +103,10 @@ class Checker:
         """The properties that the runs so far were checked against, each with where it was evaluated."""
         unevaluated = self.unevaluated
         monitor = self._models.monitor({})
+        places = {predicate.name: AT_VIEWS for predicate in monitor.predicates if predicate.kind == "invariant"}
+        places |= {predicate.name: "the end of the inferred run" for predicate in monitor.at_end}
         return {
-            predicate.name: "the end of the inferred run" if predicate in monitor.at_end else "the inferred run"
+            predicate.name: places.get(predicate.name, "the inferred run")
             for predicate in monitor.predicates
             if not predicate.is_goal and predicate.name not in unevaluated
         }

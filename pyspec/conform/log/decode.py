@@ -9,7 +9,7 @@ from typing import Any
 from pyspec.conform.log.lines import ABSENT
 from pyspec.conform.log.numerals import whole
 from pyspec.lang.core import types as ty
-from pyspec.model.data.domains import describe, values_of
+from pyspec.model.data.domains import LISTABLE, cardinality, describe, values_of
 from pyspec.model.data.values import Atom, Bag, Rec, Value
 from pyspec.model.persistent.values import Cells
 
@@ -154,9 +154,11 @@ def _many(make: Callable[..., Value]) -> Callable[..., Decode]:
 
 def _map(of: ty.Map, naming: Naming) -> Decode:
     key, item = decoder(of.key, naming), decoder(of.value, naming)
-    keys = values_of(of.key)
+    keys = values_of(of.key) if cardinality(of.key) <= LISTABLE else None
 
     def decode(value: Any) -> Value:
+        if keys is None:
+            raise Undecodable(value, of, "the map has too many keys: compare the entries one by one")
         pairs = value.items() if isinstance(value, dict) else value
         try:
             given = {key(one): item(two) for one, two in pairs}

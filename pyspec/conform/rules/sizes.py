@@ -22,6 +22,8 @@ from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.data.values import show
+from pyspec.model.instances.concrete import Concretizer
+from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import expressions, nodes
 
@@ -137,6 +139,11 @@ class Sizes:
     model: core.Model
     given: Mapping[str, Any]
     guessed: frozenset[str] = frozenset()  # the sorts and constants that are from the logs, or lifted
+
+    def evaluate_bounds(self, spec: core.Spec, of: ty.Type) -> ty.Type:
+        """Returns a type of the specification with the numbers that its bounds have in this instance."""
+        given = Given(spec, self.model, self.given, True)
+        return Concretizer(spec, given, self.instance.flaws, MOST_NAMES).type(of)
 
 
 def sized(

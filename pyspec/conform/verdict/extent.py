@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.conform.inference.checker import AT_VIEWS
 from pyspec.conform.log.lines import LineTally
 from pyspec.conform.log.mapping import LogForm
 from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
@@ -59,6 +60,8 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
             if prop.name in only_before - at_end:
                 claim = f"{_original(spec, prop.name)} in the last state"
                 unfinished.append(SkippedClaim(claim, "it is required before events, and not in [end]", excused=True))
+            if prop.name in required:
+                unfinished += _list_unlogged_states(prop.name, typed, used)
             checked.append(CheckedClaim(_original(spec, prop.name), "sampled", where))
         elif prop.kind in _OF_ONE_STATE:
             unevaluated[prop.name] = "an invariant is evaluated only if the mapping requires it, as in [after]"
@@ -91,8 +94,11 @@ def of_states(
     """The lists of an accepted log of states. No line shows the `hidden` variables."""
     names = {_original(spec, name): where for name, where in evaluated.items()}
     checked = [_explained(events), *(CheckedClaim(name, "sampled", where) for name, where in names.items())]
+    at_views = _shorten(name for name, where in names.items() if where == AT_VIEWS)
+    between = SkippedClaim(f"{at_views} before and between the logged states", "those states are inferred", True)
     skipped = [
         *_list_properties(spec, unevaluated, set(names)),
+        *([between] if at_views else []),
         *_list_variables(spec, hidden, set()),
         *_list_lines(tally, form),
     ]
@@ -129,6 +135,21 @@ def _find_only_before(used: Sequence[UsedRule]) -> set[str]:
             before, after = (_find_required(side, rule, absent) for side in (way.before, way.after))
             names |= before - after
     return names
+
+
+def _list_unlogged_states(name: str, typed: TypedMapping, used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:
+    """The states of the run that no event shows, for an invariant that is required at events."""
+    ways = [(way, rule, absent) for rule, absent in used for way in rule.ways]
+    places = []
+    if typed.silent or not all(name in _find_required(way.before, rule, absent) for way, rule, absent in ways):
+        places.append("in the initial state")
+    if typed.silent:
+        places.append("after silent steps")
+    if any(sum(step.most for step in way.steps) > 1 for way, _, _ in ways):
+        places.append("between `steps`")
+    if places:
+        claim = f"{_original(typed.known.spec, name)} {' and '.join(places)}"
+        yield SkippedClaim(claim, "it is evaluated only at events", excused=True)
 
 
 def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set[int]) -> set[str]:

@@ -21,7 +21,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -197,7 +197,8 @@ class Session:
         actions = {action.name for action in model.instance.spec.actions}
         rules = [possible(rule, actions) for rule in mapping.typed.rules]
         self.silent = there(mapping.typed.silent, actions)
-        self.plans = [RulePlan(rule, self.model, naming, self.problems) for rule in rules]
+        bounded = partial(sizes.evaluate_bounds, mapping.typed.known.spec)
+        self.plans = [RulePlan(rule, self.model, naming, self.problems, bounded) for rule in rules]
         self._by_name = self._rules()
         self._kind = getter(self.text.log.event)
         base = limits or Limits()
