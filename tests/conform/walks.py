@@ -32,7 +32,7 @@ def walk(
     """(action, arguments, state after) of a random run. Of the messages, mostly the recent ones are received."""
     dice = random.Random(seed)
     (state, *_) = model.initial()
-    actions = [a for a in model.instance.spec.actions if weights.get(a.name, 1.0) > 0]
+    actions = [a for a in model.instance.meant_to_fire if weights.get(a.name, 1.0) > 0]
     for _ in range(steps):
         step = None
         while step is None:
