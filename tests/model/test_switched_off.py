@@ -18,9 +18,7 @@ def write(folder: Path, action: str, switch: str = "const ON: bool = false") -> 
 
 
 @pytest.mark.parametrize("switch", ["const ON: bool = false", "flaw ON violates low"])
-@pytest.mark.parametrize(
-    "action", ["action a:\n    assert x == 1", "action a:\n    x = x + 2", "action a(k in 0..1 // x):"]
-)
+@pytest.mark.parametrize("action", ["action a:\n    assert x == 1", "action a:\n    x = x + 2"])
 def test_a_failure_before_the_guard_is_found(tmp_path: Path, action: str, switch: str) -> None:
     assert check(write(tmp_path, action, switch), engine="python").exit_code == 1
 
@@ -31,5 +29,5 @@ def test_a_kept_action_is_not_expected_to_fire(tmp_path: Path, engine: str) -> N
     assert check(path, engine=engine, strict=True).exit_code == 0
 
 
-def test_an_action_that_cannot_fail_is_removed(tmp_path: Path) -> None:
-    assert not instantiate(load_spec(write(tmp_path, "action a(i in 0..x, j in 0..x - i):"))).spec.actions
+def test_an_action_without_a_statement_that_can_fail_is_removed(tmp_path: Path) -> None:
+    assert not instantiate(load_spec(write(tmp_path, "action a(k in 0..1 // x):"))).spec.actions

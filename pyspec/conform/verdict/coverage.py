@@ -51,10 +51,10 @@ class Coverage:
 
     def begin(self, session: Context) -> None:
         """Starts a new trace."""
-        spec = session.model.instance.spec
-        self.actions = tuple(action.name for action in spec.actions)
+        actions = session.model.instance.meant_to_fire
+        self.actions = tuple(action.name for action in actions)
         self.last = None
-        for action in spec.actions:
+        for action in actions:
             for node in nodes(action):
                 if isinstance(node, core.When | core.If):
                     self.outcomes.setdefault(_site(action, node.cond), set())

@@ -7,8 +7,8 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.data.domains import LISTABLE, needs_check
-from pyspec.model.instances.bounds import bounds, item_type, small
-from pyspec.model.instances.walk import nodes, rewritten
+from pyspec.model.instances.bounds import bounds, small
+from pyspec.model.instances.walk import nodes
 
 
 class Failures:
@@ -22,17 +22,6 @@ class Failures:
     def may_fail(self, root: object) -> bool:
         """Whether a node or one of its descendants may raise an evaluation error."""
         return any(self._fails_itself(node) for node in nodes(root) if isinstance(node, core.Expr | core.Stmt))
-
-    def action_may_fail(self, action: core.Action) -> bool:
-        """Like `may_fail`, but the domain of a parameter is judged with the ranges of the parameters before it."""
-        bounded: dict[str, core.Expr] = {}
-        for param in action.params:
-            domain = rewritten(param.domain, lambda e: bounded.get(e.name) if isinstance(e, core.Local) else None)
-            if self.may_fail(domain):
-                return True
-            if isinstance(domain, core.Op) and domain.op == "range":
-                bounded[param.name] = core.StateVar(item_type(domain), param.name)  # `bounds` trusts its type
-        return any(map(self.may_fail, action.body))
 
     def _fails_itself(self, node: core.Expr | core.Stmt) -> bool:
         if isinstance(node, core.Assign):

@@ -176,7 +176,8 @@ def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset
             continue
         guard = next(at for at, statement in enumerate(action.body) if _is_false_guard(statement))
         start = dataclasses.replace(action, body=action.body[: guard + 1])
-        if failures.action_may_fail(start):
+        # Only statements count. A constant guard protects the sets of the parameters, as it protects what follows it.
+        if any(map(failures.may_fail, start.body)):
             actions.append(start)
             switched_off.add(action.name)
     return tuple(actions), frozenset(switched_off)
