@@ -74,6 +74,9 @@ def _interrupt_if_late(number: int, frame: FrameType | None) -> None:
             "__exit__",
         ):  # Python would print the exception, or skip the clean-up
             return
+        # The finalizer of a half-built z3 object fails, or releases a term that it never held.
+        if frame.f_code.co_name == "__init__" and frame.f_globals.get("__package__") == "z3":
+            return
         frame = frame.f_back
     raise OutOfTime
 
