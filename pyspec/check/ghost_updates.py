@@ -108,7 +108,7 @@ class _ActionReader:
         return {name: self._forms.number("update", form, guards) for name, form in writes.items()}
 
     def _choose(self, domain: int) -> int:
-        """A value of a domain, which is told apart from the earlier ones of that domain."""
+        """A value of a domain, distinct from the earlier ones of that domain."""
         self._choices[domain] += 1
         return self._forms.number("choice", domain, self._choices[domain])
 

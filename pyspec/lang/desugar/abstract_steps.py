@@ -84,6 +84,7 @@ class Rewrite:
             if f.name != "type"
         }
         fields |= {field: known[name] for field, name in bound_names(node).items()}
+        # The fields are read from the node itself, so each has its type; mypy sees only a dictionary of objects.
         return dataclasses.replace(node, **fields)  # type: ignore[arg-type]
 
     def _budget(self, node: c.Const) -> c.Expr:

@@ -89,6 +89,7 @@ def together(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
         role = out.names.roles[d.name] if isinstance(d, s.RoleDecl) else None
         for item in d.items if isinstance(d, s.RoleDecl) else (d,):
             if isinstance(item, s.FairDecl):
+                # The defaults bind the loop variables; mypy cannot infer the type of such a lambda.
                 out.attempt(lambda i=item, r=role: found.extend(_conditions(i, r, out)))  # type: ignore[misc]
     return tuple(found)
 

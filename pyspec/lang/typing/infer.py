@@ -152,6 +152,7 @@ _ELEMENT = "of"
 def lift_items(x: c.Expr, item: t.Type) -> c.Expr:
     """Lift a collection of T to a collection of T?."""
     if same(x.type.item, item):  # type: ignore[attr-defined]
+        # The type is a set, bag or sequence, each made from an item type; mypy knows only their base class.
         return convert_keys(x, type(x.type)(item), x.span)  # type: ignore[call-arg]
     if isinstance(x, (c.SetLit, c.BagLit, c.SeqLit)):
         kind: Any = type(x.type)
