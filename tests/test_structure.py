@@ -32,15 +32,16 @@ LAYERS: dict[str, set[str]] = {
     "check": {"base", "lang", "model"},
     "native": {"base", "lang", "model", "check"},
     "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
-    "conform": {"base", "lang", "model", "check"},
+    "inference": {"base", "lang", "model"},
+    "conform": {"base", "lang", "model", "check", "inference"},
     "histories": {"base"},
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
     "editor": {"base", "lang"},
-    "observe": {"base"},
+    "observe": {"base", "histories"},
     "runtime": {"base"},
     "sim": {"base"},
-    "codecheck": {"base", "lang", "model", "conform", "histories", "draw", "sim"},
-    "refine": {"base", "lang", "model", "conform", "histories", "runtime"},
+    "codecheck": {"base", "lang", "model", "inference", "conform", "histories", "draw", "sim"},
+    "refine": {"base", "lang", "model", "inference", "conform", "histories", "runtime"},
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
     "tla": {"base", "lang", "model", "check", "native"},
 }

@@ -16,7 +16,7 @@ from pyspec.base.library import library
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
-from pyspec.conform.inference import Checker
+from pyspec.inference import Checker
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.phrases import load_vocabulary

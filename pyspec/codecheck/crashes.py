@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from pyspec.codecheck.execution import Run
-from pyspec.conform.inference import Observation
-from pyspec.conform.inference.patterns import Pattern, text
+from pyspec.inference import Observation
+from pyspec.inference.patterns import Pattern, text
 
 MOST_POWER_LOSSES, MOST_LINES = 3, 6
 

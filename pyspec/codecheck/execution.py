@@ -23,7 +23,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.tracing import SourceLine, Tracer, is_program
 from pyspec.codecheck.views import View, copied, direction
-from pyspec.conform.inference import Observation, Outcome
+from pyspec.inference import Observation, Outcome
 from pyspec.sim import Conditions, Host, ProgramError, Simulation, SimulationError, Step
 
 INSTANT = 1e-7  # of the time scale: far less than any latency

@@ -15,7 +15,7 @@ from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import SourceLine
-from pyspec.conform.inference import Observation
+from pyspec.inference import Observation
 
 MOST_LINES = 40
 CORRUPTIONS = 12

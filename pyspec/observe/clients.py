@@ -1,4 +1,4 @@
-"""Adapters from real database drivers to `pyspec.observe.recording`. Each wraps a connection that the user made."""
+"""Adapters from real database drivers to `pyspec.histories.recording`. Each wraps a connection that the user made."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import urllib.request
 from dataclasses import dataclass
 from typing import Any
 
-from pyspec.observe.recording import Aborted
+from pyspec.histories.recording import Aborted
 
 Steps = list[list[Any]]
 

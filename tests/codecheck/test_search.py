@@ -14,7 +14,7 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.schedule import ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import Totals
-from pyspec.conform.inference import Checker, Outcome
+from pyspec.inference import Checker, Outcome
 from pyspec.run.reports.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
 from tests.codecheck.planted import BUGS, PROGRAMS, copy_of

@@ -7,7 +7,7 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import make_mapping
 from tests.codecheck.conftest import LATCH
-from tests.conform.inference.programs import Program
+from tests.inference.programs import Program
 
 MAPPING = """
 [log]

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from pyspec.conform.rules.sizes import followed
+from pyspec.inference.unbounded import followed
 from pyspec.lang import load_spec
 from pyspec.model.data.values import to_json
 from pyspec.model.instances.instance import instantiate

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform.inference.properties import with_properties
+from pyspec.inference.properties import with_properties
 from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate

@@ -9,7 +9,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check import search
-from pyspec.conform.inference.properties import with_properties
+from pyspec.inference.properties import with_properties
 from pyspec.lang import load_text
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.queries.lints import lint

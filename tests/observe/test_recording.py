@@ -10,10 +10,10 @@ import pymongo
 import pytest
 
 from pyspec.cli.main import guarded
+from pyspec.histories.recording import Aborted, History, lists, record
 from pyspec.observe import clients
 from pyspec.observe.cluster import HOST, Cluster, free_ports, until
 from pyspec.observe.mariadb import drive as mariadb
-from pyspec.observe.recording import Aborted, History, lists, record
 from tests.impl.live import running
 
 

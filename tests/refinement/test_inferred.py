@@ -8,7 +8,7 @@ import pytest
 
 from pyspec.base.user_modules import LoadError
 from pyspec.cli.commands.refine import told
-from pyspec.conform.inference import Checker, Outcome
+from pyspec.inference import Checker, Outcome
 from pyspec.refine import Bounds, ProtocolMapping
 from pyspec.refine.checker import scenario
 from pyspec.refine.checker.walks import CheckedCluster

@@ -15,10 +15,10 @@ from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import Record, getter, tester
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
+from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
-from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.data.values import show
@@ -27,11 +27,6 @@ from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.instances.walk import expressions, nodes
 
-#: The default value of a constant that only makes a model finite (see `is_horizon`).
-FAR = 1 << 20
-#: The most elements of a sort in a trace.
-MOST_NAMES = 1 << 20
-CAPACITY = 1 << 16
 BUDGET = 1 << 30
 
 
@@ -382,15 +377,3 @@ def _within(end: object, const: str) -> bool:
 
 
 # ---------------------------------------------------------------------------------------------------- ghosts
-
-
-def followed(spec: core.Spec, observers: Iterable[core.Function] = ()) -> core.Spec:
-    """Slices a specification for trace validation: it drops the properties, and the ghost variables and functions that
-    no step, initial state or observer needs.
-    """
-    needed = (*spec.init_where, *(one.body for one in observers))
-    ghosts = {var.name for var in spec.vars if var.ghost}
-    left = sliced(Slice(spec.vars, spec.actions, spec.functions), needed, ghosts)
-    return dataclasses.replace(
-        spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=left.functions
-    )

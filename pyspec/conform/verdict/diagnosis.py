@@ -15,8 +15,9 @@ from typing import Any
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform.following.search import Limits
 from pyspec.conform.log.lines import Line
-from pyspec.conform.rules.sizes import Seen, followed
+from pyspec.conform.rules.sizes import Seen
 from pyspec.conform.verdict.session import Reached, TraceMapping, TraceResult
+from pyspec.inference.unbounded import followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.walk import expressions

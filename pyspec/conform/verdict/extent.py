@@ -10,11 +10,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
-from pyspec.conform.inference.checker import AT_VIEWS
 from pyspec.conform.log.lines import LineTally
 from pyspec.conform.log.mapping import LogForm
 from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
 from pyspec.conform.verdict.explain import Rejection
+from pyspec.inference.checker import AT_VIEWS
 from pyspec.lang import core
 from pyspec.lang.core.ghosts import function_reads, reads
 from pyspec.model.instances.walk import expressions

@@ -39,7 +39,6 @@ from pyspec.conform.log.decode import Naming
 from pyspec.conform.log.feed import Feed, feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Memory, Record, getter, lines_of, tester
 from pyspec.conform.log.mapping import LogForm, MappingText, parse_mapping, read_mapping
-from pyspec.conform.rules.assumptions import TraceConstants, check_assumptions
 from pyspec.conform.rules.possible import possible, there
 from pyspec.conform.rules.sizes import Scanner, Seen, Sizes, sized
 from pyspec.conform.rules.typed import TypedMapping, TypedRule, type_mapping
@@ -48,6 +47,7 @@ from pyspec.conform.verdict.coverage import Coverage
 from pyspec.conform.verdict.explain import Rejection, explain, make_rejection
 from pyspec.conform.verdict.result import TraceResult as TraceResult
 from pyspec.conform.verdict.states import Setting, as_states, validate_states
+from pyspec.inference.assumptions import TraceConstants, check_assumptions
 from pyspec.lang.queries.phrases import Vocabulary, load_vocabulary
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.persistent.machine import FastModel

@@ -11,16 +11,16 @@ from typing import Any
 from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.conform.inference import Checker, Observation, Outcome
 from pyspec.conform.log.feed import feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Record, getter, lines_of
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
-from pyspec.conform.rules.assumptions import check_assumptions
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.conform.verdict.result import TraceResult
+from pyspec.inference import Checker, Observation, Outcome
+from pyspec.inference.assumptions import check_assumptions
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from pyspec.base.user_modules import LoadError
-from pyspec.conform.inference import Checker, Observation, Outcome
-from pyspec.conform.inference.bounds import bounds_of
+from pyspec.inference import Checker, Observation, Outcome
+from pyspec.inference.bounds import bounds_of
 from pyspec.lang import load_spec
 from pyspec.model.data.values import Atom, Bag, Rec, Value, show
 from pyspec.refine.mapping import ProtocolMapping, Step

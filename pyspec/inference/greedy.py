@@ -13,12 +13,12 @@ import operator
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from pyspec.conform.inference.arguments import Hints
-from pyspec.conform.inference.mail import Letter, Mail
-from pyspec.conform.inference.observations import Change
-from pyspec.conform.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
-from pyspec.conform.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
-from pyspec.conform.inference.views import View
+from pyspec.inference.arguments import Hints
+from pyspec.inference.mail import Letter, Mail
+from pyspec.inference.observations import Change
+from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
+from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
+from pyspec.inference.views import View
 
 #: The most steps that are tried for one change.
 TRIES = 8000

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from pyspec.conform.inference.diagnosis import describe
-from pyspec.conform.inference.targets import Step
+from pyspec.inference.diagnosis import describe
+from pyspec.inference.targets import Step
 
 
 @dataclass(frozen=True)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from pyspec.conform.inference.rewrite import for_inference
-from pyspec.conform.rules.assumptions import TraceConstants
-from pyspec.conform.rules.sizes import CAPACITY, FAR, MOST_NAMES, followed
+from pyspec.inference.assumptions import TraceConstants
+from pyspec.inference.rewrite import for_inference
+from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.recursion import MOST_DEPTH

@@ -8,7 +8,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
-from pyspec.conform.rules.sizes import MOST_NAMES
+from pyspec.inference.unbounded import MOST_NAMES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import call_graph, callees, reachable

@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from pyspec.conform.inference.access import Access, Analysis, only_awaited
-from pyspec.conform.inference.arguments import NO_HINTS, Hints, arguments
-from pyspec.conform.inference.flat import flat_model
-from pyspec.conform.inference.monotone import never_decreasing
-from pyspec.conform.inference.network import Network
+from pyspec.inference.access import Access, Analysis, only_awaited
+from pyspec.inference.arguments import NO_HINTS, Hints, arguments
+from pyspec.inference.flat import flat_model
+from pyspec.inference.monotone import never_decreasing
+from pyspec.inference.network import Network
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.errors import EvaluationError

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, islice
 from typing import NamedTuple
 
-from pyspec.conform.inference.arguments import Hints
-from pyspec.conform.inference.observations import Change
-from pyspec.conform.inference.stepper import ENVIRONMENT, Move, Position, Stepper
-from pyspec.conform.inference.targets import Step
+from pyspec.inference.arguments import Hints
+from pyspec.inference.observations import Change
+from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper
+from pyspec.inference.targets import Step
 from pyspec.model.data.values import Rec
 
 #: How many of a node's last deliveries, and how many of each sender's last messages, are likely.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from pyspec.conform.inference.rewrite import filtered
+from pyspec.inference.rewrite import filtered
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.polarity import Polarity

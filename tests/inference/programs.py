@@ -3,8 +3,8 @@
 import random
 
 from pyspec.base.library import find
-from pyspec.conform.inference import Checker, Observation
-from pyspec.conform.rules.sizes import followed
+from pyspec.inference import Checker, Observation
+from pyspec.inference.unbounded import followed
 from pyspec.lang import load_spec
 from pyspec.model.data.values import Atom, Bag, Map, Rec
 from pyspec.model.instances.instance import instantiate

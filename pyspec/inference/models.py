@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pyspec.conform.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances
-from pyspec.conform.inference.diagnosis import unguarded
-from pyspec.conform.inference.properties import Monitor, Replay, TooSmall, with_properties
-from pyspec.conform.inference.stepper import Stepper
-from pyspec.conform.inference.targets import Witness
+from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances
+from pyspec.inference.diagnosis import unguarded
+from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties
+from pyspec.inference.stepper import Stepper
+from pyspec.inference.targets import Witness
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.values import Atom

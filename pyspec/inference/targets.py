@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from pyspec.conform.inference.arguments import numbers_in
-from pyspec.conform.inference.observations import Change
-from pyspec.conform.inference.patterns import distance, size
-from pyspec.conform.inference.stepper import Move, Position, Stepper, Values
-from pyspec.conform.inference.views import Shown
+from pyspec.inference.arguments import numbers_in
+from pyspec.inference.observations import Change
+from pyspec.inference.patterns import distance, size
+from pyspec.inference.stepper import Move, Position, Stepper, Values
+from pyspec.inference.views import Shown
 
 
 class Step(NamedTuple):

@@ -8,11 +8,11 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from pyspec.conform.inference.access import Analysis
-from pyspec.conform.inference.flat import flat_model
-from pyspec.conform.inference.rewrite import for_inference
-from pyspec.conform.inference.stepper import Stepper
-from pyspec.conform.inference.targets import Step, Witness
+from pyspec.inference.access import Analysis
+from pyspec.inference.flat import flat_model
+from pyspec.inference.rewrite import for_inference
+from pyspec.inference.stepper import Stepper
+from pyspec.inference.targets import Step, Witness
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.slicing import Slice, sliced

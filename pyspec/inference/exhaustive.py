@@ -13,11 +13,11 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from pyspec.conform.inference.observations import Change
-from pyspec.conform.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
-from pyspec.conform.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
-from pyspec.conform.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
-from pyspec.conform.inference.views import View
+from pyspec.inference.observations import Change
+from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
+from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
+from pyspec.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
+from pyspec.inference.views import View
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
 #: again after each message that does not come closer either.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from pyspec.conform.inference.patterns import Partial, common_length
+from pyspec.inference.patterns import Partial, common_length
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from pyspec.conform.inference.observations import Change, Observation
-from pyspec.conform.inference.views import View
+from pyspec.inference.observations import Change, Observation
+from pyspec.inference.views import View
 
 
 class Rollback(NamedTuple):

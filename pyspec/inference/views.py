@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.conform.inference.bounds import constants_in, upper_bound
-from pyspec.conform.inference.flat import record
-from pyspec.conform.inference.patterns import Partial, Pattern, is_exact
+from pyspec.inference.bounds import constants_in, upper_bound
+from pyspec.inference.flat import record
+from pyspec.inference.patterns import Partial, Pattern, is_exact
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from itertools import chain
 
-from pyspec.conform.inference.stepper import Move, Position, Stepper, Values
+from pyspec.inference.stepper import Move, Position, Stepper, Values
 from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.

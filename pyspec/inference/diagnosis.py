@@ -10,10 +10,10 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from pyspec.conform.inference.patterns import contrast, text
-from pyspec.conform.inference.rewrite import filtered
-from pyspec.conform.inference.stepper import Move, Position, Rule, Stepper
-from pyspec.conform.inference.targets import Target, reboot
+from pyspec.inference.patterns import contrast, text
+from pyspec.inference.rewrite import filtered
+from pyspec.inference.stepper import Move, Position, Rule, Stepper
+from pyspec.inference.targets import Target, reboot
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec

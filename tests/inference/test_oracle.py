@@ -5,10 +5,10 @@ import random
 import pytest
 
 from pyspec.base.library import library
-from pyspec.conform.inference import Observation
+from pyspec.inference import Observation
 from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
-from tests.conform.inference.programs import Program
+from tests.inference.programs import Program
 
 THREE = ["n1", "n2", "n3"]
 ELECTION = """

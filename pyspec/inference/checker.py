@@ -9,13 +9,13 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import find
-from pyspec.conform.inference.bounds import Instances
-from pyspec.conform.inference.greedy import TRIES
-from pyspec.conform.inference.models import Models
-from pyspec.conform.inference.observations import Observation
-from pyspec.conform.inference.outcome import Outcome
-from pyspec.conform.inference.verdict import EFFORT, Budget, Run
-from pyspec.conform.inference.views import View, Views
+from pyspec.inference.bounds import Instances
+from pyspec.inference.greedy import TRIES
+from pyspec.inference.models import Models
+from pyspec.inference.observations import Observation
+from pyspec.inference.outcome import Outcome
+from pyspec.inference.verdict import EFFORT, Budget, Run
+from pyspec.inference.views import View, Views
 from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
 

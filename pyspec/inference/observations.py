@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from pyspec.conform.inference.views import View
+from pyspec.inference.views import View
 
 
 class Observation(NamedTuple):

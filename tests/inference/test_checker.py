@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform.inference import Checker, Observation
+from pyspec.inference import Checker, Observation
 
 COUNTER = """
 protocol counter

@@ -8,17 +8,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
 
-from pyspec.conform.inference.diagnosis import MESSAGES, Diagnosis
-from pyspec.conform.inference.exhaustive import Exhaustive, Stuck
-from pyspec.conform.inference.greedy import TRIES, Greedy
-from pyspec.conform.inference.models import Models
-from pyspec.conform.inference.observations import Change, Observation, changes, clocks
-from pyspec.conform.inference.outcome import Outcome
-from pyspec.conform.inference.properties import TooSmall
-from pyspec.conform.inference.rollback import rolled_back
-from pyspec.conform.inference.targets import Target, Witness
-from pyspec.conform.inference.tokens import Tokens
-from pyspec.conform.inference.views import View
+from pyspec.inference.diagnosis import MESSAGES, Diagnosis
+from pyspec.inference.exhaustive import Exhaustive, Stuck
+from pyspec.inference.greedy import TRIES, Greedy
+from pyspec.inference.models import Models
+from pyspec.inference.observations import Change, Observation, changes, clocks
+from pyspec.inference.outcome import Outcome
+from pyspec.inference.properties import TooSmall
+from pyspec.inference.rollback import rolled_back
+from pyspec.inference.targets import Target, Witness
+from pyspec.inference.tokens import Tokens
+from pyspec.inference.views import View
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
 EFFORT = 600_000
