@@ -9,7 +9,7 @@ import pytest
 
 from pyspec.run.reports import exits
 from pyspec.run.search import files
-from pyspec.run.workers import side_by_side
+from pyspec.run.search import parallel as side_by_side
 
 GOOD = """protocol {name}
 var x: 0..{top} = 0

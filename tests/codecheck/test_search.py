@@ -15,7 +15,7 @@ from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.schedule import ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker, Outcome
-from pyspec.run.reports.code_findings import AdapterCheck
+from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
 from tests.codecheck.planted import BUGS, PROGRAMS, copy_of
 from tests.codecheck.test_adapters import adapter

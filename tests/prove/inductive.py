@@ -18,7 +18,7 @@ from pathlib import Path
 from rich.console import Console
 
 from pyspec.lang import load_spec
-from pyspec.run.proofs.proving import Asked, prove_file, tell
+from pyspec.run.verbs.prove.proving import Asked, prove_file, tell
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "site" / "inductive.txt"

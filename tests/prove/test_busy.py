@@ -14,8 +14,8 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions import cvc5_solver, limits, solve
 from pyspec.prove.engine import Options, prove
-from pyspec.run.proofs.searching import search_for
 from pyspec.run.search.runner import Request
+from pyspec.run.verbs.prove.searching import search_for
 
 ROOT = Path(__file__).parents[2]
 LOCK = ROOT / "tests/prove/protocols/ticket_lock.pspec"

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from pyspec.run.proofs.proving import Asked, prove_file
 from pyspec.run.reports.report import Report
 from pyspec.run.search.runner import Request, run
+from pyspec.run.verbs.prove.proving import Asked, prove_file
 
 SPEC = """protocol counter
 sort Node

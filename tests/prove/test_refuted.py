@@ -19,8 +19,8 @@ from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.engine import Options, prove, prove_instance
 from pyspec.prove.needed import needs
 from pyspec.prove.result import ProofResult
-from pyspec.run.proofs.proving import Asked, prove_file
 from pyspec.run.search.runner import bounds
+from pyspec.run.verbs.prove.proving import Asked, prove_file
 
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 PROVED = (

@@ -20,8 +20,8 @@ from pyspec.draw import saved as traces
 from pyspec.explorer import places
 from pyspec.native.search import levels
 from pyspec.native.search import saved as searches
-from pyspec.run.proofs import exporting
 from pyspec.run.reports import snapshot
+from pyspec.run.verbs.prove import exporting
 from refinement.harness import saving
 from refinement.raft import MAPPING
 from tests.impl.mutants.raft import MUTANTS

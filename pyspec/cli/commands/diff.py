@@ -15,7 +15,7 @@ from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
-from pyspec.run.verbs.diff_report import CONCLUSIONS, introduction, sections
+from pyspec.run.verbs.diff.report import CONCLUSIONS, introduction, sections
 
 
 @click.command("diff")

@@ -13,9 +13,9 @@ from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors, of_spec_error
+from pyspec.run.search import parallel as side_by_side
 from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.runner import Request, models, run
-from pyspec.run.workers import side_by_side
 
 
 def searched(

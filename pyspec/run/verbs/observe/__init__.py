@@ -17,7 +17,6 @@ from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
 from pyspec.run.reports.text import OnLine, Printer, Transcript, duration, plain, size
-from pyspec.run.verbs import comparing, observing
 from pyspec.run.verbs.arguments import (
     PathLike,
     Paths,
@@ -25,6 +24,7 @@ from pyspec.run.verbs.arguments import (
     as_paths,
     positive,
 )
+from pyspec.run.verbs.observe import comparing, observing
 from pyspec.run.verbs.results import Result, failing_as
 
 if TYPE_CHECKING:

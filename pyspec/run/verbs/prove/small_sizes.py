@@ -15,9 +15,9 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, instantiate_models, starting, zero_constants
-from pyspec.run.proofs.falsifying import violated
-from pyspec.run.proofs.scope import CLAIMS
 from pyspec.run.search.runner import Request, execute
+from pyspec.run.verbs.prove.falsifying import violated
+from pyspec.run.verbs.prove.scope import CLAIMS
 
 #: The largest sort that is tried, the states of the first pass, and their growth from one pass to the next.
 MAX_SIZE, FIRST_STATES, GROWTH = 5, 300, 20

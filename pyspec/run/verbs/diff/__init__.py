@@ -16,11 +16,12 @@ from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.request import Request
-from pyspec.run.verbs import diff_report, diff_scope
 from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_constants, known_engine, positive
-from pyspec.run.verbs.diff_scope import UNDECIDED, Verdicts
+from pyspec.run.verbs.diff import report as diff_report
+from pyspec.run.verbs.diff import scope as diff_scope
+from pyspec.run.verbs.diff.revision import at_revision
+from pyspec.run.verbs.diff.scope import UNDECIDED, Verdicts
 from pyspec.run.verbs.results import Result, failing_as
-from pyspec.run.verbs.revision import at_revision
 
 if TYPE_CHECKING:
     from pyspec.check.behaviour import ExtraRun
@@ -124,7 +125,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
     from pyspec.check.behaviour import Behaviour, ExtraRun, compare
     from pyspec.check.projection import Projection
     from pyspec.model.instances.instance import instantiate
-    from pyspec.run.verbs.diff_definitions import DefinitionComparison
+    from pyspec.run.verbs.diff.definitions import DefinitionComparison
 
     old, new = old.beside(new), new.beside(old)
     with refusing_after(new.request.max_seconds):

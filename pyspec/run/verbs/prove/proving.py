@@ -10,10 +10,16 @@ from typing import TYPE_CHECKING
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import VerdictScope
-from pyspec.run.proofs import explaining, exporting, needed
-from pyspec.run.proofs.falsifying import break_line, mark_false, search_model, violated
-from pyspec.run.proofs.request import Asked as Asked
-from pyspec.run.proofs.scope import (
+from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.report import Report, of_trace, place
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Line, Printer, duration, plain, plural
+from pyspec.run.search import cache
+from pyspec.run.search.runner import Request, load
+from pyspec.run.verbs.prove import explaining, exporting, needed
+from pyspec.run.verbs.prove.falsifying import break_line, mark_false, search_model, violated
+from pyspec.run.verbs.prove.request import Asked as Asked
+from pyspec.run.verbs.prove.scope import (
     CLAIMS,
     MAY_BE_VACUOUS,
     excuse_capacities,
@@ -23,13 +29,7 @@ from pyspec.run.proofs.scope import (
     with_omissions,
     with_scope,
 )
-from pyspec.run.proofs.searching import search_for
-from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.report import Report, of_trace, place
-from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Printer, duration, plain, plural
-from pyspec.run.search import cache
-from pyspec.run.search.runner import Request, load
+from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
     from pyspec.lang import core

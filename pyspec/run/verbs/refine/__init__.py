@@ -14,19 +14,19 @@ from pathlib import Path
 from pyspec.base import user_modules
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
+from pyspec.base.fixed_hash import ProcessDied, with_fixed_hash
 from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.findings import Findings
-from pyspec.run.reports.code_findings import AdapterCheck
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.verbs.arguments import PathLike, UsageError, positive
+from pyspec.run.verbs.refine.code_findings import AdapterCheck
+from pyspec.run.verbs.refine.code_search import Job
 from pyspec.run.verbs.results import Result, failing_as
-from pyspec.run.workers.code_search import Job
-from pyspec.run.workers.fixed_hash import ProcessDied, with_fixed_hash
 from pyspec.sim.simulation import parent_folder
 
 FOLDER = ".pyspec"  # beside the test file, for failing schedules

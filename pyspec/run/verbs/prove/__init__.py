@@ -14,13 +14,6 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
-from pyspec.run.proofs import exporting
-from pyspec.run.proofs.explaining import explain_file
-from pyspec.run.proofs.explaining import write as write_fragment
-from pyspec.run.proofs.proving import Asked, has_laws, prove_file, write
-from pyspec.run.proofs.scope import unexcused_claims, with_omissions
-from pyspec.run.proofs.suggesting import suggest_file
-from pyspec.run.proofs.suggesting import write as write_lemmas
 from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
@@ -39,6 +32,13 @@ from pyspec.run.verbs.arguments import (
     positive,
     spec_files,
 )
+from pyspec.run.verbs.prove import exporting
+from pyspec.run.verbs.prove.explaining import explain_file
+from pyspec.run.verbs.prove.explaining import write as write_fragment
+from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
+from pyspec.run.verbs.prove.scope import unexcused_claims, with_omissions
+from pyspec.run.verbs.prove.suggesting import suggest_file
+from pyspec.run.verbs.prove.suggesting import write as write_lemmas
 from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
 from pyspec.run.workers.isolated import apart
 
@@ -245,7 +245,7 @@ def _suggest(request: Asked, path: str, progress: Progress) -> Report:
     report = suggest_file(path, request, request.max_seconds, on_progress)
     if not tla.is_tla(path):
         return report
-    from pyspec.run.proofs.tla_lemmas import in_tla
+    from pyspec.run.verbs.prove.tla_lemmas import in_tla
 
     return with_omissions(in_tla(report, path, request), path)
 

@@ -13,7 +13,7 @@ from pyspec.run.search import tla
 if TYPE_CHECKING:
     from pyspec.check.behaviour import Behaviour
     from pyspec.check.projection import Projection
-    from pyspec.run.verbs.diff_definitions import DefinitionComparison
+    from pyspec.run.verbs.diff.definitions import DefinitionComparison
 
 #: The kind, verdict and trace of everything that has a verdict, by its group and its name.
 Verdicts = Mapping[tuple[str, str], Report]

@@ -11,9 +11,9 @@ from pyspec.base.source import NOWHERE, Source
 from pyspec.lang import core, load
 from pyspec.prove import engine
 from pyspec.prove.conditions.obligations import INDUCTIVE
-from pyspec.run.proofs.request import Asked
 from pyspec.run.reports.report import Report
 from pyspec.run.search import tla
+from pyspec.run.verbs.prove.request import Asked
 from pyspec.tla.config import Name
 from pyspec.tla.formulas import Formulas, NoNotation, unused
 from pyspec.tla.loading import Imported

@@ -7,15 +7,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import SkippedClaim, VerdictScope
-from pyspec.run.proofs.falsifying import search_model, violated
-from pyspec.run.proofs.proving import Asked
-from pyspec.run.proofs.scope import CLAIMS, left_out, of_translation, with_scope
-from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import Report, of_trace, place
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer, duration, plain, plural
 from pyspec.run.search.runner import Request, load
+from pyspec.run.verbs.prove.falsifying import search_model, violated
+from pyspec.run.verbs.prove.proving import Asked
+from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope
+from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from pyspec.model.traces.result import CheckResult
     from pyspec.prove.counterexamples.induction import Cti
     from pyspec.prove.suggest import Suggestions
-    from pyspec.run.proofs.small_sizes import Violation
+    from pyspec.run.verbs.prove.small_sizes import Violation
 
 #: States and seconds of one search of the explored model for states that violate candidates.
 EXPLORE_STATES, EXPLORE_SECONDS = 1_000_000, 20.0
@@ -53,7 +53,7 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.pasted import confirmed
     from pyspec.prove.suggest import Options, suggest
-    from pyspec.run.proofs.small_sizes import search_small_sizes
+    from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
     began = cpu_time()
     spec = load(path)
@@ -91,7 +91,7 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
 def _find_violation(spec: core.Spec, asked: Asked, max_seconds: float) -> Violation | None:
     """Searches the model, and then briefly other small sizes."""
     from pyspec.prove.conditions.limits import cpu_time
-    from pyspec.run.proofs.small_sizes import Violation, search_small_sizes
+    from pyspec.run.verbs.prove.small_sizes import Violation, search_small_sizes
 
     searched = search_model(spec, asked, SEARCH_SHARE * max_seconds)
     if searched is not None and violated(searched):

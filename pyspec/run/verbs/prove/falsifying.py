@@ -7,16 +7,16 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
-from pyspec.run.proofs.searching import search_for
 from pyspec.run.reports.report import Report, of_trace
 from pyspec.run.search.runner import Request, bounds
+from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
     from pyspec.model.traces.trace import Trace
-    from pyspec.run.proofs.request import Asked
+    from pyspec.run.verbs.prove.request import Asked
 
 #: The CPU seconds of the search that precedes a proof.
 SEARCH_SECONDS = 30.0

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.run.reports.text import count
-from pyspec.run.verbs import observing
+from pyspec.run.verbs.observe import observing
 
 if TYPE_CHECKING:
     from pyspec.observe.comparison import Comparison, Finding, Omission

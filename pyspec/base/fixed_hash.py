@@ -19,7 +19,7 @@ Progress = Callable[[str], object]
 #: The caller's import path comes first, since pyspec itself may be found only there.
 _START = (
     "import sys; sys.path[:] = sys.argv[2:]; del sys.argv[2:]; "
-    "from pyspec.run.workers.fixed_hash import serve; serve(int(sys.argv.pop()))"
+    "from pyspec.base.fixed_hash import serve; serve(int(sys.argv.pop()))"
 )
 
 

@@ -1,1 +1,0 @@
-"""Proofs, lemma suggestions and decidability reports for specification files."""
