@@ -10,11 +10,11 @@ from pyspec.check import search
 from pyspec.lang import core, load_text
 from pyspec.lang.core.failures import FAILURES
 from pyspec.lang.core.operators import OPERATORS
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.reduction.guards import may_fail
 from pyspec.native.search import engine
@@ -121,7 +121,7 @@ def test_the_interpreter_fails_and_the_reductions_expect_it(entry: Entry) -> Non
     error = search.check(instance).error
     assert error is not None and error.code == EVALUATION_ERRORS[entry[1]][0]
     statement = instance.action("go").body[0]
-    culprits = [node for node in nodes(statement) if getattr(node, "op", type(node).__name__) == entry[0]]
+    culprits = [node for node in descendants(statement) if getattr(node, "op", type(node).__name__) == entry[0]]
     assert culprits and Failures(instance.spec).may_fail(culprits[0])
     if isinstance(statement, core.Let):
         assert may_fail(culprits[0])

@@ -15,8 +15,8 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import descendants
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import nodes
 from pyspec.model.traces.result import CheckResult, PropertyResult, names_of_harm, weight
 
 #: The second search may visit GROWTH times as many states as the first, at least LEAST, and twice a pinned count.
@@ -97,7 +97,7 @@ def ended_at_violation(result: CheckResult) -> bool:
 
 def has_assertions(instance: Instance) -> bool:
     """Whether an action of the model has an `assert`."""
-    return any(isinstance(node, core.Assert) for action in instance.spec.actions for node in nodes(action))
+    return any(isinstance(node, core.Assert) for action in instance.spec.actions for node in descendants(action))
 
 
 def only_expected(result: CheckResult, expected: Collection[str]) -> bool:

@@ -14,9 +14,15 @@ from typing import Literal
 from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.calls import call_graph, callees, declared_name, reachable
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.calls import declared_name
 from pyspec.lang.core.temporal import ASSUMING, OR_STUTTER, operands
+from pyspec.lang.core.walk import (
+    descendants,
+    descendants_through_calls,
+    functions_called,
+    parameter_bounds,
+    variables_read,
+)
 from pyspec.lang.desugar.fairness import Fairness, fairness_of
 from pyspec.model.instances.instance import Instance
 
@@ -68,6 +74,7 @@ class Definitions:
         self.instance = instance
         self.forms = NormalForms(spec, instance.model, other, given, numbers)
         self._other = other
+        self._functions = {function.name: function for function in spec.functions}
 
     def all(self) -> list[Definition]:
         """Every definition."""
@@ -83,10 +90,12 @@ class Definitions:
 
     def used_by(self, definition: Definition) -> dict[str, int]:
         """The normal forms of the declared functions and constants that a definition uses, directly or not."""
-        called = reachable(callees(definition.nodes), call_graph(self.spec.functions))
+        properties = (node for node in descendants(definition.nodes) if isinstance(node, core.Property))
+        roots = (definition.nodes, *map(parameter_bounds, properties))
+        called = functions_called(roots, self._functions)
         functions = [function for function in self.spec.functions if function.name in called]
-        roots = (definition.nodes, *(function.body for function in functions))
-        used = {node.name: self.forms.of_constant(node.name) for node in walk(roots) if isinstance(node, core.Const)}
+        parts = descendants_through_calls(roots, self._functions)
+        used = {node.name: self.forms.of_constant(node.name) for node in parts if isinstance(node, core.Const)}
         declared = [function.name for function in functions if not function.name.startswith(TAKEN)]
         return used | {self._original(declared_name(name)): self.forms.of_function(name) for name in declared}
 
@@ -139,7 +148,7 @@ class Definitions:
 
     def _assertions(self) -> Iterator[Definition]:
         for action in self.spec.actions:
-            asserts = tuple(node for node in walk(action.body) if isinstance(node, core.Assert))
+            asserts = tuple(node for node in descendants(action.body) if isinstance(node, core.Assert))
             if not asserts:
                 continue
             binders = Binders()
@@ -193,13 +202,8 @@ class Definitions:
 
     def _place(self, expr: core.Expr, binders: Binders, path: tuple[Hashable, ...]) -> Hashable:
         """An expression with the branches that lead to it and the earlier assignments that it reads."""
-        used = self._variables_in(expr)
+        used = variables_read(expr, self._functions)
         return self.forms.of(expr, binders), tuple(step for step in path if not isinstance(step, str) or step in used)
-
-    def _variables_in(self, expr: core.Expr) -> set[str]:
-        called = reachable(callees(expr), call_graph(self.spec.functions))
-        roots = (expr, *(function.body for function in self.spec.functions if function.name in called))
-        return {node.name for node in walk(roots) if isinstance(node, core.StateVar)}
 
     def _flaws(self) -> Iterator[Definition]:
         for flaw in self.spec.flaws:
@@ -241,9 +245,8 @@ class Definitions:
 
     def constants_in(self, action: core.Action) -> set[str]:
         """The constants and flaws that an action reads, also through functions, without the fault budgets."""
-        called = reachable(callees(action), call_graph(self.spec.functions))
-        roots = (action, *(function.body for function in self.spec.functions if function.name in called))
-        names = {node.name for node in walk(roots) if isinstance(node, core.Const)}
+        parts = descendants_through_calls(action, self._functions)
+        names = {node.name for node in parts if isinstance(node, core.Const)}
         return {name for name in names if not name.startswith("budget.")}
 
     def _of_model(self) -> Iterator[Definition]:

@@ -11,11 +11,11 @@ from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 
 #: The name of an action, its arguments, and the next state.
@@ -101,4 +101,4 @@ def changed_actions(old: core.Spec, new: core.Spec) -> set[str]:
 
 
 def _calls(node: object, names: set[str]) -> bool:
-    return any(isinstance(found, core.Call) and found.name in names for found in nodes(node))
+    return any(isinstance(found, core.Call) and found.name in names for found in descendants(node))

@@ -12,8 +12,7 @@ from functools import cached_property
 
 from pyspec.check.normal_forms import Binders, NormalForms
 from pyspec.lang import core
-from pyspec.lang.core.ghosts import function_reads, reads, walk
-from pyspec.model.instances.walk import assigned
+from pyspec.lang.core.walk import descendants, tabulate_reads, variables_read_by_table, variables_written
 
 #: For each variable that an action has assigned to so far, the normal form of what it did.
 _Writes = Mapping[str, int]
@@ -48,7 +47,7 @@ class GhostUpdates:
         """For each of these variables, the sorted normal forms of what the actions do to it."""
         updates: dict[str, list[int]] = {name: [] for name in ghosts}
         for action in self._spec.actions:
-            targets = assigned(action.body)
+            targets = variables_written(action.body)
             if targets & ghosts:
                 writes = _ActionReader(self._forms, self.find_reads, ghosts).read(action)
                 for name in targets & ghosts:
@@ -57,21 +56,21 @@ class GhostUpdates:
 
     def find_reads(self, node: object) -> frozenset[str]:
         """The variables that a node reads, also through functions."""
-        return reads(node, self._function_reads)
+        return variables_read_by_table(node, self._function_reads)
 
     @cached_property
     def _function_reads(self) -> dict[str, frozenset[str]]:
-        return function_reads(self._spec)
+        return tabulate_reads(self._spec.functions)
 
 
 def _list_inputs(block: core.Block, matters: Callable[[object], bool]) -> Iterator[object]:
     """The statements of a block that matter, the conditions around them, and the `let` values that they can read."""
-    if not any(map(matters, walk(block))):
+    if not any(map(matters, descendants(block))):
         return
     for statement in block:
         if isinstance(statement, core.Let) or matters(statement):
             yield statement
-        elif isinstance(statement, core.If) and any(map(matters, walk(statement))):
+        elif isinstance(statement, core.If) and any(map(matters, descendants(statement))):
             yield statement.cond
             yield from _list_inputs(statement.then, matters)
             yield from _list_inputs(statement.other, matters)
@@ -132,7 +131,7 @@ class _ActionReader:
                 self._guards.add(self._evaluate(statement.cond, binders, writes))
             else:
                 describe = self._describe(statement, binders, writes)
-                targets = assigned((statement,))
+                targets = variables_written((statement,))
                 marks = dict.fromkeys(targets, self._forms.number("assigned"))
                 writes = {**writes, **marks, **{name: describe(name) for name in targets & self._ghosts}}
         return writes

@@ -18,16 +18,15 @@ from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.ghosts import children, function_reads, reads
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import children, locals_in, tabulate_reads, variables_read_by_table
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.safety import has_eventuality, is_fairness
-from pyspec.model.instances.walk import locals_in
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult
 
@@ -147,7 +146,7 @@ class Atoms:
     def __init__(self, spec: core.Spec) -> None:
         self.found: dict[Atom, int] = {}
         self._functions = {function.name: function for function in spec.functions}
-        self._reading = function_reads(spec)
+        self._reading = tabulate_reads(spec.functions)
         self._left = 0
 
     def problem(self, prop: core.Property) -> Problem:
@@ -197,7 +196,7 @@ class Atoms:
         self._left -= 1
         if self._left < 0:
             raise TooLarge(f"its quantifiers expand to more than {MOST_PREDICATES:,} predicates")
-        if kind == "state" and not reads(e, self._reading):
+        if kind == "state" and not variables_read_by_table(e, self._reading):
             return ltl.TRUE if self._constant(e, bound) else ltl.FALSE
         used = locals_in(e)
         for name in filter(used.__contains__, reversed(bound)):

@@ -16,7 +16,7 @@ from pyspec.base.source import Span
 from pyspec.check.mutant_steps import with_own_steps
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core.walk import functions_called
 
 #: A description of the change, its span, and the replacement node (None to delete it).
 Variant = tuple[str, Span, Any]
@@ -72,13 +72,8 @@ def _apart(spec: c.Spec) -> tuple[c.Spec, dict[str, str]]:
     Returns the new specification, and the original name of each copy.
     """
     bodies = {function.name: function for function in spec.functions}
-    called: dict[str, str] = {}
-    todo = [name for action in spec.actions if action.kind != "fault" for name in _calls(action)]
-    while todo:
-        name = todo.pop()
-        if name not in called:
-            called[name] = f"{name} (acting)"
-            todo += _calls(bodies[name])
+    acting = tuple(action for action in spec.actions if action.kind != "fault")
+    called = {name: f"{name} (acting)" for name in sorted(functions_called(acting, bodies))}
     copies = tuple(
         dataclasses.replace(_renamed(f, called), name=called[f.name]) for f in spec.functions if f.name in called
     )
@@ -86,10 +81,6 @@ def _apart(spec: c.Spec) -> tuple[c.Spec, dict[str, str]]:
     return dataclasses.replace(spec, functions=(*spec.functions, *copies), actions=actions), {
         copy: name for name, copy in called.items()
     }
-
-
-def _calls(node: object) -> list[str]:
-    return [found.name for found in nodes(node) if isinstance(found, c.Call)]
 
 
 def _renamed(node: Any, names: dict[str, str]) -> Any:

@@ -17,7 +17,7 @@ from pyspec.check.projection import match_variables
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
-from pyspec.model.instances.walk import type_parts
+from pyspec.lang.core.type_walk import type_parts
 
 TAKEN = "taken "  # the prefix of the functions that stand for `taken(action)`
 _UNORDERED = ("and", "or", "eq", "ne", "set.union", "set.inter", "add", "mul")

@@ -8,7 +8,7 @@ from pyspec.inference.rewrite import filtered
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.polarity import Polarity
-from pyspec.model.instances.walk import parts
+from pyspec.lang.core.walk import children
 
 
 @dataclass
@@ -66,14 +66,14 @@ class Analysis:
         else:
             if isinstance(node, core.Call):
                 self._call(node, me)
-            for part in parts(node):
+            for part in children(node):
                 self._visit(part, me)
 
     def _assign(self, node: core.Assign, me: frozenset[str]) -> None:
         found = self._found
         already_read = node.var in found.reads
         of_pool = node.var in self._network and not node.path and isinstance(node.value, core.Op)
-        for part in parts(node.value)[1:] if of_pool else parts(node):
+        for part in children(node.value)[1:] if of_pool else children(node):
             self._visit(part, me)
         if node.var in self._network:
             found.sends.add(node.var)

@@ -11,13 +11,13 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.inference.unbounded import MOST_NAMES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import expressions, functions_called
 from pyspec.model.data.domains import LISTABLE, cardinality
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Given
-from pyspec.model.instances.walk import expressions, type_parts
 
 
 @dataclass(frozen=True)
@@ -59,7 +59,8 @@ def check_assumptions(spec: core.Spec, constants: TraceConstants) -> VerdictScop
 def _evaluate(spec: core.Spec, prop: core.Property, constants: TraceConstants) -> bool:
     make = Concretizer(spec, Given(spec, constants.model, constants.values, True), constants.flaws, MOST_NAMES)
     body = make.expr(prop.body)
-    functions = {name: make.function(name) for name in reachable(callees(prop.body), call_graph(spec.functions))}
+    called = functions_called(prop.body, {function.name: function for function in spec.functions})
+    functions = {name: make.function(name) for name in called}
     for root in (body, *(function.body for function in functions.values())):
         if any(isinstance(node, core.Domain) and cardinality(node.of) > LISTABLE for node in expressions(root)):
             raise error("E0714", "a type has too many values to try them all", prop.span)

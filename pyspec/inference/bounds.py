@@ -9,9 +9,10 @@ from pyspec.inference.rewrite import for_inference
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import children, descendants, expressions
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
-from pyspec.model.instances.walk import expressions, nodes, parts, type_parts
 
 #: The value of a bound whose range is never enumerated.
 UNLIMITED = 1 << 50
@@ -44,7 +45,7 @@ def _bounds_of(of: ty.Type) -> set[str]:
 
 def _bodies(spec: core.Spec) -> Iterator[object]:
     for root in (*spec.actions, *spec.functions, *spec.vars, *spec.init_where, *spec.properties):
-        yield from nodes(root)
+        yield from descendants(root)
 
 
 def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[str]:
@@ -59,7 +60,7 @@ def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[st
             grows = node.op in ("add", "mul") or (node.op, at) == ("sub", 0)
             yield from _other_uses(part, off, (limit and grows) or _UPPER_LIMITS.get(node.op) == at)
     else:
-        for child in parts(node):
+        for child in children(node):
             yield from _other_uses(child, off)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import assigned, expressions, reads, rewritten
+from pyspec.lang.core.walk import expressions, rewritten, variables_named, variables_written
 
 #: That the first expression is at most the second.
 Fact = tuple[object, object]
@@ -49,13 +49,13 @@ class _Known:
                 )
                 yield from _Known(self._names, self._facts).decreases(one.other)
             elif not isinstance(one, core.Assign) or not self._grows(one):
-                yield from assigned([one])
-            self._forget(assigned([one]))
+                yield from variables_written([one])
+            self._forget(variables_written([one]))
 
     def _forget(self, variables: set[str]) -> None:
         def stays(expr: object) -> bool:  # a function may read any variable
             calls = any(isinstance(part, core.Call) for part in expressions(expr))
-            return not variables or not (calls or reads(expr) & variables)
+            return not variables or not (calls or variables_named(expr) & variables)
 
         self._names = {name: value for name, value in self._names.items() if stays(value)}
         self._facts = [fact for fact in self._facts if all(map(stays, fact))]

@@ -17,10 +17,10 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.walk import locals_in, rewritten
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import locals_in, rewritten
 from pyspec.model.traces.explain import because
 
 _PREFIX, _NEXT = "property.", "next."

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import expressions, nodes
+from pyspec.lang.core.walk import descendants, expressions
 
 
 def filtered(block: core.Block, keep: Callable[[core.Stmt], bool]) -> core.Block:
@@ -39,7 +39,7 @@ def _unbudgeted(action: core.Action, budgets: set[str]) -> core.Action:
 
 def _resending(action: core.Action, sets: set[str]) -> core.Action:
     """Drop `when M not in network` from an action that only sends M: sending it again changes nothing."""
-    writes = [node for node in nodes(action) if isinstance(node, core.Assign)]
+    writes = [node for node in descendants(action) if isinstance(node, core.Assign)]
     if len(writes) != 1 or writes[0].var not in sets or not isinstance(writes[0].value, core.Op):
         return action
     pool, added = writes[0].value.args

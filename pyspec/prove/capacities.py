@@ -12,8 +12,8 @@ from dataclasses import replace
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
+from pyspec.lang.core.walk import variables_written
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import assigned
 from pyspec.prove.conditions.beside import SideSolver
 from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, bounded_variables
@@ -60,7 +60,7 @@ def discharge_capacities(
 def _solve_each(problem: Obligations, solver: SideSolver) -> Iterator[ObligationResult]:
     bounded = set(bounded_variables(problem.spec, finite=problem.encoder.finite))
     for action in problem.spec.actions:
-        if bounded.isdisjoint(assigned(action.body)):
+        if bounded.isdisjoint(variables_written(action.body)):
             continue
         for obligation in problem.steps(action, ""):
             # `pyspec.prove.quorums` has discharged only the axioms that the main proof used.

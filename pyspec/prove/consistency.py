@@ -13,16 +13,15 @@ from dataclasses import replace
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
+from pyspec.lang.core.walk import bodies, expressions, variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.counterexamples.initial import initial_states
 from pyspec.prove.counterexamples.start import Question, instances, with_values, without_steps
 from pyspec.prove.encoding.constants import byzantine_quorums, is_assumed
 from pyspec.prove.encoding.order import SIZE
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.quorums import describe_disjoint
 
 #: The evidence that is reported when only the solver found a witness.
@@ -43,7 +42,7 @@ def check(spec: core.Spec, flaws: tuple[str, ...], instance: Instance | None, st
 
 def _pure(spec: core.Spec) -> tuple[core.Function, ...]:
     functions = {function.name: function for function in spec.functions}
-    return tuple(function for function in spec.functions if not reads(function.body, functions))
+    return tuple(function for function in spec.functions if not variables_read(function.body, functions))
 
 
 def _check_quorums(spec: core.Spec, flaws: tuple[str, ...]) -> None:

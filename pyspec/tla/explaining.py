@@ -8,10 +8,10 @@ from typing import Any
 
 from pyspec.base.origin import Origin
 from pyspec.lang import core
+from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.walk import expressions
 from pyspec.model.traces.steps import TraceData
 from pyspec.tla.translate import result
 
@@ -77,14 +77,7 @@ class Explanation:
 
     def _variables(self, expr: core.Expr, scope: Scope) -> Iterator[str]:
         """The values of the variables that an expression reads, directly or in definitions."""
-        read, called, bodies = set(), set(), [expr]
-        for body in bodies:  # grows while it is read
-            for node in expressions(body):
-                if isinstance(node, core.StateVar):
-                    read.add(node.name)
-                elif isinstance(node, core.Call) and node.name not in called:
-                    called.add(node.name)
-                    bodies.append(self.functions[node.name].body)
+        read = variables_read(expr, self.functions)
         for name, value in scope.state.items():
             if name in read:
                 yield f"  {self.origin.name(name)} = {self.origin.show_variable(name, value)}"

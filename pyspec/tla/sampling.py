@@ -16,11 +16,11 @@ from types import SimpleNamespace
 from typing import Any
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import bodies, descendants
 from pyspec.model.data import operators
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import bodies, nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.tla.bounds import Extremes, parts, slots
 from pyspec.tla.forms import FormsByType
@@ -139,7 +139,7 @@ class Sample:
         forms = FormsByType(self.extremes.variables, spec)
         for const in spec.consts:
             self.extremes.record(self.machine.instance.constants[const.name], forms.of(const.type))
-        for node in (node for body in bodies(spec) for node in nodes(body)):
+        for node in (node for body in bodies(spec) for node in descendants(body)):
             if isinstance(node, core.RecordExpr | core.CaseExpr):
                 form = forms.of(node.type)
                 form = (

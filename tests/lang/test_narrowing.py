@@ -6,7 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core, load_text
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.queries.lints import lint
 
 HEAD = """protocol narrow
@@ -114,7 +114,7 @@ step later: e' != none implies e.term' > 0
 def test_what_is_well_typed_as_an_option_stays_one() -> None:
     spec = load_text(action("when x != none; y = x; when x in s; when s | {x} == {x, y}; when x < y"))
     body = spec.actions[0].body[:-1]
-    assert not [node for node in walk(body) if isinstance(node, core.Op) and node.op == "unwrap"]
+    assert not [node for node in descendants(body) if isinstance(node, core.Op) and node.op == "unwrap"]
 
 
 def test_a_redundant_unwrap_gives_no_warning() -> None:

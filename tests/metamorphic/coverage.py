@@ -12,8 +12,8 @@ from lark import Token, Tree
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import core, load_spec
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.operators import OPERATORS
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.text import lalr
 from pyspec.lang.text.lexer import lex
 from tests.metamorphic import rewrites
@@ -57,7 +57,7 @@ def find_missing(wanted: set[str], seeds: Iterable[int], folder: Path) -> set[st
             spec = load_spec(folder / next(iter(files)))
         except SpecError:
             continue
-        missing -= syntax | {f"operator {node.op}" for node in walk(spec) if isinstance(node, core.Op)}
+        missing -= syntax | {f"operator {node.op}" for node in descendants(spec) if isinstance(node, core.Op)}
         if not missing:
             break
     return missing

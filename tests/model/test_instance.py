@@ -8,9 +8,9 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core, load_text
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.values import Atom, show
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.instances.walk import bodies, expressions
 from tests.model.two_phase import RM, lit, op, two_phase
 
 INT = ty.Int()

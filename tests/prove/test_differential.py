@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 
-from pyspec.model.instances.walk import rewritten
+from pyspec.lang.core.walk import rewritten
 from pyspec.prove.conditions import smtlib, solve
 from pyspec.prove.encoding import equals
 from tests.prove.differential.cases import run

@@ -17,6 +17,7 @@ import z3
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_spec, load_text
+from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.sampling import draw
 from pyspec.model.instances.evaluate import Scope, evaluate
@@ -29,7 +30,6 @@ from pyspec.prove.encoding.defined import is_total
 from pyspec.prove.encoding.encode import Encoder
 from pyspec.prove.encoding.equals import is_congruence
 from pyspec.prove.encoding.greatest import last_exists, with_greatest
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.witnesses import witnessed
 from tests.prove.differential.specs import Generator
 
@@ -91,7 +91,7 @@ def test_a_total_expression_always_has_a_value():
 
 def test_a_claim_depends_only_on_what_it_reads():
     for _, body, (first, *others) in claims():
-        read = reads(body, first.functions)
+        read = variables_read(body, first.functions)
         for other in others[:3]:
             now, then = (
                 {**b, **{name: a[name] for name in read}}

@@ -10,7 +10,7 @@ import z3
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
@@ -165,6 +165,6 @@ def test_the_condition_grows_linearly_with_the_action(line: str) -> None:
     def size(lines: int) -> int:
         body = "".join(f"    {line.format(i=i)}\n" for i in range(lines))
         text = f"protocol p\nvar flags: set[0..29] = {{}}\nvar n: 0..99 = 0\naction a:\n{body}    when n < 5\n"
-        return sum(1 for f in load_text(text + "invariant i: enabled(a)\n").functions for _ in walk(f.body))
+        return sum(1 for f in load_text(text + "invariant i: enabled(a)\n").functions for _ in descendants(f.body))
 
     assert size(8) <= 2.2 * size(4)

@@ -11,8 +11,8 @@ from typing import Any
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import children, functions_called
 from pyspec.model.data.domains import bound
-from pyspec.model.instances.walk import nodes, parts
 from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.operators import State
 
@@ -50,14 +50,10 @@ def _wanted(mapping: TypedMapping) -> Iterator[str]:
 def _used(spec: core.Spec, roots: Iterable[str]) -> Iterator[core.Action | core.Function]:
     """The actions, these functions, and all functions that are called from there."""
     functions = {function.name: function for function in spec.functions}
-    todo: list[core.Action | core.Function] = [*spec.actions, *(functions[name] for name in roots)]
-    seen = set(roots)
-    while todo:
-        body = todo.pop()
-        yield body
-        called = {node.name for node in nodes(body) if isinstance(node, core.Call)} - seen
-        seen |= called
-        todo += [functions[name] for name in called if name in functions]
+    starts: tuple[core.Action | core.Function, ...] = (*spec.actions, *(functions[name] for name in roots))
+    yield from starts
+    called = functions_called(starts, functions)
+    yield from (function for function in spec.functions if function.name in called and function not in starts)
 
 
 def _looked_at(body: core.Action | core.Function, wanted: frozenset[str]) -> set[str]:
@@ -76,7 +72,7 @@ def _looked_at(body: core.Action | core.Function, wanted: frozenset[str]) -> set
             found.add(node.name)
         else:
             found |= {node.var} if isinstance(node, core.Assign) else set()
-            todo += parts(node)
+            todo += children(node)
     return found
 
 

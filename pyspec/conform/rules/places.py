@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pyspec.conform.rules.received import received, sender_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core.walk import descendants
 
 Target = tuple[str, str | None, ty.Type]
 
@@ -51,7 +51,7 @@ def sends(action: core.Action, spec: core.Spec) -> tuple[str, ...]:
     """The pools that an action adds messages to."""
     pools = {var.name for var in spec.vars if var.kind == "pool"}
     return tuple(
-        dict.fromkeys(node.var for node in nodes(action) if isinstance(node, core.Assign) and node.var in pools)
+        dict.fromkeys(node.var for node in descendants(action) if isinstance(node, core.Assign) and node.var in pools)
     )
 
 

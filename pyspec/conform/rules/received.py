@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import locals_in
+from pyspec.lang.core.walk import locals_in
 
 #: How a mapping names the whole message, as it does that of a pool's handler.
 MESSAGE = "msg"

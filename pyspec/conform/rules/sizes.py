@@ -19,13 +19,13 @@ from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
+from pyspec.lang.core.walk import descendants, expressions
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.data.values import show
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
-from pyspec.model.instances.walk import expressions, nodes
 
 BUDGET = 1 << 30
 
@@ -321,7 +321,7 @@ def is_horizon(const: str, spec: core.Spec) -> bool:
     comparison.
     """
     for root in (*spec.actions, *spec.functions, *spec.vars, *spec.init_where):
-        for node in nodes(root):
+        for node in descendants(root):
             if isinstance(node, core.Domain) and _mentions(node.of, const):
                 return False
             if isinstance(node, core.MapComp) and _mentions(node.type, const, keys=True):

@@ -17,8 +17,8 @@ from pyspec.conform.rules.wording import worded
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import apply_where_typed, declared_name, find_actions
+from pyspec.lang.core.walk import descendants, locals_in
 from pyspec.lang.queries.phrases import Vocabulary, type_phrase
-from pyspec.model.instances.walk import locals_in, nodes
 
 NOTHING = "none"
 
@@ -233,7 +233,7 @@ class _RuleTyper:
         where = None
         if self.rule.where is not None:
             where = self.typer.condition(self.rule.where, self.scope, None, "where", None)
-            if any(isinstance(node, core.StateVar) for node in nodes(where.function.body)):
+            if any(isinstance(node, core.StateVar) for node in descendants(where.function.body)):
                 raise error("E0823", "`where` can use only the fields of the event", where.place, "use `before`")
         ways = list(self._ways())
         for key in sorted(self.unused):

@@ -10,9 +10,9 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import locals_in
 from pyspec.lang.queries.phrases import Vocabulary, phrase
 from pyspec.lang.text.lexer import SOFT
-from pyspec.model.instances.walk import locals_in
 
 #: Properties of single states.
 OF_A_STATE = ("invariant", "lemma", "reachable")

@@ -19,10 +19,10 @@ from pyspec.conform.following.plan import Slots, WayPlan
 from pyspec.conform.following.search import Search
 from pyspec.conform.verdict.context import Context
 from pyspec.lang import core
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.instances.runs import runs, scope_of
-from pyspec.model.instances.walk import nodes
 from pyspec.model.persistent.operators import State
 from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import plain
@@ -55,7 +55,7 @@ class Coverage:
         self.actions = tuple(action.name for action in actions)
         self.last = None
         for action in actions:
-            for node in nodes(action):
+            for node in descendants(action):
                 if isinstance(node, core.When | core.If):
                     self.outcomes.setdefault(_site(action, node.cond), set())
                 if isinstance(node, core.If):

@@ -20,7 +20,7 @@ from pyspec.conform.verdict.session import Reached, TraceMapping, TraceResult
 from pyspec.inference.unbounded import followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import expressions
+from pyspec.lang.core.walk import expressions
 
 #: The time limit per candidate in each round: the minimum in seconds, and a multiple of the rejection's time.
 ROUNDS = ((10.0, 5.0), (20.0, 30.0))

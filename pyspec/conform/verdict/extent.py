@@ -16,8 +16,7 @@ from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.inference.checker import AT_VIEWS
 from pyspec.lang import core
-from pyspec.lang.core.ghosts import function_reads, reads
-from pyspec.model.instances.walk import expressions
+from pyspec.lang.core.walk import expressions, tabulate_reads, variables_read_by_table
 
 MAX_NAMES = 6  # in one entry, so that a clean pass stays short
 #: A rule that some line matched, and the slots that none of those lines had.
@@ -65,9 +64,11 @@ def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally:
             checked.append(CheckedClaim(_original(spec, prop.name), "sampled", where))
         elif prop.kind in _OF_ONE_STATE:
             unevaluated[prop.name] = "an invariant is evaluated only if the mapping requires it, as in [after]"
-    functions = function_reads(spec)
+    functions = tabulate_reads(spec.functions)
     conditions = [*(condition for _, condition in made), *typed.end]
-    compared = {name for condition in conditions for name in reads(condition.function.body, functions)}
+    compared = {
+        name for condition in conditions for name in variables_read_by_table(condition.function.body, functions)
+    }
     skipped = [
         *_list_properties(spec, unevaluated, {claim.claim for claim in checked}),
         *unfinished,

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core.walk import descendants
 
 Values = frozenset[object] | None
 ANY: Final = None
@@ -72,7 +72,7 @@ def outcomes(action: core.Action, subject: str | None, look: Look, before: objec
     params = {param.name: param.domain for param in action.params}
     if subject is not None and subject in params:
         start = start.named(subject, _ONLY_SUBJECT)
-    binders = [node for node in nodes(action) if isinstance(node, core.For | core.Any) and node.var == subject]
+    binders = [node for node in descendants(action) if isinstance(node, core.For | core.Any) and node.var == subject]
     known = {node.domain for node in binders if isinstance(node.domain, core.Local)} | _sets_with(action, subject)
     return _block(action.body, {start}, replace(look, domains=frozenset(known)), subject)
 

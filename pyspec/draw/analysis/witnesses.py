@@ -12,12 +12,12 @@ from itertools import pairwise
 from typing import Any, Final
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import children, descendants, descendants_through_calls
 from pyspec.lang.typing.infer import FORGED
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.recursion import at_depth
 from pyspec.model.data.values import Bag, Rec, Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.walk import nodes, parts
 
 
 @dataclass(frozen=True)
@@ -105,21 +105,17 @@ class Witnesses:
     def reads_network(self, node: object, supports: Mapping[str, Support]) -> bool:
         """Whether a node reads the network: directly, in a function, or through one of these local names."""
         if id(node) not in self._uses:
-            names = frozenset(one.name for one in nodes(node) if isinstance(one, core.Local))
-            self._uses[id(node)] = node, self._mentions(node, set()), names  # keeping the node keeps its id unique
+            names = frozenset(one.name for one in descendants(node) if isinstance(one, core.Local))
+            self._uses[id(node)] = node, self._mentions(node), names  # keeping the node keeps its id unique
         _, directly, names = self._uses[id(node)]
         return directly or any(supports[name].reads for name in names & supports.keys())
 
-    def _mentions(self, node: object, called: set[str]) -> bool:
-        for one in nodes(node):
+    def _mentions(self, node: object) -> bool:
+        for one in descendants_through_calls(node, self._functions):
             if isinstance(one, core.StateVar) and one.name in self.network:
                 return True
             if isinstance(one, core.SetComp) and one.gens[0].var.startswith(FORGED):
                 return True
-            if isinstance(one, core.Call) and one.name not in called:
-                called.add(one.name)
-                if self._mentions(self._functions[one.name].body, called):
-                    return True
         return False
 
     def each(self, var: str, domain: core.Expr, env: Env) -> Iterator[tuple[Value, Reads, Env]]:
@@ -143,7 +139,7 @@ class Witnesses:
         return () if expr is None else self.support(expr, env).reads
 
     def _parts(self, expr: core.Expr, env: Env) -> Support:
-        return Support(joined(self._reads(part, env) for part in parts(expr) if isinstance(part, core.Expr)))
+        return Support(joined(self._reads(part, env) for part in children(expr) if isinstance(part, core.Expr)))
 
     # ------------------------------------------------------------------------------------------------ names
 

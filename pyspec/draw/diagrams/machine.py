@@ -15,10 +15,10 @@ from pyspec.draw.measures.metrics import wrap_names
 from pyspec.draw.measures.sizes import LABEL
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.concrete import spent_from_the_start
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import nodes
 
 GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels
@@ -47,7 +47,7 @@ def mode_vars(spec: core.Spec) -> tuple[core.Var, ...]:
 
     Nodes are the elements of a sort. In a translation, and where that leaves no machine, any keys of a map count.
     """
-    assigned = {node.var for action in spec.actions for node in nodes(action) if isinstance(node, core.Assign)}
+    assigned = {node.var for action in spec.actions for node in descendants(action) if isinstance(node, core.Assign)}
     found = tuple(var for var in spec.vars if not var.ghost and var.name in assigned and _enum(var) is not None)
     usual = tuple(var for var in found if not isinstance(var.type, ty.Map) or isinstance(var.type.key, ty.Sort))
     return usual if usual and spec.origin is None else found
@@ -109,11 +109,11 @@ def subjects(action: core.Action, var: str, scalar: bool) -> tuple[str | None, .
     """The local names that an action uses as keys when it assigns a variable; None for any other key."""
     aliases = {
         node.name: node.value.name
-        for node in nodes(action)
+        for node in descendants(action)
         if isinstance(node, core.Let) and isinstance(node.value, core.Local)
     }
     found: dict[str | None, None] = {}
-    for node in nodes(action):
+    for node in descendants(action):
         if isinstance(node, core.Assign) and node.var == var:
             key = node.path[0].key if node.path and isinstance(node.path[0], core.IndexStep) else None
             name = key.name if isinstance(key, core.Local) else None
@@ -208,5 +208,5 @@ def initial_members(var: core.Var, instance: Instance | None) -> set[str]:
     root = found.init if found.init is not None else found.choices
     if root is None:
         return set()
-    text = {str(node.value) for node in nodes(root) if isinstance(node, core.Lit) and node.type == enum}
+    text = {str(node.value) for node in descendants(root) if isinstance(node, core.Lit) and node.type == enum}
     return text or (set(enum.members) if expr_text(root) else set())

@@ -12,8 +12,8 @@ from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import children, descendants
 from pyspec.lang.queries.unparse import type_text
-from pyspec.model.instances.walk import nodes, parts
 
 DETAIL_WIDTH = 190.0
 MOST_EDGES = 22  # with more edges between actions and variables, only writes are drawn
@@ -67,10 +67,10 @@ def _notes(spec: core.Spec, dashed: bool) -> Iterator[str]:
 def sends(action: core.Action, spec: core.Spec) -> tuple[str, ...]:
     """The messages that an action puts into the network."""
     found: dict[str, None] = {}
-    for node in nodes(action):
+    for node in descendants(action):
         if isinstance(node, core.Assign):
             of = {info.type.name for info in spec.messages if info.var == node.var}
-            for part in nodes(node.value):
+            for part in descendants(node.value):
                 if isinstance(part, core.RecordExpr) and getattr(part.type, "name", "") in of:
                     found[part.type.name] = None  # type: ignore[attr-defined]
                 if isinstance(part, core.CaseExpr) and part.case in of:
@@ -100,14 +100,14 @@ def looked_at(action: core.Action, spec: core.Spec) -> tuple[str, ...]:
 def variables_read(node: object, functions: dict[str, core.Function], seen: set[str]) -> Iterator[str]:
     """The variables read below a node, except where a variable is read to be assigned again."""
     if isinstance(node, core.Assign):
-        for part in parts(node):
+        for part in children(node):
             yield from (name for name in variables_read(part, functions, seen) if name != node.var)
         return
     if isinstance(node, core.StateVar):
         yield node.name
     if isinstance(node, core.Call) and node.name in functions and node.name not in seen:
         yield from variables_read(functions[node.name].body, functions, {*seen, node.name})
-    for part in parts(node):
+    for part in children(node):
         yield from variables_read(part, functions, seen)
 
 
@@ -171,7 +171,7 @@ def _variables(spec: core.Spec, who: Parties) -> tuple[list[Node], list[Edge]]:
     for action in spec.actions:
         if action.kind == "fault":
             continue
-        written = dict.fromkeys(n.var for n in nodes(action) if isinstance(n, core.Assign) and n.var in kept)
+        written = dict.fromkeys(n.var for n in descendants(action) if isinstance(n, core.Assign) and n.var in kept)
         read = [n for n in dict.fromkeys(variables_read(action, functions, set())) if n in kept and n not in written]
         drawn.append(_action(action, who))
         edges += [Edge(f"action {action.name}", f"var {name}", ink=_ink(action, who)) for name in written]

@@ -6,12 +6,12 @@ import re
 from collections.abc import Iterable, Mapping
 
 from pyspec.lang import core as c
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.walk import descendants
 
 
 def callees(node: object) -> set[str]:
     """The functions that a node calls directly."""
-    return {one.name for one in walk(node) if isinstance(one, c.Call)}
+    return {one.name for one in descendants(node) if isinstance(one, c.Call)}
 
 
 def call_graph(functions: Iterable[c.Function]) -> dict[str, set[str]]:

@@ -12,8 +12,7 @@ from typing import Any, Final
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable, recursive
-from pyspec.lang.core.ghosts import children, reads, walk
-from pyspec.lang.core.substitute import reading
+from pyspec.lang.core.walk import children, descendants, tabulate_reads, variables_read_by_table
 
 #: (variable, True): the value may grow as the variable grows. (variable, False): it may shrink.
 Signs = frozenset[tuple[str, bool]]
@@ -42,7 +41,7 @@ class Polarity:
 
     def __init__(self, functions: Iterable[c.Function], watched: Collection[str]) -> None:
         self._functions = {f.name: f for f in functions}
-        self._reading = reading(self._functions.values())
+        self._reading = tabulate_reads(self._functions.values())
         self._recursive = recursive(self._functions.values())
         self._graph = call_graph(self._functions.values())
         self._watched = watched
@@ -79,8 +78,10 @@ class Polarity:
     def through(self, e: c.Expr, prefix: str) -> frozenset[str]:
         """The variables that an expression reads through functions whose names begin with `prefix`."""
         bodies = (e, *(self._functions[name].body for name in reachable(callees(e), self._graph)))
-        calls = (node for body in bodies for node in walk(body) if isinstance(node, c.Call))
-        return frozenset[str]().union(*(reads(call, self._reading) for call in calls if call.name.startswith(prefix)))
+        calls = (node for body in bodies for node in descendants(body) if isinstance(node, c.Call))
+        return frozenset[str]().union(
+            *(variables_read_by_table(call, self._reading) for call in calls if call.name.startswith(prefix))
+        )
 
     def _parts(self, node: object, known: Locals) -> Signs:
         return NONE.union(*(self.of(part, known) for part in children(node)))

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Iterable, Sequence, Set
 
 from pyspec.lang import core as c
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.walk import functions_called, variables_read
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,20 +30,11 @@ def sliced(whole: Slice, needed: Sequence[c.Expr], ghosts: Set[str]) -> Slice:
         ghosts = ghosts - read
 
 
-def _used(roots: Iterable[object], functions: Sequence[c.Function]) -> tuple[set[str], set[str]]:
+def _used(roots: Iterable[object], functions: Sequence[c.Function]) -> tuple[Set[str], Set[str]]:
     """The variables that are read and the functions that are called, directly or not."""
-    bodies = {function.name: function.body for function in functions}
-    left = [*roots, *(c.Call(f.result, f.name, ()) for f in functions if f.in_constants)]
-    read: set[str] = set()
-    called: set[str] = set()
-    while left:
-        for node in walk(left.pop()):
-            if isinstance(node, c.StateVar):
-                read.add(node.name)
-            elif isinstance(node, c.Call) and node.name in bodies and node.name not in called:
-                called.add(node.name)
-                left.append(bodies[node.name])
-    return read, called
+    by_name = {function.name: function for function in functions}
+    starts = (*roots, *(c.Call(f.result, f.name, ()) for f in functions if f.in_constants))
+    return variables_read(starts, by_name), functions_called(starts, by_name)
 
 
 def _without(block: c.Block, gone: Set[str]) -> c.Block:

@@ -7,12 +7,12 @@ function cannot be inlined, so it gets a copy that takes the variables as furthe
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from pyspec.lang import core as c
 from pyspec.lang.core.calls import recursive
-from pyspec.lang.core.ghosts import reads
+from pyspec.lang.core.walk import tabulate_reads
 
 Values = Mapping[str, c.Expr]
 #: The fields that hold the names which a node binds.
@@ -26,17 +26,6 @@ _BINDERS: dict[type, tuple[str, ...]] = {
 }
 
 
-def reading(functions: Iterable[c.Function]) -> dict[str, frozenset[str]]:
-    """The state variables that each function reads, directly or through others."""
-    bodies = {f.name: f.body for f in functions}
-    table: dict[str, frozenset[str]] = dict.fromkeys(bodies, frozenset())
-    while True:
-        now = {name: reads(body, table) for name, body in bodies.items()}
-        if now == table:
-            return table
-        table = now
-
-
 class Unfolder:
     """Substitutes state variables in expressions. A local `x` of an inlined function becomes `x..1`, `x..2`, ...
 
@@ -47,7 +36,7 @@ class Unfolder:
         self._list = functions
         self.functions = {f.name: f for f in functions}
         self.recursive = set(recursive(functions))
-        self.reading = reading(self.functions.values())
+        self.reading = tabulate_reads(self.functions.values())
         self._count = 0
 
     def fresh(self, name: str) -> str:

@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import Final
 
 from pyspec.lang import core as c
-from pyspec.lang.core.ghosts import walk
+from pyspec.lang.core.walk import descendants
 
 #: Operators on a step predicate A: `[A]_vars` is true on a stuttering step, and `<<A>>_vars` is false on one.
 OR_STUTTER: Final = "step_or_stutter"
@@ -27,7 +27,7 @@ TEMPORAL: Final = frozenset({"always", "eventually", "until", OR_STUTTER, CHANGI
 
 def is_temporal(e: c.Expr) -> bool:
     """Whether an expression contains a temporal operator."""
-    return any(isinstance(node, c.Op) and node.op in TEMPORAL for node in walk(e))
+    return any(isinstance(node, c.Op) and node.op in TEMPORAL for node in descendants(e))
 
 
 def operands(e: c.Expr, op: str) -> tuple[c.Expr, ...]:

@@ -12,9 +12,9 @@ from typing import Any
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.completes import Completion
 from pyspec.lang.desugar.conformance import conj
 from pyspec.lang.desugar.lower import op
@@ -60,7 +60,7 @@ class Rewrite:
 
     def expr(self, e: c.Expr, state: State, known: Locals) -> c.Expr:
         """Rewrite an expression in which the `known` local names are bound."""
-        inside = {name for node in walk(e) for name in bound_names(node).values()}
+        inside = {name for node in descendants(e) for name in bound_names(node).values()}
         found = self._walk(e, state, {**known, **{name: self.fresh(name) for name in sorted(inside)}})
         assert isinstance(found, c.Expr)
         return found
@@ -120,7 +120,7 @@ class Steps:
             domain = self.rewrite.expr(p.domain, self.old, known)
             known[p.name] = self.rewrite.fresh(p.name)
             domains.append((known[p.name], domain))
-        if any(isinstance(node, c.For) for node in walk(action.body)):
+        if any(isinstance(node, c.For) for node in descendants(action.body)):
             known |= {local.name: local.name for local in self.new.values()}
             found = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
         else:

@@ -16,9 +16,9 @@ from functools import reduce
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import reads, walk
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import descendants, variables_read_by_table
 
 Values = Mapping[str, c.Expr]
 Types = Mapping[str, t.Type]  # of the state variables; public in 0.2.0
@@ -117,7 +117,9 @@ class Completion:
             keep = not isinstance(stmt, c.Assert)
         if not keep:
             return None
-        needed |= reads(stmt, self.unfolder.reading) | {n.name for n in walk(stmt) if isinstance(n, c.Local)}
+        needed |= variables_read_by_table(stmt, self.unfolder.reading) | {
+            n.name for n in descendants(stmt) if isinstance(n, c.Local)
+        }
         return stmt
 
     # ---------------------------------------------------------------------------------------------- statements
@@ -184,7 +186,7 @@ class Completion:
     def _branching(self, stmt: c.If | c.Either, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         if not rest:
             return self._branches(stmt, values, goal)
-        later = goal.wanted | reads(rest, self.unfolder.reading) | set(_written(rest))
+        later = goal.wanted | variables_read_by_table(rest, self.unfolder.reading) | set(_written(rest))
         merged = self._merge(stmt, [v for v in _written((stmt,)) if v in later], values)
         if not merged.old:
             return goal.guard(self._branches(stmt, values, REACHES_END), self._block(rest, values, goal), stmt.span)
@@ -212,7 +214,7 @@ class Completion:
         """Whether each iteration reads and writes only its own key of the maps that the loop writes."""
         if not isinstance(loop.domain.type, t.Set) or not isinstance(kind := loop.domain.type.item, t.Sort | t.Enum):
             return False
-        key, written, inside = c.Local(kind, loop.var), set(_written(loop.body)), list(walk(loop.body))
+        key, written, inside = c.Local(kind, loop.var), set(_written(loop.body)), list(descendants(loop.body))
         uses = sum(isinstance(n, c.StateVar) and n.name in written for n in inside)
         cells = [n.args[0] for n in inside if isinstance(n, c.Op) and n.op == "map.at" and n.args[1] == key]
         return (
@@ -236,7 +238,7 @@ class Completion:
         return c.MapComp(kind, loop.var, c.IfExpr(new.type, visited, new, cell(values), span=span), span=span)
 
     def _merge(self, stmt: c.Stmt, names: Iterable[str], values: Values) -> _Merge:
-        inside = {type(node) for node in walk(stmt)}
+        inside = {type(node) for node in descendants(stmt)}
         several = bool(inside & {c.Any, c.Either})
         old = {v: self._value(v, values, stmt.span) for v in names}
         return _Merge(old, several, c.When in inside and not several, stmt.span)
@@ -293,13 +295,13 @@ class _Merge:
 
 
 def _written(stmts: c.Block) -> list[str]:
-    return sorted({node.var for node in walk(stmts) if isinstance(node, c.Assign)})
+    return sorted({node.var for node in descendants(stmts) if isinstance(node, c.Assign)})
 
 
 def _named(name: str, value: c.Expr, body: c.Expr, span: Span) -> c.Expr:
     if isinstance(body, c.Local) and body.name == name:
         return value
-    if not any(isinstance(node, c.Local) and node.name == name for node in walk(body)):
+    if not any(isinstance(node, c.Local) and node.name == name for node in descendants(body)):
         return body
     return c.LetExpr(body.type, name, value, body, span=span)
 

@@ -13,7 +13,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
-from pyspec.lang.core.substitute import reading
+from pyspec.lang.core.walk import tabulate_reads
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
@@ -120,7 +120,7 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     names = declare(linked.decls + a.decls, found)
     names.watch = out.names.watch
     below = Lowered(names)
-    read = reading(out.functions)
+    read = tabulate_reads(out.functions)
     below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
     if not found:
         _variables(a.decls, below)

@@ -16,10 +16,10 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.action_names import declared_name, find_actions, find_role_actions
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.fairness import apply_by_role, parameters
 from pyspec.lang.desugar.lower import Lowered
@@ -55,7 +55,7 @@ def is_taken(node: object) -> TypeGuard[c.Op]:
 
 def of_steps(e: c.Expr) -> bool:
     """Whether an expression has a prime or a `taken(...)`."""
-    return any(isinstance(node, c.Prime) or is_taken(node) for node in walk(e))
+    return any(isinstance(node, c.Prime) or is_taken(node) for node in descendants(e))
 
 
 def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
@@ -152,11 +152,11 @@ def add_functions(out: Lowered) -> None:
 
 def _refuse_in_actions(out: Lowered) -> None:
     """Raise SpecError if an action uses `enabled`, directly or through a function."""
-    calls = {f.name: [n.name for n in walk(f.body) if isinstance(n, c.Call)] for f in out.functions}
+    calls = {f.name: [n.name for n in descendants(f.body) if isinstance(n, c.Call)] for f in out.functions}
     asking = {name for name, found in calls.items() if any(n.startswith(PREFIX) for n in found)}
     while more := {name for name, found in calls.items() if asking & set(found)} - asking:
         asking |= more
-    for node in (n for a in out.actions for part in (*a.params, *a.body) for n in walk(part)):
+    for node in (n for a in out.actions for part in (*a.params, *a.body) for n in descendants(part)):
         if isinstance(node, c.Call) and node.name in asking:
             message = f"an action cannot use `{node.name}`, which uses `enabled`"
             raise error("E0424", message, node.span, "write the condition itself")

@@ -12,9 +12,9 @@ from typing import Any
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.polarity import Polarity, Signs
 from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.abstract_steps import bound_names
 from pyspec.lang.desugar.completes import FALSE
 from pyspec.lang.desugar.lower import Lowered
@@ -150,7 +150,7 @@ def _still_valid(node: object, correct: Correct) -> Correct:
             return part.name in bound and not isinstance(node, c.Gen)  # its comprehension has dropped those
         return isinstance(node, c.Prime) and isinstance(part, c.StateVar | c.Call)
 
-    return frozenset(fact for fact in correct if not any(map(changes, walk(fact[0]))))
+    return frozenset(fact for fact in correct if not any(map(changes, descendants(fact[0]))))
 
 
 def _copied(source: c.Expr, target: c.Expr, correct: Correct) -> Correct:

@@ -16,9 +16,8 @@ from typing import Any, TypeVar
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import reads
-from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.messaging import byzantine_nodes, channel_at, forged, placeholder, store
 from pyspec.lang.typing.names import Env, Message
@@ -81,9 +80,9 @@ def is_forge_step(message: Message, out: Lowered) -> c.Expr:
 
 def _read_by_handler(message: Message, out: Lowered) -> bool:
     """Whether a handler that has taken a message of this type can see a second copy of it."""
-    functions = reading(out.functions)
+    functions = {function.name: function for function in out.functions}
     handlers = (a for a in out.actions if a.kind == "handler" and a.message == message.record.name)
-    return any(placeholder(message) in reads(handler.body, functions) for handler in handlers)
+    return any(placeholder(message) in variables_read(handler.body, functions) for handler in handlers)
 
 
 def nobody(messages: Iterable[Message]) -> dict[str, c.Expr]:

@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from pyspec.lang import core as c
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.polarity import NONE, Polarity, Signs
 from pyspec.lang.core.temporal import is_temporal
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import PROGRESS, forgeable
@@ -96,7 +96,7 @@ class _Choice:
 
     def _of_taken(self, formula: c.Expr) -> set[str]:
         """The messages that the actions in `taken(...)` read, where being taken can make a formula true."""
-        taken = {node.op for node in walk(formula) if is_taken(node)}
+        taken = {node.op for node in descendants(formula) if is_taken(node)}
         helping = _names(Polarity(self.out.functions, taken).of(formula), True) if taken else set()
         names = {self.out.names.functions[name].name for name in helping}
         return _names(NONE.union(*(self.polarity.of_action(a) for a in self.out.actions if a.name in names)))

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.failures import error_kinds
-from pyspec.lang.core.ghosts import children
 from pyspec.lang.core.polarity import NONE, Locals, Signs
+from pyspec.lang.core.walk import children
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.typing import narrowing

@@ -13,9 +13,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import reads, walk
-from pyspec.lang.core.substitute import Unfolder, reading
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, same, value_type
+from pyspec.lang.core.walk import descendants, tabulate_reads, variables_read_by_table
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.infer import check, coerce, domain, element_type
 from pyspec.lang.typing.names import Env, Role
@@ -58,7 +58,7 @@ def _written(d: s.VarDecl, kind: t.Type, env: Env) -> tuple[c.Expr | None, c.Exp
     else:
         hint = "write `= value`, or `in SET` to start with any element of a set"
         raise error("E0208", f"`{d.names[0].name}` has no initial value", d.span, hint)
-    for node in walk(found[0] or found[1]):
+    for node in descendants(found[0] or found[1]):
         if isinstance(node, c.StateVar) and env.names.vars[node.name].kind not in ("var", "field"):
             raise error("E0207", "an initial value cannot depend on this part of the state", node.span)
     return found
@@ -87,9 +87,9 @@ def _maps(kind: t.Map, role: Role, choices: c.Expr, span: Span) -> c.Expr:
 
 def in_order(out: Lowered) -> list[c.Var]:
     """The variables, sorted so that each follows those its initial value uses. Raises SpecError on a cycle."""
-    table = reading(out.functions)
+    table = tabulate_reads(out.functions)
     known = {v.name: v for v in out.vars}
-    needs = {v.name: reads(v.init or v.choices, table) & known.keys() for v in out.vars}
+    needs = {v.name: variables_read_by_table(v.init or v.choices, table) & known.keys() for v in out.vars}
     found: dict[str, c.Var] = {}
 
     def visit(name: str, above: tuple[str, ...]) -> None:
@@ -108,8 +108,8 @@ def in_order(out: Lowered) -> list[c.Var]:
 
 def settle(out: Lowered) -> None:
     """Make every initial value constant."""
-    table = reading(out.functions)
-    if not any(reads(v.init or v.choices, table) for v in out.vars):
+    table = tabulate_reads(out.functions)
+    if not any(variables_read_by_table(v.init or v.choices, table) for v in out.vars):
         return
     unfolder = Unfolder(out.functions)
     values: dict[str, c.Expr] = {}  # each variable's value, in terms of the chosen ones
@@ -147,9 +147,9 @@ def _settled(var: c.Var, unfolder: Unfolder, values: dict[str, c.Expr], gens: li
 def _needed(e: c.Expr, gens: list[c.Gen]) -> tuple[c.Gen, ...]:
     """The choices that an expression depends on, directly or through the sets of other choices."""
     found: list[c.Gen] = []
-    names = {node.name for node in walk(e) if isinstance(node, c.Local)}
+    names = {node.name for node in descendants(e) if isinstance(node, c.Local)}
     for gen in reversed(gens):
         if gen.var in names:
             found.insert(0, gen)
-            names |= {node.name for node in walk(gen.domain) if isinstance(node, c.Local)}
+            names |= {node.name for node in descendants(gen.domain) if isinstance(node, c.Local)}
     return tuple(found)

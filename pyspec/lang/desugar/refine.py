@@ -18,11 +18,11 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.abstract_steps import Rewrite, Steps, bound_names
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.conformance import conj, fits
@@ -106,8 +106,10 @@ def _switched_off(var: c.Var, below: Lowered) -> c.Expr | None:
         parts = guard.args if isinstance(guard, c.Op) and guard.op == "and" else (guard,)
         return any(isinstance(part, c.Const) and part.name in off for part in parts)
 
-    writers = [x for x in below.actions if any(isinstance(n, c.Assign) and n.var == var.name for n in walk(x.body))]
-    closed = not any(isinstance(n, c.StateVar | c.Call) for n in walk(var.init))
+    writers = [
+        x for x in below.actions if any(isinstance(n, c.Assign) and n.var == var.name for n in descendants(x.body))
+    ]
+    closed = not any(isinstance(n, c.StateVar | c.Call) for n in descendants(var.init))
     return var.init if writers and closed and all(map(guarded, writers)) else None
 
 
@@ -133,7 +135,7 @@ def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered
         except SpecError:
             raise wrong from None
     own = out.names.vars.keys() | forgeable(out).keys()
-    for node in walk(found):
+    for node in descendants(found):
         if isinstance(node, c.StateVar) and node.name not in own:
             raise error(
                 "E0422",
@@ -194,7 +196,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     prepare_assumptions(a, below, out)
     before = {n: c.Local(m.type, f"{_plain(n)}_before", span=span) for n, m in mapping.items()}
     after = {n: c.Local(m.type, f"{_plain(n)}_after", span=span) for n, m in mapping.items()}
-    taken = {name for m in mapping.values() for node in walk(m) for name in bound_names(node).values()}
+    taken = {name for m in mapping.values() for node in descendants(m) for name in bound_names(node).values()}
     taken |= {x.name for x in (*before.values(), *after.values())}
     rewrite = Rewrite(a.alias, below.functions, taken, out.names.consts)
     left = {v.name: c.Lit(INT, 1, span=span) for v in below.vars if v.kind == "budget"}
@@ -257,7 +259,7 @@ class _Ranges:
 
         By induction from the initial state they always fit. The premise gives that hypothesis to the prover.
         """
-        written = {node.var for node in walk(action.body) if isinstance(node, c.Assign)}
+        written = {node.var for node in descendants(action.body) if isinstance(node, c.Assign)}
         tests = self.tests({name: value for name, value in after.items() if name in written})
         if not tests:
             return TRUE

@@ -18,11 +18,11 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import children, walk
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
 from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import children, descendants
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.fairness import Fairness, Member, parameters
@@ -137,7 +137,9 @@ class _Silence:
     def _sent_only_by_correct(self, message: Message) -> bool:
         """Whether no action sends in the name of a Byzantine node. Such a step could not be told from forging."""
         for action in self.out.actions:
-            stores = (node for node in walk(action.body) if isinstance(node, c.Assign) and node.var == message.var)
+            stores = (
+                node for node in descendants(action.body) if isinstance(node, c.Assign) and node.var == message.var
+            )
             for sender in filter(None, map(_sender, stores)):
                 if not self._own(sender, action) or self._by_correct_node(action):
                     return False

@@ -12,9 +12,9 @@ from typing import Any
 
 from pyspec.base.source import Span
 from pyspec.lang import core as c
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion, Values
 from pyspec.lang.desugar.enabled import is_taken, over_arguments
 from pyspec.lang.desugar.lower import Lowered, op
@@ -40,7 +40,7 @@ def expand_taken(out: Lowered) -> None:
 
 def _arrives(completion: Completion, following: Values, span: Span, block: c.Block) -> c.Expr:
     """Whether the `following` values are a change that the statements can make. The cheap tests come first."""
-    written = {node.var for node in walk(block) if isinstance(node, c.Assign)}
+    written = {node.var for node in descendants(block) if isinstance(node, c.Assign)}
     same = {v: op("eq", BOOL, span, c.StateVar(new.type, v, span=span), new) for v, new in following.items()}
     changed = op("not", BOOL, span, op("and", BOOL, span, TRUE, *(same[v] for v in same if v in written)))
     runs = completion.leads_to(block, {v: new for v, new in following.items() if v in written}, span)

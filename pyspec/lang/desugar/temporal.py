@@ -12,10 +12,9 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.action_names import find_actions
-from pyspec.lang.core.ghosts import reads, walk
-from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import functions_called, variables_read
 from pyspec.lang.desugar.enabled import PREFIX, builtin, of_steps
 from pyspec.lang.desugar.lower import Lowered, bound_params, op
 from pyspec.lang.text.messages import closest
@@ -225,14 +224,9 @@ class _Formulas:
         return body
 
     def _refuse_varying(self, over: c.Expr) -> None:
-        read = reading(self.out.functions)
-        functions = {f.name: f.body for f in self.out.functions}
-        todo, asks = [over], False
-        while todo:
-            calls = [node.name for node in walk(todo.pop()) if isinstance(node, c.Call)]
-            asks = asks or any(name.startswith(PREFIX) for name in calls)
-            todo += [functions.pop(name) for name in calls if name in functions]
-        if asks or reads(over, read) or of_steps(over):
+        functions = {f.name: f for f in self.out.functions}
+        uses_enabled = any(name.startswith(PREFIX) for name in functions_called(over, functions))
+        if uses_enabled or variables_read(over, functions) or of_steps(over):
             hint = "quantify over the whole type and test membership: `all x in T where x in S: ...`"
             message = "a quantifier around a temporal operator needs a set that does not depend on the state"
             raise error("E0431", message, over.span, hint)

@@ -9,7 +9,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
-from pyspec.lang.core.ghosts import children, function_reads, walk
+from pyspec.lang.core.walk import children, descendants, tabulate_reads
 
 _STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
 
@@ -52,9 +52,9 @@ def _reads(spec: c.Spec) -> set[str]:
 
 def _matters(node: object) -> Iterator[str]:
     if isinstance(node, c.Assign):
-        inside = {n.name for n in walk(node.value) if isinstance(n, c.StateVar)}
+        inside = {n.name for n in descendants(node.value) if isinstance(n, c.StateVar)}
         for step in node.path:
-            inside |= {n.name for n in walk(step) if isinstance(n, c.StateVar)}
+            inside |= {n.name for n in descendants(step) if isinstance(n, c.StateVar)}
         yield from inside - {node.var}
     elif isinstance(node, c.StateVar):
         yield node.name
@@ -78,7 +78,7 @@ def _begins_another(var: c.Var, spec: c.Spec) -> bool:
     """
     place = _beginning(var.init or var.choices)
     others = (v for v in spec.vars if v.span.line != var.span.line)
-    return any(getattr(n, "span", None) == place for v in others for n in walk(v.init or v.choices))
+    return any(getattr(n, "span", None) == place for v in others for n in descendants(v.init or v.choices))
 
 
 def _beginning(start: object) -> Span | None:
@@ -107,9 +107,9 @@ def _messages(spec: c.Spec) -> Iterator[Diagnostic]:
 def _sent(actions: list[c.Action]) -> set[str]:
     """Messages that some action makes and puts into a network."""
     found: set[str] = set()
-    for node in (n for a in actions for n in walk(a.body)):
+    for node in (n for a in actions for n in descendants(a.body)):
         if isinstance(node, c.Assign) and node.var.startswith("network."):
-            for part in walk(node.value):
+            for part in descendants(node.value):
                 if isinstance(part, c.RecordExpr) and isinstance(part.type, t.Record):
                     found.add(part.type.name)
                 if isinstance(part, c.CaseExpr):
@@ -127,7 +127,7 @@ def _types_in(spec: c.Spec) -> Iterator[t.Type]:
     yield from (k for f in spec.functions for k in (f.result, *(x for _, x in f.params)))
     yield from (k for p in spec.properties for _, k in p.params)
     for root in [*_everything(spec), *(x for v in spec.vars for x in (v.init, v.choices) if x is not None)]:
-        for node in walk(root):
+        for node in descendants(root):
             if isinstance(node, c.Domain):
                 yield node.of
 
@@ -160,7 +160,7 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
     roots += [x for v in spec.vars for x in (v.init, v.choices) if x is not None]
     roots += [d.default for d in spec.consts if d.default is not None]
     roots += [x for kind in _types_in(spec) for x in _exprs_of(kind)]
-    nodes = [n for root in roots for n in walk(root)]
+    nodes = [n for root in roots for n in descendants(root)]
     consts = {n.name for n in nodes if isinstance(n, c.Const)}
     bodies = {id(f.body) for f in spec.functions}
     calls = callees(tuple(root for root in roots if id(root) not in bodies))
@@ -168,8 +168,10 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
     for f in spec.functions:  # a call from its own cycle does not make a function used
         calls |= callees(f.body) - {*together.get(f.name, ())} | ({f.name} if f.in_constants else set())
     # A call in a property is inlined if the function reads forged messages that the property must ignore.
-    places = {n.span for p in spec.properties for n in walk((p.body, p.second)) if isinstance(n, c.Expr)} - {NOWHERE}
-    calls |= {f.name for f in spec.functions if any(getattr(n, "span", None) in places for n in walk(f.body))}
+    places = {n.span for p in spec.properties for n in descendants((p.body, p.second)) if isinstance(n, c.Expr)} - {
+        NOWHERE
+    }
+    calls |= {f.name for f in spec.functions if any(getattr(n, "span", None) in places for n in descendants(f.body))}
     calls |= {member for name in calls for member in together.get(name, ())}
     return consts, calls | set(map(declared_name, calls))
 
@@ -185,7 +187,7 @@ def _unused(spec: c.Spec) -> Iterator[Diagnostic]:
     for f in (f for f in spec.functions if not {"(", "["} & {*f.name}):  # skip generated functions
         if f.name not in calls:
             yield _warn("W0704", f"nothing calls function `{f.name.rpartition('.')[2]}`", f.span)
-        used = {n.name for n in walk(f.body) if isinstance(n, c.Local)}
+        used = {n.name for n in descendants(f.body) if isinstance(n, c.Local)}
         for name, _ in _own_parameters(f, spec):
             if name not in used and not name.startswith("_"):
                 yield _warn("W0704", f"function `{f.name}` does not use its parameter `{name}`", f.span)
@@ -201,7 +203,7 @@ def _own_parameters(f: c.Function, spec: c.Spec) -> tuple[tuple[str, t.Type], ..
 
 
 def _reading_functions(spec: c.Spec) -> set[str]:
-    return {name for name, read in function_reads(spec).items() if read}
+    return {name for name, read in tabulate_reads(spec.functions).items() if read}
 
 
 def _constant(spec: c.Spec) -> Iterator[Diagnostic]:
@@ -209,7 +211,7 @@ def _constant(spec: c.Spec) -> Iterator[Diagnostic]:
     for p in spec.properties:
         if p.kind not in _STATED:
             continue
-        nodes = [n for x in (p.body, p.second) if x is not None for n in walk(x)]
+        nodes = [n for x in (p.body, p.second) if x is not None for n in descendants(x)]
         reads = any(isinstance(n, c.StateVar) or (isinstance(n, c.Call) and n.name in reading) for n in nodes)
         if not reads:
             yield _warn("W0705", f"{p.kind.replace('_', ' ')} `{p.name}` does not depend on the state", p.span)
@@ -223,6 +225,6 @@ def _unclaimed(spec: c.Spec) -> Iterator[Diagnostic]:
 
 def _idle(spec: c.Spec) -> Iterator[Diagnostic]:
     for a in spec.actions:
-        stores = any(isinstance(n, (c.Assign, c.Assert)) for n in walk(a.body))
+        stores = any(isinstance(n, (c.Assign, c.Assert)) for n in descendants(a.body))
         if a.kind == "action" and not stores:
             yield _warn("W0706", f"action `{a.name}` changes nothing", a.span)

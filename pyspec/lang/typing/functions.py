@@ -10,8 +10,8 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import cycles
-from pyspec.lang.core.substitute import reading
 from pyspec.lang.core.typeops import BOOL, article, join, value_type
+from pyspec.lang.core.walk import tabulate_reads
 from pyspec.lang.typing.binders import bind_value, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, boolean, check, coerce, infer
 from pyspec.lang.typing.names import Env, FunctionSig, Names
@@ -166,7 +166,7 @@ def constant_calls(functions: list[c.Function], names: Names) -> list[Diagnostic
     """
     if not names.constant_calls:
         return []
-    read = reading(functions)
+    read = tabulate_reads(functions)
     called = {call.name for (_, why), call in names.constant_calls.items() if why not in ("a law", "an assumption")}
     functions[:] = [replace(f, in_constants=True) if f.name in called else f for f in functions]
     return [

@@ -7,9 +7,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.map_keys import key_text, key_texts
 from pyspec.lang.core.typeops import BOOL, article, same, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.typing import partial_maps
 from pyspec.lang.typing.binders import Bound, bind_all, condition, with_lets
 from pyspec.lang.typing.copies import Lets
@@ -100,7 +100,11 @@ def _whole_type(domains: list[c.Expr]) -> t.Type | None:
     for over in domains:
         if isinstance(over, c.Domain):
             parts.append(over.of)
-        elif isinstance(over, c.Op) and over.op == "range" and not any(isinstance(x, _VARYING) for x in walk(over)):
+        elif (
+            isinstance(over, c.Op)
+            and over.op == "range"
+            and not any(isinstance(x, _VARYING) for x in descendants(over))
+        ):
             parts.append(t.Range(*over.args))
         else:
             return None

@@ -13,8 +13,8 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.typeops import BOOL, article, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.arguments import arguments
 from pyspec.lang.typing.infer import FORGED, check, infer
@@ -226,7 +226,7 @@ def _post(
         new = c.SetComp(t.Set(message.record), (c.Gen(name, to),), None, body, span=span)
         return [_grow(message, "set.union", new, span)]
     lets: list[c.Stmt] = []
-    if any(isinstance(node, c.StateVar) and node.name == message.var for node in walk(values)):
+    if any(isinstance(node, c.StateVar) and node.name == message.var for node in descendants(values)):
         # every receiver gets the same message, though the loop changes what its fields read
         fields = tuple(c.Local(value.type, env.fresh("field"), span=span) for value in values)
         lets, values = [c.Let(x.name, value, span=span) for x, value in zip(fields, values, strict=True)], fields

@@ -10,8 +10,8 @@ from collections.abc import Mapping
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.ghosts import walk
 from pyspec.lang.core.typeops import value_type
+from pyspec.lang.core.walk import descendants
 
 Present = frozenset[c.Expr]
 NOTHING: Present = frozenset()
@@ -97,13 +97,17 @@ def _outside(stmt: c.Stmt, present: Present) -> Present:
     """Drop what mentions a name that is bound inside a statement."""
     if not present:
         return present
-    bound = {one.name if isinstance(one, c.Let) else one.var for one in walk(stmt) if isinstance(one, c.Let | c.Any)}
-    return frozenset(one for one in present if not any(isinstance(n, c.Local) and n.name in bound for n in walk(one)))
+    bound = {
+        one.name if isinstance(one, c.Let) else one.var for one in descendants(stmt) if isinstance(one, c.Let | c.Any)
+    }
+    return frozenset(
+        one for one in present if not any(isinstance(n, c.Local) and n.name in bound for n in descendants(one))
+    )
 
 
 def _invalidates(stmt: c.Stmt, known: c.Expr) -> bool:
     """Whether an assignment in a statement may make an expression none."""
-    return any(_may_clear(one, known) for one in walk(stmt) if isinstance(one, c.Assign))
+    return any(_may_clear(one, known) for one in descendants(stmt) if isinstance(one, c.Assign))
 
 
 def _may_clear(assign: c.Assign, known: c.Expr) -> bool:
@@ -125,7 +129,7 @@ def _keys_of_place(x: c.Expr, var: str, steps: int) -> list[c.Expr] | None:
 
 
 def _may_read(x: c.Expr, var: str) -> bool:
-    return any(isinstance(n, c.Call) or (isinstance(n, c.StateVar) and n.name == var) for n in walk(x))
+    return any(isinstance(n, c.Call) or (isinstance(n, c.StateVar) and n.name == var) for n in descendants(x))
 
 
 def _stored(assign: c.Assign, variables: Mapping[str, c.Var]) -> Present:

@@ -6,9 +6,9 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.map_keys import has_each_key_once
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.domains import LISTABLE, needs_check
 from pyspec.model.instances.bounds import bounds, small
-from pyspec.model.instances.walk import nodes
 
 
 class Failures:
@@ -21,7 +21,7 @@ class Failures:
 
     def may_fail(self, root: object) -> bool:
         """Whether a node or one of its descendants may raise an evaluation error."""
-        return any(self._fails_itself(node) for node in nodes(root) if isinstance(node, core.Expr | core.Stmt))
+        return any(self._fails_itself(node) for node in descendants(root) if isinstance(node, core.Expr | core.Stmt))
 
     def _fails_itself(self, node: core.Expr | core.Stmt) -> bool:
         if isinstance(node, core.Assign):

@@ -11,6 +11,7 @@ from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import bodies, descendants, variables_written
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
 from pyspec.model.data.domains import LISTABLE, cardinality, describe
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
@@ -21,7 +22,6 @@ from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.symmetry import symmetric_sorts
 from pyspec.model.instances.unroll import key_by_key
-from pyspec.model.instances.walk import assigned, bodies, nodes
 
 #: The name of the empty model of a specification that declares none.
 NO_MODEL = "(none)"
@@ -185,7 +185,7 @@ def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset
 
 def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
     spec = make.spec
-    written = {name for action in actions for name in assigned(action.body)}
+    written = {name for action in actions for name in variables_written(action.body)}
     kept = [v for v in spec.vars if v.name in written or not spent_from_the_start(v, make.var_type(v))]
     if isinstance(spec, FairSpec):
         spec = dataclasses.replace(spec, fairness=_fairness(make, spec, actions))
@@ -220,7 +220,7 @@ def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) ->
     if not _never(action) or _never(written):
         return False
     guards = (statement for statement in written.body if isinstance(statement, core.When))
-    consts = [node for guard in guards for node in nodes(guard) if isinstance(node, core.Const)]
+    consts = [node for guard in guards for node in descendants(guard) if isinstance(node, core.Const)]
     return any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
 
 
@@ -248,7 +248,7 @@ def _check_domains(spec: core.Spec) -> None:
     """Every type whose values are to be listed must have few enough of them."""
     problems = []
     for root in bodies(spec):
-        for node in nodes(root):
+        for node in descendants(root):
             of = node.of if isinstance(node, core.Domain) else None
             if of is not None and cardinality(of) > LISTABLE:
                 assert isinstance(node, core.Domain)

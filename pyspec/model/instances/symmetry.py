@@ -13,11 +13,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import sorts_in
+from pyspec.lang.core.walk import bodies, children, descendants, locals_in
 from pyspec.model.data.domains import cardinality
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
 from pyspec.model.instances.bounds import FAR, bounds, item_type
 from pyspec.model.instances.failures import Failures
-from pyspec.model.instances.walk import bodies, locals_in, nodes, parts, sorts_in
 
 Permutation = Mapping[Atom, Atom]
 
@@ -32,7 +33,9 @@ def symmetric_sorts(
     good, notes = [], []
     sorts = {name: sort for name, sort in sorts.items() if not sort.ordered and len(sort.elements or ()) > 1}
     telling = (core.Lit, core.Choose, core.Fold, core.For)
-    everything = [one for root in (*bodies(spec), *extra) if sorts for one in nodes(root) if isinstance(one, telling)]
+    everything = [
+        one for root in (*bodies(spec), *extra) if sorts for one in descendants(root) if isinstance(one, telling)
+    ]
     failures = Failures(spec)
     for name, sort in sorts.items():
         reasons = (_named(node, sort) or _order(node, name) or _failure(node, name, failures) for node in everything)
@@ -93,7 +96,7 @@ def _failure(node: object, name: str, failures: Failures) -> str | None:
         return f"whether `fold` at {node.span} fails may depend on the order of its elements"
     if isinstance(node, core.For) and _over(node.domain, name):
         # A false guard ends the run before the later iterations, one of which might have failed.
-        guarded = any(isinstance(part, core.When) for part in nodes(node))
+        guarded = any(isinstance(part, core.When) for part in descendants(node))
         if guarded and any(map(failures.may_fail, node.body)):
             return f"whether `for` at {node.span} fails may depend on the order of its elements"
     return None
@@ -149,8 +152,8 @@ def _is_local(expr: core.Expr, name: str) -> bool:
 
 def independent(loop: core.For) -> bool:
     """Whether the iterations of a loop obviously commute: each writes its own cells, or adds to a set or bag."""
-    written = {node.var for node in nodes(loop) if isinstance(node, core.Assign)}
-    if any(isinstance(node, core.Call) for node in nodes(loop)) and written:
+    written = {node.var for node in descendants(loop) if isinstance(node, core.Assign)}
+    if any(isinstance(node, core.Call) for node in descendants(loop)) and written:
         return False  # a function may read what the loop writes
     return _one_pair(loop, written) and all(_own(statement, loop.var, written) for statement in loop.body)
 
@@ -160,8 +163,8 @@ def _one_pair(loop: core.For, written: set[str]) -> bool:
 
     Otherwise the cell (me, you) of one iteration could be the cell (you, me) of another.
     """
-    steps = (node.key for node in nodes(loop) if isinstance(node, core.IndexStep))
-    reads = (cell[1] for node in nodes(loop) if (cell := _cell(node)) is not None and cell[0] in written)
+    steps = (node.key for node in descendants(loop) if isinstance(node, core.IndexStep))
+    reads = (cell[1] for node in descendants(loop) if (cell := _cell(node)) is not None and cell[0] in written)
     pairs = [key for key in (*steps, *reads) if isinstance(key, core.TupleExpr)]
     return all(pair == pairs[0] for pair in pairs)
 
@@ -178,7 +181,7 @@ def _own(statement: core.Stmt, var: str, written: set[str]) -> bool:
         inner = all(_own(part, var, written) for part in (*statement.then, *statement.other))
         return inner and _reads_own(statement.cond, var, written)
     if isinstance(statement, core.Let | core.When | core.Assert):
-        return all(_reads_own(part, var, written) for part in parts(statement) if isinstance(part, core.Expr))
+        return all(_reads_own(part, var, written) for part in children(statement) if isinstance(part, core.Expr))
     return False
 
 
@@ -202,7 +205,7 @@ def _reads_own(expr: core.Expr, var: str, written: set[str]) -> bool:
         return True
     if isinstance(expr, core.StateVar):
         return expr.name not in written
-    below = (part for part in parts(expr))
+    below = (part for part in children(expr))
     return all(_reads_own(part, var, written) for part in _direct(below))
 
 
@@ -218,7 +221,7 @@ def _direct(found: Iterable[object]) -> Iterator[core.Expr]:
         if isinstance(part, core.Expr):
             yield part
         else:
-            yield from _direct(parts(part))
+            yield from _direct(children(part))
 
 
 # ------------------------------------------------------------------------------------------- permutations

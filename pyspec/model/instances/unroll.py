@@ -10,8 +10,8 @@ import dataclasses
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import expressions, locals_in, rewritten
 from pyspec.model.data.domains import cardinality, values_of
-from pyspec.model.instances.walk import expressions, locals_in, rewritten
 
 MOST_KEYS = 16
 

@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.ghosts import function_reads
+from pyspec.lang.core.walk import tabulate_reads
 from pyspec.model.instances.instance import Instance
 
 #: A name no specification can use: the number of the variant.
@@ -50,7 +50,7 @@ def _static(instance: Instance) -> list[core.Function]:
     """The functions that may be evaluated before a search, to expand the quantifiers of temporal properties."""
     if all(p.kind != "temporal" for p in instance.spec.properties):
         return []
-    reading = function_reads(instance.spec)
+    reading = tabulate_reads(instance.spec.functions)
     return [f for f in instance.spec.functions if not reading[f.name]]
 
 

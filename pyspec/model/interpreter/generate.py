@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import tabulate_reads
 from pyspec.model.data.domains import describe
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.instances.symmetry import is_ordered_by
-from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, printable, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import ActionWriter, headed
 from pyspec.model.interpreter.pyexpr import DEPTH, Writer
@@ -273,14 +273,4 @@ def _moved(region: Region, lines: int) -> Region:
 
 def stateful(spec: core.Spec) -> frozenset[str]:
     """The functions that read the state, directly or through others."""
-    bodies = {function.name: list(expressions(function.body)) for function in spec.functions}
-    found = {name for name, parts in bodies.items() if any(isinstance(part, core.StateVar) for part in parts)}
-    while True:
-        callers = {
-            name
-            for name, parts in bodies.items()
-            if name not in found and any(isinstance(part, core.Call) and part.name in found for part in parts)
-        }
-        if not callers:
-            return frozenset(found)
-        found |= callers
+    return frozenset(name for name, variables in tabulate_reads(spec.functions).items() if variables)

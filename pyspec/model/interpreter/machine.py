@@ -14,11 +14,11 @@ from typing import Any, TypeVar
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
+from pyspec.lang.core.walk import variables_written
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import assigned
 from pyspec.model.interpreter.generate import PREDICATES, Generated, generate, stateful
 
 T = TypeVar("T")
@@ -41,7 +41,7 @@ class Runner:
     @cached_property
     def writes(self) -> set[str]:
         """The variables that it may change."""
-        return assigned(self.action.body)
+        return variables_written(self.action.body)
 
 
 class Machine:

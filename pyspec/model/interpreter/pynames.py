@@ -12,11 +12,11 @@ from collections.abc import Sequence
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import named_types, type_parts
 from pyspec.model.data.operators import Names
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import named_types, type_parts
 from pyspec.model.interpreter.distinct import refuse_equal_names
 
 #: The names that every generated module defines or imports.

@@ -14,8 +14,8 @@ from pyspec.base.nodes import tree_node
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.map_keys import has_each_key_once
+from pyspec.lang.core.walk import descendants
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.generate import Generated, ModuleWriter
 from pyspec.model.interpreter.layout import Code, call, listed, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import _PLAIN, _SPLITTING, ActionWriter, Finish, headed, place_type, splits
@@ -58,7 +58,7 @@ def _needs_copy(expr: core.Op) -> bool:
 
 def assigns(statement: core.Stmt) -> bool:
     """Whether a run changes the state in a statement."""
-    return any(isinstance(node, core.Assign) for node in nodes(statement))
+    return any(isinstance(node, core.Assign) for node in descendants(statement))
 
 
 class FastWriter(Writer):

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.instances.walk import nodes
 from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.operators import State
 
@@ -81,6 +81,6 @@ class SilentSteps:
 
 def _only_adds(action: core.Action, sets: frozenset[str]) -> bool:
     """Whether an action is deterministic for given arguments and assigns only these sets."""
-    inside = [node for statement in action.body for node in nodes(statement)]
+    inside = [node for statement in action.body for node in descendants(statement)]
     chooses = any(isinstance(node, core.Any | core.Either) for node in inside)
     return not chooses and all(node.var in sets for node in inside if isinstance(node, core.Assign))

@@ -9,10 +9,10 @@ from typing import Any
 from pyspec.base.source import Span
 from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import expressions, rewritten
 from pyspec.lang.queries import written
 from pyspec.lang.queries.unparse import ATOM, Printed, expr_text
 from pyspec.model.data.values import Atom, Value, show
-from pyspec.model.instances.walk import expressions, rewritten
 
 
 def with_values(expr: core.Expr, known: Mapping[str, Value], around: int = 0) -> str:

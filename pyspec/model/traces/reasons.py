@@ -6,10 +6,10 @@ from collections.abc import Callable
 
 from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import children, locals_in
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, ordered, show
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.walk import locals_in, parts
 from pyspec.model.traces.printing import binds, original, with_values
 
 Lines = list[str]
@@ -203,7 +203,7 @@ def _place(expr: core.Expr) -> bool:
 
 def _expressions(node: object) -> list[core.Expr]:
     found: list[core.Expr] = []
-    for part in parts(node):
+    for part in children(node):
         found += [part] if isinstance(part, core.Expr) else _expressions(part)
     return found
 

@@ -9,12 +9,12 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as t
+from pyspec.lang.core.walk import expressions
 from pyspec.model.data.domains import cardinality, describe, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.symmetry import is_ordered_by
-from pyspec.model.instances.walk import expressions
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth

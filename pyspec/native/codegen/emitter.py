@@ -18,7 +18,7 @@ from typing import Any
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
 from pyspec.lang import core
-from pyspec.lang.core.substitute import reading
+from pyspec.lang.core.walk import tabulate_reads
 from pyspec.model.data.errors import EVALUATION_ERRORS
 from pyspec.model.traces.vacuity import Antecedent, antecedents
 from pyspec.native.data import domains as d
@@ -96,7 +96,7 @@ class Em:
         self.erring: set[str] = set()  # the C functions with such a place
         self.cases: dict[V, frozenset[str]] = {}  # of union values: see cases.py
         self.built: dict[int, core.Expr] = {}  # by identity, the questions that need their set: see unbuilt.py
-        self.read_by = reading(spec.functions)  # the variables that each function reads
+        self.read_by = tabulate_reads(spec.functions)  # the variables that each function reads
         self.recursing: dict[str, Callable[[core.Call, list[V]], V]] = {}  # emits calls within the cycles being written
         self.bits: dict[
             str, dict[int, int]

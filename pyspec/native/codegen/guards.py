@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import locals_in, nodes
+from pyspec.lang.core.walk import descendants, locals_in
 from pyspec.native.codegen.cases import assuming, learn
 from pyspec.native.codegen.emitter import Em, captured
 
@@ -27,7 +27,7 @@ def early_guards(em: Em, outer: core.Quant) -> Iterator[core.Expr]:
         if id(guard) in em.can_fail:
             return
         used = locals_in(guard)
-        if outer.var in used and not inner & used and sum(1 for _ in nodes(guard)) <= MOST_NODES:
+        if outer.var in used and not inner & used and sum(1 for _ in descendants(guard)) <= MOST_NODES:
             yield guard
 
 

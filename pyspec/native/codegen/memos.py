@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from pyspec.lang import core
-from pyspec.lang.core import ghosts
+from pyspec.lang.core.walk import variables_read_by_table
 from pyspec.native.codegen.emitter import Em
 
 MOST_WORDS = 6  # of a key
@@ -65,4 +65,4 @@ def read_mask(em: Em, expr: core.Expr) -> int:
 
 def reads(em: Em, expr: core.Expr) -> set[str]:
     """The state variables an expression reads, directly or through functions."""
-    return set(ghosts.reads(expr, em.read_by))
+    return set(variables_read_by_table(expr, em.read_by))

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import assigned, nodes
+from pyspec.lang.core.walk import descendants, variables_written
 from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import as_key, convert, get_part
@@ -120,12 +120,12 @@ class Statements:
 
 def splits_in_loop(block: core.Block) -> bool:
     """Whether a `for` of a block holds an `any` or `either`."""
-    return any(isinstance(node, core.For) and splits(node.body) for s in block for node in nodes(s))
+    return any(isinstance(node, core.For) and splits(node.body) for s in block for node in descendants(s))
 
 
 def splits(block: core.Block) -> bool:
     """Whether a block holds an `any` or `either`."""
-    return any(isinstance(node, core.Any | core.Either) for s in block for node in nodes(s))
+    return any(isinstance(node, core.Any | core.Either) for s in block for node in descendants(s))
 
 
 # --------------------------------------------------------------------------------------------------- statements
@@ -253,7 +253,7 @@ def _branches(w: Statements, s: core.Either, turn: str, then: Next) -> None:
 def _for(w: Statements, s: core.For, then: Next) -> None:
     em = w.em
     em.state = "n" if w.run.dirty else "c"
-    writes = assigned(s.body)
+    writes = variables_written(s.body)
     loop = over(em, s.domain, copy=bool(writes))
     with loop as item:
         w.write(writes)

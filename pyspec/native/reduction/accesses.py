@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import children, descendants
 from pyspec.model.data.domains import bound, cardinality
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec, Value
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.walk import nodes, parts
 
 #: The known parts of a value, by path. The empty path is the whole value.
 Facts = dict[tuple[object, ...], Value]
@@ -163,7 +163,7 @@ class Accesses:
         else:
             if isinstance(expr, core.Call):
                 yield from self._called(self.functions[expr.name], [self.facts(one, names) for one in expr.args])
-            for part in parts(expr):
+            for part in children(expr):
                 yield from self.reads(part, names)
 
     def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
@@ -189,7 +189,7 @@ class Accesses:
             if isinstance(one, core.Assign):
                 yield from self._assign(one, names)
                 continue
-            for part in parts(one):
+            for part in children(one):
                 yield from () if isinstance(part, core.Stmt) else self.reads(part, names)
             if isinstance(one, core.Let):
                 names = {**names, one.name: self.facts(one.value, names)}
@@ -206,7 +206,7 @@ class Accesses:
             known = self.facts(one.cond, names).get(())
             return [(block, {}) for block, never in ((one.then, False), (one.other, True)) if known is not never]
         if isinstance(one, core.For):
-            for var in {node.var for node in nodes(one) if isinstance(node, core.Assign)}:
+            for var in {node.var for node in descendants(one) if isinstance(node, core.Assign)}:
                 self._written(Place(var))
             values = self.facts(one.domain, names).get(())
             if isinstance(values, frozenset | tuple) and len(values) <= UNROLLED:
@@ -214,7 +214,9 @@ class Accesses:
             return [(one.body, {})]
         if isinstance(one, core.Either):
             return [(branch, {}) for branch in one.branches]
-        assert not any(isinstance(part, core.Stmt) for part in parts(one)), "a statement with blocks that is not known"
+        assert not any(isinstance(part, core.Stmt) for part in children(one)), (
+            "a statement with blocks that is not known"
+        )
         return []
 
     def _assign(self, one: core.Assign, names: Names) -> Iterator[Access]:
@@ -261,7 +263,9 @@ class Accesses:
 
 def _may_end_run(one: core.Stmt) -> bool:
     """Whether a statement is a guard or a choice, or a loop that contains one."""
-    return any(isinstance(node, core.When | core.Any) for node in (nodes(one) if isinstance(one, core.For) else (one,)))
+    return any(
+        isinstance(node, core.When | core.Any) for node in (descendants(one) if isinstance(one, core.For) else (one,))
+    )
 
 
 def _same(one: core.Expr, place: core.Expr) -> bool:

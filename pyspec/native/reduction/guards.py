@@ -8,9 +8,9 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.operators import OPERATORS
+from pyspec.lang.core.walk import children, locals_in
 from pyspec.model.data.domains import member, needs_check
 from pyspec.model.instances.failures import is_ruled_out
-from pyspec.model.instances.walk import locals_in, parts
 from pyspec.native.reduction.accesses import Accesses, Mode, Names, is_literal, operands
 
 
@@ -35,7 +35,7 @@ class Guards:
             elif isinstance(one, core.Let) and self._total(one.value, names):
                 names[one.name] = accesses.facts(one.value, names)
                 self._unknown |= set() if () in names[one.name] else {one.name}
-            elif isinstance(one, core.Any) and all(self._total(part, names) for part in parts(one)):
+            elif isinstance(one, core.Any) and all(self._total(part, names) for part in children(one)):
                 self._unknown.add(one.var)
             elif isinstance(one, core.Assign) and {mode for mode, _ in accesses.block((one,), names)} in _TAKING:
                 self._written.add(one.var)
@@ -60,7 +60,7 @@ class Guards:
             return False
         if () in accesses.facts(node, names):
             return True
-        if not all(self._total(part, names) for part in parts(node)):
+        if not all(self._total(part, names) for part in children(node)):
             return False
         if isinstance(node, core.CaseField):
             return (node.item, node.case) in self._cases

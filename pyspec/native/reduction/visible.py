@@ -7,8 +7,8 @@ from collections import defaultdict
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import children
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import parts
 from pyspec.native.reduction.accesses import operands
 
 
@@ -32,7 +32,7 @@ def visible(instance: Instance) -> tuple[frozenset[str], tuple[core.Expr, ...]]:
             whole.add(node.name)
         elif isinstance(node, core.Call) and node.name in functions:
             todo.append(functions.pop(node.name))
-        todo += parts(node)
+        todo += children(node)
     seen = (_changes(var, value) for var, values in compared.items() if var.name not in whole for value in values)
     return frozenset(whole), tuple(seen)
 

@@ -10,8 +10,8 @@ from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import expressions, rewritten
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import expressions, rewritten
 from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.vacuity import antecedents
 from pyspec.native.reduction.guards import may_fail

@@ -7,9 +7,10 @@ from collections.abc import Container, Iterator
 from pyspec.base.scope import SkippedClaim
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import bodies, expressions
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.model.data.domains import cardinality
-from pyspec.model.instances.walk import bodies, expressions, type_parts
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.conditions.ranges import inhabited
 from pyspec.prove.encoding.structure import COUNTED

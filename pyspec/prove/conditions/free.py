@@ -14,9 +14,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.lang.core.walk import expressions, parameter_bounds, rewritten
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import expressions, rewritten
 
 Change = Callable[[core.Expr], core.Expr | None]
 
@@ -51,7 +51,8 @@ def freed(spec: core.Spec) -> core.Spec:
     about = {
         prop.name
         for prop in spec.properties
-        if any(map(read, expressions(prop))) or not readers.isdisjoint(reachable(callees(prop), graph))
+        if any(map(read, expressions(prop)))
+        or not readers.isdisjoint(reachable(callees((prop, parameter_bounds(prop))), graph))
     }
     properties = (_property(prop, read, prop.name in about) for prop in spec.properties)
     return dataclasses.replace(

@@ -10,11 +10,10 @@ from functools import cache, partial
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import core
-from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.types import Type
+from pyspec.lang.core.walk import descendants, descendants_through_calls, variables_read
 from pyspec.model.instances.instance import check_flaws
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.prove.conditions.parts import (
     ASSUMED,
@@ -39,7 +38,6 @@ from pyspec.prove.encoding.execute import Run, execute
 from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.logic import Truth, conj, implies, neg
 from pyspec.prove.encoding.operators import is_unrelated_size
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.structure import fits, plain
 from pyspec.prove.encoding.values import Val
 from pyspec.prove.encoding.witnesses import witnessed
@@ -68,7 +66,9 @@ class Obligations:
         self.law_parts = self._parts(("law",))
         self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
         self._assumed: dict[str, Truth] = {}
-        self._written = {node.var for action in spec.actions for node in nodes(action) if isinstance(node, core.Assign)}
+        self._written = {
+            node.var for action in spec.actions for node in descendants(action) if isinstance(node, core.Assign)
+        }
         self._places = {prop.name: place for place, prop in enumerate(spec.properties)}
 
     def _parts(self, kinds: Container[str]) -> list[Part]:
@@ -147,9 +147,8 @@ class Obligations:
     def _uses_unrelated_size(self, expr: core.Expr) -> bool:
         """Whether an expression computes with a sort's size that the encoding does not relate to its elements. Such a
         hypothesis says little, and arithmetic like `view % len(Node)` keeps z3 from finding other instances."""
-        called = reachable(callees(expr), call_graph(self.spec.functions))
-        bodies = (expr, *(self.functions[name].body for name in called))
-        return any(is_unrelated_size(self.encoder, node) for body in bodies for node in nodes(body))
+        parts = descendants_through_calls(expr, self.functions)
+        return any(is_unrelated_size(self.encoder, node) for node in parts)
 
     def _truth_before(self, formula: core.Expr) -> Truth:
         return self.encoder.truth(formula, Env(self.before))
@@ -457,7 +456,7 @@ class Obligations:
 
     def reads(self, expr: core.Expr) -> frozenset[str]:
         """The variables that an expression reads."""
-        return reads(expr, self.functions)
+        return variables_read(expr, self.functions)
 
 
 def has_initial_value(var: core.Var) -> core.Expr | None:
@@ -469,7 +468,7 @@ def has_initial_value(var: core.Var) -> core.Expr | None:
 
 
 def _has_majority(expr: core.Expr) -> bool:
-    return any(isinstance(node, core.Op) and node.op == "set.majority" for node in nodes(expr))
+    return any(isinstance(node, core.Op) and node.op == "set.majority" for node in descendants(expr))
 
 
 def _name_of(action: core.Action, run: int) -> str:
@@ -482,5 +481,5 @@ def _all_fit(e: Encoder, values: list[tuple[Type, Val]]) -> Truth:
 
 __all__ = [
     "EVALUATION", "INDUCTIVE", "NAMED", "STEP", "STEPS", "Given", "Obligation", "Obligations", "Part", "conjuncts",
-    "neg", "parts_of", "reads",
+    "neg", "parts_of",
 ]  # fmt: skip

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.queries.unparse import expr_text, type_text
-from pyspec.model.instances.walk import type_parts
 
 
 def inhabited(spec: core.Spec) -> list[tuple[str, core.Expr]]:

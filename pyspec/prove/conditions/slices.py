@@ -11,7 +11,7 @@ from dataclasses import replace
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.lang.core.calls import call_graph, callees, reachable
-from pyspec.model.instances.walk import rewritten
+from pyspec.lang.core.walk import rewritten
 from pyspec.prove.conditions.free import changed
 
 #: The kinds of properties whose bodies are proved to evaluate without error.

@@ -11,11 +11,10 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL, INT
-from pyspec.model.instances.walk import expressions, nodes, rewritten
+from pyspec.lang.core.walk import descendants, expressions, rewritten, variables_read
 from pyspec.prove.conditions.free import changed
 from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.encoding.constants import is_assumed
-from pyspec.prove.encoding.reading import reads
 
 LAW = "intersection"
 TRUE = core.Lit(BOOL, True)
@@ -82,7 +81,7 @@ def _constants_of(spec: core.Spec) -> core.Spec:
     """The constants and assumptions. Defined systems become plain constants, so no proof assumes what it is to show."""
     consts = tuple(replace(d, quorum=None, quorum_of=None) if d.quorum == "custom" else d for d in spec.consts)
     named = {function.name: function for function in spec.functions}
-    pure = tuple(function for function in spec.functions if not reads(function.body, named))
+    pure = tuple(function for function in spec.functions if not variables_read(function.body, named))
     assumed = tuple(prop for prop in spec.properties if prop.kind == "assume")
     return replace(
         spec, consts=consts, vars=(), init_where=(), functions=pure, actions=(), properties=assumed, refines=()
@@ -132,7 +131,7 @@ class _Counter:
             return None
 
     def _rewrite(self, body: core.Expr, name: str) -> core.Expr:
-        binders = (node for node in nodes(body) if not isinstance(node, core.Local))
+        binders = (node for node in descendants(body) if not isinstance(node, core.Local))
         if any(name in (getattr(node, field, None) for field in ("var", "acc", "name")) for node in binders):
             raise _NotCounted  # the name may be bound again
         size = core.Local(INT, name)

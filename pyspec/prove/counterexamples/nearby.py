@@ -13,13 +13,13 @@ from random import Random
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.sampling import draw
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Map, Rec, Value
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Failing, Step, Trace
@@ -47,7 +47,7 @@ class Nearby:
         self.assumed = [p.name for p in props if p.kind in INDUCTIVE]
         self.checked = [p for p in props if p.kind in (*INDUCTIVE, "step")]
         actions = instance.spec.actions
-        written = {node.var for action in actions for node in nodes(action) if isinstance(node, core.Assign)}
+        written = {node.var for action in actions for node in descendants(action) if isinstance(node, core.Assign)}
         self.changing = [var for var in instance.spec.vars if var.name in written]
         self.pool: list[State] = []
         self.reached = 0  # how many states at the start of the pool come from walks

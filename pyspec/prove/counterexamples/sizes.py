@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
-from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.free import freed, names, opened
 

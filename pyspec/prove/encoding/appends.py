@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
-from pyspec.prove.encoding.reading import reads
+from pyspec.lang.core.walk import descendants, variables_read
 
 
 def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> core.Stmt | None:
@@ -26,7 +25,7 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
         return None
     keys, queue, item = parts
     fixed = [*keys, inner.domain] if inner else keys
-    if any(append.var in reads(expr, functions) for expr in (*fixed, item, domain)):
+    if any(append.var in variables_read(expr, functions) for expr in (*fixed, item, domain)):
         return None
     if any(_names(expr, loop.var) for expr in fixed) or (
         inner and (inner.var == loop.var or _names(domain, inner.var))
@@ -52,4 +51,4 @@ def _appended(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Exp
 
 
 def _names(expr: core.Expr, local: str) -> bool:
-    return any(isinstance(node, core.Local) and node.name == local for node in nodes(expr))
+    return any(isinstance(node, core.Local) and node.name == local for node in descendants(expr))

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import expressions
 from pyspec.model.instances.given import all_settings
-from pyspec.model.instances.walk import expressions
 from pyspec.prove.encoding.logic import Truth, conj, neg
 from pyspec.prove.encoding.structure import fits, lift
 from pyspec.prove.encoding.values import SetVal, Val

@@ -13,8 +13,8 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.map_keys import has_each_key_once
+from pyspec.lang.core.walk import children, descendants
 from pyspec.model.instances.bounds import item_type, narrowed
-from pyspec.model.instances.walk import nodes, parts
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
 from pyspec.prove.encoding.greatest import with_greatest
@@ -35,7 +35,7 @@ def is_total(e: Encoder, expr: core.Expr) -> bool:
     """Whether an expression contains no operator that can fail."""
     known = e.total.get(id(expr))
     if known is None:
-        known = e.total[id(expr)] = (not any(_partial(e, node) for node in nodes(expr)), expr)
+        known = e.total[id(expr)] = (not any(_partial(e, node) for node in descendants(expr)), expr)
     return known[0]
 
 
@@ -69,7 +69,7 @@ def _parts(e: Encoder, parts: tuple[core.Expr, ...], env: Env) -> Truth:
 
 
 def _strict(e: Encoder, expr: core.Expr, env: Env) -> Truth:
-    return _parts(e, tuple(part for part in parts(expr) if isinstance(part, core.Expr)), env)
+    return _parts(e, tuple(part for part in children(expr) if isinstance(part, core.Expr)), env)
 
 
 def _op(e: Encoder, expr: core.Op, env: Env) -> Truth:

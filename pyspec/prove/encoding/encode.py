@@ -10,9 +10,9 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import declared_name, recursive
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.operators import OPERATORS
+from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
-from pyspec.model.instances.walk import bodies, expressions
 from pyspec.prove.encoding import constants, halves
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.kinds import kind_name

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import locals_in, nodes, rewritten
+from pyspec.lang.core.walk import descendants, locals_in, rewritten
 
 Functions = Mapping[str, core.Function]
 
@@ -58,7 +58,7 @@ def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Exp
 
 def _names(expr: core.Expr) -> set[str]:
     """The local names that an expression uses or binds."""
-    several = list(nodes(expr))
+    several = list(descendants(expr))
     bound = {node.var for node in several if isinstance(node, _BINDERS)}
     lets = {node.name for node in several if isinstance(node, core.LetExpr)}
     return locals_in(expr) | bound | lets | {node.acc for node in several if isinstance(node, core.Fold)}

@@ -11,8 +11,9 @@ from typing import cast
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import bodies, expressions, locals_in, nodes, type_parts
+from pyspec.lang.core.walk import bodies, descendants, expressions, locals_in
 
 
 def with_greatest(goal: core.Expr) -> core.Expr:
@@ -57,7 +58,9 @@ def _principle(goal: core.Quant) -> core.Expr | None:
 def tested_both_ways(spec: core.Spec) -> set[int]:
     """The ids of the outermost quantifiers in branch and filter conditions of actions, where both outcomes matter."""
     functions, found, inner = {function.name: function.body for function in spec.functions}, set(), set[int]()
-    branching = (one for a in spec.actions for one in nodes(a) if isinstance(one, core.If | core.IfExpr | core.SetComp))
+    branching = (
+        one for a in spec.actions for one in descendants(a) if isinstance(one, core.If | core.IfExpr | core.SetComp)
+    )
     todo = [one.cond for one in branching if one.cond is not None]
     while todo:
         for one in expressions(todo.pop()):
@@ -98,7 +101,7 @@ _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
 def has_infinite_sets(spec: core.Spec) -> bool:
     """Whether an infinite set is used as a value, and not only to bind a name or to test membership."""
     found, harmless = set(), set()
-    for node in (node for body in bodies(spec) for node in nodes(body)):
+    for node in (node for body in bodies(spec) for node in descendants(body)):
         if isinstance(node, core.Domain) and _is_unbounded(node.of):
             found.add(id(node))
         elif isinstance(node, core.Quant | core.Param | core.Any):

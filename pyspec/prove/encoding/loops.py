@@ -14,12 +14,11 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.model.instances.bounds import item_type
-from pyspec.model.instances.walk import nodes
 from pyspec.prove.encoding.appends import as_one_append
 from pyspec.prove.encoding.encode import Encoder
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.structure import choice, literal_set
 from pyspec.prove.encoding.unsupported import unsupported
 from pyspec.prove.encoding.values import MapVal, SeqVal, SetVal, Val
@@ -122,8 +121,8 @@ def _writes(e: Encoder, s: core.For) -> Writes:
     """How the body writes each variable. Raises SpecError if iterations may depend on each other."""
     found: dict[str, int | str] = {}
     allowed: set[int] = set()
-    assigned = [node for statement in s.body for node in nodes(statement) if isinstance(node, core.Assign)]
-    for node in (node for statement in s.body for node in nodes(statement)):
+    assigned = [node for statement in s.body for node in descendants(statement) if isinstance(node, core.Assign)]
+    for node in (node for statement in s.body for node in descendants(statement)):
         if isinstance(node, core.When | core.Any | core.Either | core.For | core.Assert):
             raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
     for node in assigned:
@@ -160,13 +159,13 @@ def _place(var: str, key: core.Expr) -> int | str | None:
 
 def _reads_its_own(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
     """Raises SpecError if the body reads a written variable outside the iteration's own cells."""
-    for node in (node for statement in s.body for node in nodes(statement)):
+    for node in (node for statement in s.body for node in descendants(statement)):
         if isinstance(node, core.Op) and node.op == "map.at" and isinstance(node.args[0], core.StateVar):
             how = written.get(node.args[0].name)
             if how not in (None, "added") and _place(s.var, node.args[1]) == how:
                 allowed.add(id(node.args[0]))
-    for node in (node for statement in s.body for node in nodes(statement)):
+    for node in (node for statement in s.body for node in descendants(statement)):
         if isinstance(node, core.StateVar) and node.name in written and id(node) not in allowed:
             raise unsupported(f"a `for` loop whose iterations read all of {node.name}", node.span, HINT)
-        if isinstance(node, core.Call) and reads(e.functions[node.name].body, e.functions) & set(written):
+        if isinstance(node, core.Call) and variables_read(e.functions[node.name].body, e.functions) & set(written):
             raise unsupported(f"a call of {node.name} in a `for` loop that writes what it reads", node.span, HINT)

@@ -15,9 +15,8 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core.walk import descendants, functions_called, variables_read
 from pyspec.prove.encoding.logic import Term, Truth, conj
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.values import Row, Shape, Val, is_flat
 
 if TYPE_CHECKING:
@@ -64,7 +63,7 @@ class Opaque:
             and len(self.encoder.u.shapes(ty.Tuple(tuple(kinds)))) <= MOST_SHAPES
             and any(
                 isinstance(node, core.Quant) or getattr(node, "op", "") == "set.majority"
-                for node in nodes(function.body)
+                for node in descendants(function.body)
             )
             and bool(self._read_by(function))
         )
@@ -73,17 +72,11 @@ class Opaque:
     def _claimed(self) -> set[str]:
         """The functions that properties call. Functions used only in guards are inlined: a definition is an
         equivalence, and its unneeded direction can leave the decidable fragment."""
-        found: set[str] = set()
-        todo = [prop.body for prop in self.encoder.spec.properties]
-        while todo:
-            called = {node.name for node in nodes(todo.pop()) if isinstance(node, core.Call)} - found
-            found |= called
-            todo += [self.encoder.functions[name].body for name in called]
-        return found
+        return functions_called(tuple(prop.body for prop in self.encoder.spec.properties), self.encoder.functions)
 
     def _read_by(self, function: core.Function) -> tuple[str, ...]:
         if function.name not in self._reads:
-            self._reads[function.name] = tuple(sorted(reads(function.body, self.encoder.functions)))
+            self._reads[function.name] = tuple(sorted(variables_read(function.body, self.encoder.functions)))
         return self._reads[function.name]
 
     def call(self, function: core.Function, args: tuple[Val, ...], env: Env) -> Truth:

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type
-from pyspec.model.instances.walk import type_parts
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.halves import more_than_half, subset

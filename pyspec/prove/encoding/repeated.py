@@ -6,9 +6,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import locals_in
+from pyspec.lang.core.walk import locals_in, variables_read
 from pyspec.prove.encoding.logic import Truth
-from pyspec.prove.encoding.reading import reads
 
 if TYPE_CHECKING:
     from pyspec.prove.encoding.encode import Encoder, Env
@@ -29,7 +28,7 @@ class Repeated:
         """Encodes a condition. One that produces side facts is not cached."""
         e = self.encoder
         if id(expr) not in self._names:
-            self._names[id(expr)] = expr, tuple(locals_in(expr)), tuple(reads(expr, e.functions))
+            self._names[id(expr)] = expr, tuple(locals_in(expr)), tuple(variables_read(expr, e.functions))
         _, names, read = self._names[id(expr)]
         given = (expr, *map(env.locals.get, names), *map(env.state.get, read), *map((env.next or {}).get, read))
         key = tuple(map(id, given))

@@ -20,7 +20,7 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import type_parts
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.prove.encoding import flat
 from pyspec.prove.encoding.kinds import kind_name, kind_of, require_same_keys
 from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg

@@ -14,8 +14,17 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import sorts_in
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import expressions, locals_in, nodes, parts, reads, rewritten, sorts_in
+from pyspec.lang.core.walk import (
+    children,
+    descendants,
+    expressions,
+    locals_in,
+    rewritten,
+    variables_named,
+    variables_read,
+)
 
 #: The maximum numbers of parameters and of quantifiers in a mined predicate.
 MOST_PARAMETERS, MOST_QUANTIFIERS = 4, 3
@@ -87,7 +96,7 @@ def _is_of_events(spec: core.Spec, found: core.Expr) -> bool:
         for one in expressions(part):
             parts += [body] if isinstance(one, core.Call) and (body := _body(spec, one)) is not one else []
             compared = one.args if isinstance(one, core.Op) and one.op in _RELATIONS and one.op != "set.in" else ()
-            if sum(bool(reads(arg)) for arg in compared) > (getattr(one, "op", "") == "eq"):
+            if sum(bool(variables_named(arg)) for arg in compared) > (getattr(one, "op", "") == "eq"):
                 return False
     return True
 
@@ -118,7 +127,7 @@ def _of_quorum_sort(cond: core.Expr) -> tuple[core.Local | None, core.Op, core.E
     match cond:
         case core.Quant(kind="all", body=core.Op(op="implies", args=(core.Op(op="set.in") as member, done))):
             apart = [one for one in _free(member) if one not in _free(done) and one.name != cond.var]
-            return None if reads(member) else (next(iter(apart), None), member, cond)
+            return None if variables_named(member) else (next(iter(apart), None), member, cond)
     return None
 
 
@@ -225,7 +234,7 @@ def _conditions(spec: core.Spec, action: core.Action) -> Iterator[core.Expr]:
     """The conjuncts of an action's conditions, with compound `let` values and functions of sets substituted. A field
     of a chosen message becomes a variable."""
     named: dict[str, core.Expr] = {}
-    for node in nodes(action):
+    for node in descendants(action):
         if isinstance(node, core.Let) and not _is_simple(node.value.type):
             named[node.name] = _put(node.value, named)
         elif isinstance(node, core.When | core.If | core.Any) and node.cond is not None:
@@ -258,7 +267,7 @@ def _as_stored(cond: core.Expr) -> core.Expr:
 
     def change(part: core.Expr) -> core.Expr | None:
         match part:
-            case core.Op(op="set.union", args=(stored, core.SetLit())) if reads(stored):
+            case core.Op(op="set.union", args=(stored, core.SetLit())) if variables_named(stored):
                 return _as_stored(stored)
         return None
 
@@ -281,12 +290,14 @@ def _of_action(spec: core.Spec, action: core.Action) -> Iterator[core.Expr]:
     """The quantified conditions of an action. A set that it chooses, such as a quorum, is bound by `exists`, with the
     conditions on its size."""
     chosen = [(p.name, p.domain) for p in action.params]
-    chosen += [(node.var, node.domain) for node in nodes(action) if isinstance(node, core.Any)]
+    chosen += [(node.var, node.domain) for node in descendants(action) if isinstance(node, core.Any)]
     conditions = list(_conditions(spec, action))
     for found in (one for cond in conditions for one in _outermost(cond)):
         for name, domain in reversed(chosen):
             if isinstance(getattr(domain.type, "item", None), ty.Set) and name in locals_in(found):
-                own = [one for one in conditions if locals_in(one) == {name} and not reads(one) and one != found]
+                own = [
+                    one for one in conditions if locals_in(one) == {name} and not variables_named(one) and one != found
+                ]
                 found = core.Quant(BOOL, "exists", name, domain, core.Op(BOOL, "and", (*own, found)) if own else found)
         yield found
 
@@ -294,7 +305,7 @@ def _of_action(spec: core.Spec, action: core.Action) -> Iterator[core.Expr]:
 def _outermost(expr: object) -> Iterator[core.Expr]:
     """The maximal subconditions, below the connectives, that quantify over a collection or count it."""
     if isinstance(expr, core.IfExpr) or getattr(expr, "op", "") in ("and", "or", "not", "implies"):
-        for part in parts(expr):
+        for part in children(expr):
             yield from _outermost(part)
     elif isinstance(expr, core.Quant) or (isinstance(expr, core.Op) and any(map(_counts, expressions(expr)))):
         yield expr
@@ -350,23 +361,16 @@ def _conjuncts(spec: core.Spec, cond: core.Expr) -> list[core.Expr]:
     return list(cond.args) if isinstance(cond, core.Op) and cond.op == "and" else [cond]
 
 
-def _all_reads(spec: core.Spec, expr: core.Expr) -> set[str]:
-    """The variables that an expression reads, also in the functions that it calls."""
-    names = {one.name for one in expressions(expr) if isinstance(one, core.Call)}
-    return reads(expr).union(
-        *(_all_reads(spec, one.body) for one in spec.functions if one.name in names and not one.cycle)
-    )
-
-
 def _possible(spec: core.Spec, found: core.Expr, wanted: Callable[[core.Expr], bool] = bool) -> Iterator[core.Expr]:
     """Weakens `exists q: all n in q: done(n)` to `done(n) or G`, for each guard G of an action that writes `done`."""
     if getattr(found, "kind", "") == "all" or (shape := _of_members(found)) is None:
         return
     member, done, put = shape
-    read, outer = _all_reads(spec, done), {one.name for one in _free(found)}
+    read = variables_read(done, {function.name: function for function in spec.functions if not function.cycle})
+    outer = {one.name for one in _free(found)}
     known = [one for one in _free(done) if one.name == member or one.name in outer]
     for action in spec.actions:
-        if any(isinstance(node, core.Assign) and node.var in read for node in nodes(action)):
+        if any(isinstance(node, core.Assign) and node.var in read for node in descendants(action)):
             for guard in normalized(list(filter(wanted, _conditions(spec, action)))):
                 for args in itertools.product(*([x for x in known if _alike(x, p)] for p in guard.params)):
                     if member in [one.name for one in args] and len(set(args)) == len(args):
@@ -384,7 +388,10 @@ def normalized(
     """The distinct predicates among `bodies` that are simple enough to apply to template variables."""
     found = []
     for body in bodies:
-        free, binders = _free(body), [one for one in nodes(body) if hasattr(one, "var") or type(one) is core.LetExpr]
+        free, binders = (
+            _free(body),
+            [one for one in descendants(body) if hasattr(one, "var") or type(one) is core.LetExpr],
+        )
         plain = len(binders) <= quantifiers and all(isinstance(one, core.Quant | core.Gen) for one in binders)
         plain = plain and not any(isinstance(one, core.Domain) and one.of == ty.Int() for one in expressions(body))
         if plain and len(free) <= most and all(_is_simple(one.type) or one.type == BOOL for one in free):
@@ -412,7 +419,7 @@ def _renamed(expr: core.Expr, names: Mapping[str, core.Expr], depth: int) -> cor
 
 
 def _free(expr: core.Expr) -> list[core.Local]:
-    bound = {getattr(node, "var", None) for node in nodes(expr)}
+    bound = {getattr(node, "var", None) for node in descendants(expr)}
     used = (one for one in expressions(expr) if isinstance(one, core.Local) and one.name not in bound)
     return list({one.name: one for one in used}.values())
 

@@ -14,12 +14,12 @@ from functools import lru_cache
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import expressions
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import expressions
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import walks

@@ -7,8 +7,8 @@ import re
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import rewritten
 from pyspec.lang.queries.unparse import expr_text
-from pyspec.model.instances.walk import rewritten
 
 _MESSAGE = re.compile(r"\b(\w+)\(((?:[^()]|\([^()]*\))*)\) in network\.\1\b")
 

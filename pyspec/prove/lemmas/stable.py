@@ -13,11 +13,11 @@ from dataclasses import dataclass, field, replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.sizes import Sizes, instance
@@ -63,7 +63,7 @@ def _quantified(spec: core.Spec) -> Iterator[tuple[Variables, core.Expr]]:
         body = said({})
         meaning = functions[body.name].body if isinstance(body, core.Call) else body
         listable = params and not any(isinstance(kind, ty.Int) for _, kind in params)
-        if listable and meaning not in met and any(isinstance(node, core.Quant) for node in nodes(meaning)):
+        if listable and meaning not in met and any(isinstance(node, core.Quant) for node in descendants(meaning)):
             met |= {meaning, body}
             yield params, body
 

@@ -14,7 +14,7 @@ from functools import partial
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import expressions, nodes, rewritten
+from pyspec.lang.core.walk import descendants, expressions, rewritten
 from pyspec.prove.lemmas import mined
 
 BOOL = ty.Bool()
@@ -164,7 +164,7 @@ def named(spec: core.Spec, kinds: Sequence[ty.Type]) -> Variables:
 
 def _bound(expr: core.Expr) -> Iterator[str]:
     """The names that an expression binds or uses."""
-    for node in nodes(expr):
+    for node in descendants(expr):
         for field in ("var", "name", "acc"):
             if isinstance(name := getattr(node, field, None), str):
                 yield name

@@ -12,12 +12,12 @@ from pyspec.base.user_modules import LoadError
 from pyspec.lang import core, load_spec
 from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.core.types import Bool, Sort
+from pyspec.lang.core.walk import descendants_through_calls
 from pyspec.model.data.domains import member
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.instances.walk import nodes
 from pyspec.model.interpreter.machine import Machine, Runner
 
 SPECS = implementations.HOME / "specs"
@@ -149,21 +149,16 @@ class Abstract:
     def _reads(self, part: core.Expr | core.Stmt) -> frozenset[str]:
         """The variables that an expression or statement reads. Sending a message does not count as reading its pool."""
         functions = {function.name: function for function in self.instance.spec.functions}
-        found: set[str] = set()
-        seen: set[str] = set()
+        variables: set[str] = set()
         sends: set[int] = set()
-        todo: list[object] = [part]
-        while todo:
-            for node in nodes(todo.pop()):
-                if isinstance(node, core.Assign) and isinstance(node.value, core.Op) and node.value.op == "set.union":
-                    first = node.value.args[0]
-                    sends |= {id(first)} if isinstance(first, core.StateVar) and first.name == node.var else set()
-                if isinstance(node, core.StateVar) and id(node) not in sends:
-                    found.add(node.name)
-                elif isinstance(node, core.Call) and node.name not in seen:
-                    seen.add(node.name)
-                    todo.append(functions[node.name].body)
-        return frozenset(found)
+        for node in descendants_through_calls(part, functions):
+            if isinstance(node, core.Assign) and isinstance(node.value, core.Op) and node.value.op == "set.union":
+                first = node.value.args[0]
+                if isinstance(first, core.StateVar) and first.name == node.var:
+                    sends.add(id(first))
+            if isinstance(node, core.StateVar) and id(node) not in sends:
+                variables.add(node.name)
+        return frozenset(variables)
 
     def broken(self, state: State, changed: frozenset[str], without: frozenset[str] = frozenset()) -> Iterator[str]:
         """Yields the violated invariants among those that read a changed variable."""

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import children, descendants, locals_in, variables_written
 from pyspec.model.instances.concrete import is_lit
 from pyspec.model.instances.unroll import values_for_key
-from pyspec.model.instances.walk import assigned, locals_in, nodes, parts
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.analysis import records_in
 from pyspec.tla.export.expressions import guard
@@ -139,13 +139,13 @@ def _formula(block: core.Block, run: Execution, variables: Sequence[str], later:
         if not isinstance(statement, core.If | core.Either):
             run.step(statement, rest, later)
             continue
-        own = assigned([statement])
-        if not own & (assigned(rest) | run.analysis.reads(*rest)):
+        own = variables_written([statement])
+        if not own & (variables_written(rest) | run.analysis.reads(*rest)):
             _branches(statement, (), run, later.after(rest, run.variables))
             variables = [name for name in variables if name not in own]
         elif _has_choice(statement) and len(rest) <= FEW and not any(map(_has_block, rest)):
             _branches(statement, rest, run, later)
-            variables = [name for name in variables if name not in own | assigned(rest)]
+            variables = [name for name in variables if name not in own | variables_written(rest)]
             break
         else:
             run.step(statement, rest, later)
@@ -154,16 +154,16 @@ def _formula(block: core.Block, run: Execution, variables: Sequence[str], later:
 
 
 def _has_choice(statement: core.Stmt) -> bool:
-    return any(isinstance(node, core.Any | core.Either) for node in nodes(statement))
+    return any(isinstance(node, core.Any | core.Either) for node in descendants(statement))
 
 
 def _has_block(statement: core.Stmt) -> bool:
-    return any(isinstance(part, core.Stmt) for part in parts(statement))
+    return any(isinstance(part, core.Stmt) for part in children(statement))
 
 
 def _branches(statement: core.If | core.Either, rest: core.Block, run: Execution, later: Later) -> None:
     """Adds a conjunct with one action for each branch, followed by `rest`. It determines all that they write."""
-    written = assigned([statement, *rest])
+    written = variables_written([statement, *rest])
     run.name_values(written | run.analysis.reads(statement, *rest))
     variables = [name for name in run.variables if name in written]
     blocks = (statement.then, statement.other) if isinstance(statement, core.If) else statement.branches

@@ -11,12 +11,12 @@ from collections.abc import Iterable, Iterator, Mapping
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS
-from pyspec.lang.core.substitute import reading
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import children, rewritten, tabulate_reads, variables_read_by_table
 from pyspec.model.data.domains import bound, needs_check
 from pyspec.model.instances import bounds
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.evaluate import LAZY
-from pyspec.model.instances.walk import expressions, parts, rewritten, type_parts
 from pyspec.model.interpreter.pyexpr import always_fits
 from pyspec.tla.export.guarded import Guarded
 
@@ -31,19 +31,13 @@ class Analysis:
     def __init__(self, spec: core.Spec, concrete: Concretizer) -> None:
         self.concrete = concrete
         self.functions = {function.name: function for function in spec.functions}
-        self._reading = reading(spec.functions)
+        self._reading = tabulate_reads(spec.functions)
         self._safe = Guarded(spec, self.reads).safe
         self._known: dict[tuple[str, ...], bool] = {}
 
     def reads(self, *nodes: object) -> set[str]:
         """The state variables that nodes read, directly or through functions."""
-        found: set[str] = set()
-        for expr in (expr for node in nodes for expr in expressions(node)):
-            if isinstance(expr, core.StateVar):
-                found.add(expr.name)
-            elif isinstance(expr, core.Call):
-                found |= self._reading[expr.name]
-        return found
+        return set(variables_read_by_table(nodes, self._reading))
 
     def function_reads(self, name: str) -> frozenset[str]:
         """The state variables that a function reads, directly or through others."""
@@ -92,7 +86,7 @@ class Analysis:
                 ranges = {**ranges, gen.var: self.item_range(gen.domain, ranges)}
         elif isinstance(expr, core.MapComp) and isinstance(expr.type, ty.Map):
             ranges = {**ranges, expr.var: self.concrete.type(expr.type.key)}
-        return any(self.may_fail(part, ranges) for part in children(expr))
+        return any(self.may_fail(part, ranges) for part in _list_operands(expr))
 
     def _fails_itself(self, expr: core.Expr, ranges: Ranges) -> bool:
         if isinstance(expr, Construction):
@@ -124,7 +118,7 @@ class Analysis:
             return any(self.evaluates(name, arg) and self.needs(expr.name, at) for at, arg in enumerate(expr.args))
         if isinstance(expr, core.Quant | core.Choose | core.Fold):
             return self.evaluates(name, expr.domain)
-        below = list(children(expr))
+        below = list(_list_operands(expr))
         first_only = isinstance(expr, core.SetComp | core.SeqComp) or (isinstance(expr, core.Op) and expr.op in LAZY)
         return any(self.evaluates(name, part) for part in (below[:1] if first_only else below))
 
@@ -158,10 +152,10 @@ class Analysis:
         return not isinstance(guard, core.Lit | core.Const | core.StateVar | core.IsCase | core.Field)
 
 
-def children(node: object) -> Iterator[core.Expr]:
+def _list_operands(node: object) -> Iterator[core.Expr]:
     """The expressions directly below a node."""
-    for part in parts(node):
-        yield from [part] if isinstance(part, core.Expr) else children(part)
+    for part in children(node):
+        yield from [part] if isinstance(part, core.Expr) else _list_operands(part)
 
 
 def case_of(of: ty.Type, name: str) -> ty.Record:

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from pyspec.lang import core
+from pyspec.lang.core.walk import expressions
 from pyspec.model.data.values import Atom, Value
-from pyspec.model.instances.walk import expressions
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.layout import Doc, apply, doc, infix
 from pyspec.tla.export.module import Module, Scope

@@ -8,8 +8,8 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.map_keys import has_each_key_once
+from pyspec.lang.core.walk import locals_in
 from pyspec.model.instances.symmetry import commutes
-from pyspec.model.instances.walk import locals_in
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export import values
 from pyspec.tla.export.analysis import Construction, fields_given

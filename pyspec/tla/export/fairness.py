@@ -7,10 +7,10 @@ from functools import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import INT
+from pyspec.lang.core.walk import locals_in
 from pyspec.lang.desugar.fairness import Fairness, Member, fairness_of
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances import evaluate
-from pyspec.model.instances.walk import locals_in
 from pyspec.model.interpreter.machine import Args
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.actions import leading

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL, INT
-from pyspec.model.instances.walk import assigned, locals_in, parts
+from pyspec.lang.core.walk import children, locals_in, variables_written
 
 #: A fact is an expression and what is known of its value: "some", "items", or "case NAME".
 Facts = frozenset[tuple[core.Expr, str]]
@@ -26,7 +26,7 @@ class Guarded:
 
     def _block(self, block: core.Block, facts: Facts) -> None:
         for statement in block:
-            written = assigned([statement])
+            written = variables_written([statement])
             bound = {getattr(statement, "name", None), getattr(statement, "var", None)}
             after = frozenset(fact for fact in facts if not self._reads(fact[0]) & written)
             after = frozenset(fact for fact in after if not locals_in(fact[0]) & bound)
@@ -56,11 +56,11 @@ class Guarded:
             self._visit(node.then, facts.union(_learned(node.cond, True)))
             self._visit(node.other, facts.union(_learned(node.cond, False)))
         elif isinstance(node, core.SetComp | core.SeqComp) and node.cond is not None:
-            for below in parts(node)[:-1]:
+            for below in children(node)[:-1]:
                 self._visit(below, facts)
             self._visit(node.body, facts.union(_learned(node.cond, True)))
         else:
-            for below in parts(node):
+            for below in children(node):
                 self._visit(below, NOTHING if isinstance(node, core.Prime) else facts)
 
 

@@ -8,9 +8,9 @@ from typing import Any, TypeVar
 
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL, INT
+from pyspec.lang.core.walk import PARTS, expressions, rewritten
 from pyspec.model.instances.concrete import is_lit, simplify
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import PARTS, expressions, rewritten
 
 Node = TypeVar("Node")
 FOLDED = frozenset({"and", "or", "not", "implies", "eq", "ne", "lt", "le", "gt", "ge", "max2"})

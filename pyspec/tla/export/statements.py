@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants, locals_in, variables_written
 from pyspec.model.instances.symmetry import independent
-from pyspec.model.instances.walk import assigned, locals_in, nodes
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.analysis import records_in
 from pyspec.tla.export.expressions import elements, fold, guard, is_simple
@@ -103,7 +103,7 @@ class Later:
 
     def after(self, block: Iterable[core.Stmt], variables: Iterable[str]) -> Later:
         """The same for the point before more statements."""
-        below = [node for statement in block for node in nodes(statement)]
+        below = [node for statement in block for node in descendants(statement)]
         abandon = self.abandon or any(isinstance(node, core.When | core.Any) for node in below)
         writes = [node for node in below if isinstance(node, core.Assign) and not _updates(node, GROWING)]
         hide = self.hide.union(variables if abandon else (write.var for write in writes))
@@ -128,7 +128,7 @@ class Execution:
         if type(statement) not in STATEMENTS:
             raise Unsupported(f"the export does not know the statement {type(statement).__name__}", statement.span)
         if not isinstance(statement, core.Assign):
-            self.name_values(self.analysis.reads(statement) | assigned([statement]))
+            self.name_values(self.analysis.reads(statement) | variables_written([statement]))
         STATEMENTS[type(statement)](self, statement, rest, later.after(rest, self.variables))
 
     def name_values(self, variables: Iterable[str]) -> None:
@@ -199,7 +199,7 @@ class Execution:
             elif isinstance(statement, core.Assign) and all_used:
                 if self.analysis.evaluates(name, statement.value):
                     return True
-            elif isinstance(statement, core.If) and all_used and assigned([statement]):
+            elif isinstance(statement, core.If) and all_used and variables_written([statement]):
                 if self.analysis.evaluates(name, statement.cond):
                     return True
             elif Later().after([statement], ()).abandon:
@@ -255,7 +255,7 @@ class Execution:
     def _if(self, statement: core.If, rest: core.Block, later: Later) -> None:
         condition = self.scope(statement.cond)
         risky = self.analysis.may_fail(statement.cond, self.scope.ranges)
-        written = assigned([statement])
+        written = variables_written([statement])
         branches = [self._branch(block, later) for block in (statement.then, statement.other)]
         conjuncts = sum(not isinstance(item, Define) for branch in branches for item in branch.items)
         if len(condition.parts) > 1 and len(written) + conjuncts > 1:
@@ -298,7 +298,7 @@ class Execution:
 
     def _for(self, statement: core.For, rest: core.Block, later: Later) -> None:
         """A fold over the variables that the body writes, or over sets of their values if it has guards or choices."""
-        written = [name for name in self.variables if name in assigned(statement.body)]
+        written = [name for name in self.variables if name in variables_written(statement.body)]
         before = self.scope.fresh(written[0] if len(written) == 1 else "before", statement=True)
         item, inner = self.scope.each(statement.var, statement.domain, statement=True)
         body = Execution(replace(inner, state={**inner.state, **self._unpacked(written, doc(before))}))

@@ -11,10 +11,10 @@ from collections.abc import Callable, Sequence
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import same
 from pyspec.model.data.domains import cardinality
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
-from pyspec.model.instances.walk import type_parts
 from pyspec.tla.export import layout as tla
 from pyspec.tla.export.analysis import case_of
 from pyspec.tla.export.layout import Doc, apply, doc, infix

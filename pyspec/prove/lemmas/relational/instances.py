@@ -8,8 +8,9 @@ from functools import cached_property
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import sorts_in
+from pyspec.lang.core.walk import expressions
 from pyspec.model.instances.instance import choose_model
-from pyspec.model.instances.walk import expressions, sorts_in
 from pyspec.prove.conditions import free
 from pyspec.prove.counterexamples.sizes import Sizes, starting
 from pyspec.prove.lemmas.relational.checks import Checks

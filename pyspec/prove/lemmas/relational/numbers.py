@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes, parts
+from pyspec.lang.core.walk import children, descendants
 
 _COMPARISONS = ("eq", "ne", "lt", "le", "gt", "ge")
 _ARITHMETIC = ("neg", "add", "sub", "mul", "div", "mod")
@@ -20,10 +20,10 @@ def literals(spec: core.Spec) -> list[int]:
     """The integers that are stored or compared with something stored, those nearest to 0 first."""
     constants = {decl.name: decl.default for decl in spec.consts}
     found = set()
-    for node in (node for part in _parts(spec) for node in nodes(part)):
+    for node in (node for part in _parts(spec) for node in descendants(part)):
         is_computed = getattr(node, "op", "") in _ARITHMETIC
-        is_size = any(getattr(part, "op", "") == "set.size" for part in parts(node))
-        for part in () if is_computed or is_size else parts(node):
+        is_size = any(getattr(part, "op", "") == "set.size" for part in children(node))
+        for part in () if is_computed or is_size else children(node):
             match constants.get(part.name) if isinstance(part, core.Const) and isinstance(node, core.MapComp) else part:
                 case core.Op(op="neg", args=(core.Lit(value=int() as value),)):
                     found.add(-value)
@@ -40,7 +40,7 @@ class Units:
         params = {function.name: [name for name, _ in function.params] for function in spec.functions}
         for function in spec.functions:
             self._join({function.name, *_names(function.body)})
-        for node in (node for part in _parts(spec) for node in nodes(part)):
+        for node in (node for part in _parts(spec) for node in descendants(part)):
             match node:
                 case core.Op() if node.op in _COMPARISONS:
                     self._join({*_names(node.args[0]), *_names(node.args[1])})
@@ -80,4 +80,4 @@ def _names(expr: object) -> Iterator[str]:
         case core.Op(op="map.at"):
             yield from _names(expr.args[0])
         case _:
-            yield from (name for part in parts(expr) for name in _names(part))
+            yield from (name for part in children(expr) for name in _names(part))

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import expressions
+from pyspec.lang.core.walk import expressions
 from pyspec.prove.lemmas.vocabulary import BOOL, op, substituted
 
 #: The maximum number of fields that a partial row has values for.

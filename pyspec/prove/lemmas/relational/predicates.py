@@ -12,8 +12,9 @@ from functools import cached_property
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import expressions, variables_named
 from pyspec.lang.queries.unparse import type_text
-from pyspec.model.instances.walk import expressions, reads, type_parts
 from pyspec.prove.lemmas import mined
 from pyspec.prove.lemmas.relational import numbers, patterns
 from pyspec.prove.lemmas.vocabulary import BOOL, op, predicates
@@ -83,7 +84,7 @@ def vocabulary(spec: core.Spec, idle: set[str], count: dict[str, int]) -> list[P
         for condition in (one for general in conditions for one in _over_sorts(general, kinds)):
             domains = (one.of for one in expressions(condition.body) if isinstance(one, core.Domain))
             if not any(isinstance(of, ty.Set | ty.Map) for of in domains):
-                least = LATE if reads(condition.body) & idle else EARLY
+                least = LATE if variables_named(condition.body) & idle else EARLY
                 found.setdefault(condition, Predicate(condition, cost, (max(tiers[0], least), max(tiers[1], least))))
     return list(found.values())
 
@@ -187,7 +188,12 @@ def _between_entries(spec: core.Spec, terms: list[core.Expr], others: list[core.
         if one != other and units.alike(one, other):
             yield from itertools.islice(_compared(one, other), 2 if one == same else 3)
     for one, other in pairs:
-        if one != other and isinstance(one.type, ty.Set) and isinstance(one.type.item, ty.Sort) and reads(one):
+        if (
+            one != other
+            and isinstance(one.type, ty.Set)
+            and isinstance(one.type.item, ty.Sort)
+            and variables_named(one)
+        ):
             yield op("eq", one, other)
 
 

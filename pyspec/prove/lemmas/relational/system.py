@@ -11,8 +11,8 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import variables_written
 from pyspec.model.data.domains import values_of
-from pyspec.model.instances.walk import assigned
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.sizes import Sizes, instance
@@ -77,7 +77,7 @@ class System:
         self.before: Env = {}
         self.open: list[Choice] = []  # the cells whose initial value is chosen
         self.written: list[Choice] = []
-        self._assigned = assigned(statement for action in self.spec.actions for statement in action.body)
+        self._assigned = variables_written(statement for action in self.spec.actions for statement in action.body)
         for var in self.spec.vars:
             first = len(self.circuit.choices)
             self.before[variable(var.name)] = self.t.fresh(var.type)
