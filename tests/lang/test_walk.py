@@ -8,12 +8,12 @@ var a: 0..3 = 0
 var b: 0..3 = 0
 var c: 0..3 = 0
 var cells: map[bool, 0..3] = {k: 0 for k in bool}
-def down(n: int) -> int: b if n <= 0 else up(n - 1)
-def up(n: int) -> int: c if n <= 0 else down(n - 1)
+def forth(n: int) -> int: b if n <= 0 else back(n - 1)
+def back(n: int) -> int: c if n <= 0 else forth(n - 1)
 def unused() -> int: a
 action go:
     if a == 0:
-        cells[true] = down(2)
+        cells[true] = forth(2)
 """
 
 
@@ -26,13 +26,13 @@ def test_reads_follow_recursive_calls_and_names_do_not() -> None:
     action, functions = load()
     assert walk.variables_named(action) == {"a"}
     assert walk.variables_read(action, functions) == {"a", "b", "c"}
-    assert walk.functions_called(action, functions) == {"down", "up"}
+    assert walk.functions_called(action, functions) == {"forth", "back"}
 
 
 def test_the_table_gives_the_same_reads() -> None:
     action, functions = load()
     table = walk.tabulate_reads(functions.values())
-    assert table == {"down": {"b", "c"}, "up": {"b", "c"}, "unused": {"a"}}
+    assert table == {"forth": {"b", "c"}, "back": {"b", "c"}, "unused": {"a"}}
     assert walk.variables_read_by_table(action, table) == {"a", "b", "c"}
 
 
@@ -43,5 +43,5 @@ def test_writes_are_found_in_nested_blocks() -> None:
 
 def test_tuples_of_nodes_and_none_are_roots_too() -> None:
     action, functions = load()
-    assert walk.variables_named((None, (functions["down"], action.body))) == {"a", "b"}
+    assert walk.variables_named((None, (functions["forth"], action.body))) == {"a", "b"}
     assert walk.children(None) == []
