@@ -6,6 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_spec
+from pyspec.model.instances.instance import instantiate
 from pyspec.run import check, flaws
 
 COUNT = "var x: 0..2 = 0\naction up:\n    when x < 2\n    x += 1\n"
@@ -119,3 +120,38 @@ def test_the_flaws_of_an_imported_protocol_are_listed(tmp_path: Path) -> None:
     result = flaws(write(tmp_path, "import base", {"base": base}), engine="python")
     (skipped,) = result.scope.skipped
     assert skipped.claim.endswith("flaw hasty of base") and skipped.excused and result.exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("main", "header"),
+    [
+        ("import part(7)", "K: 0..3"),
+        ("import part(K = -1) as p", "K: 0..3"),
+        ("type Small = 0..3\nimport part(Small, 7)", "T, K: T"),
+        ("import part(3, 7)", "MOST: int, K: 0..MOST"),
+        ("import outer(7)", "K: 0..3"),
+    ],
+)
+def test_a_number_outside_the_range_of_a_parameter_is_refused(tmp_path: Path, main: str, header: str) -> None:
+    others = {"part": f"module part({header})\nvar x: int = K", "outer": "module outer(N: int)\nimport part(N)"}
+    with pytest.raises(SpecError) as raised:
+        load_spec(write(tmp_path, main, others))
+    assert [diagnostic.code for diagnostic in raised.value.diagnostics] == ["E0116"]
+
+
+@pytest.mark.parametrize(("header", "argument"), [("0..3", "N + 1"), ("set[0..3]", "{N + 1}"), ("0..LIMIT", "N + 1")])
+@pytest.mark.parametrize("alias", ["", " as p"])
+def test_an_argument_that_depends_on_the_model_is_checked_in_each(
+    tmp_path: Path, header: str, argument: str, alias: str
+) -> None:
+    part = f"module part(K: {header})\nconst LIMIT: int = 3\ninvariant same: K == K"
+    main = f"import part({argument}){alias}\nconst N: int\n{COUNT}model fits: N = 2\nmodel over: N = 3"
+    spec = load_spec(write(tmp_path, main, {"part": part}))
+    instantiate(spec, "fits")
+    with pytest.raises(SpecError, match=r"E0703 .*K of part.* is not a value of"):
+        instantiate(spec, "over")
+
+
+def test_a_number_within_the_range_of_a_parameter_adds_no_constant(tmp_path: Path) -> None:
+    spec = load_spec(write(tmp_path, "import part(3)", {"part": "module part(K: 0..3)\nvar x: int = K"}))
+    assert not [const for const in spec.consts if not const.name.startswith("budget.")]

@@ -29,6 +29,7 @@ from pyspec.lang.desugar.lower import (
     lower_init,
     lower_property,
 )
+from pyspec.lang.desugar.module_arguments import check_argument
 from pyspec.lang.desugar.refine import mapped_values, refinement
 from pyspec.lang.desugar.settings import flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
@@ -36,6 +37,7 @@ from pyspec.lang.desugar.taken import expand_taken
 from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
+from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.typing.declare import declare
 from pyspec.lang.typing.functions import constant_calls
 from pyspec.lang.typing.names import Names
@@ -82,6 +84,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
 def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     """Type-check and desugar every body. Errors are collected in the result's `found`."""
     out = Lowered(names)
+    _check_arguments(decls, out)
     _variables(decls, out)
     pools(out)
     _behaviour(decls, list(names.functions), out)
@@ -123,6 +126,7 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     read = tabulate_reads(out.functions)
     below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
     if not found:
+        _check_arguments(a.decls, below)
         _variables(a.decls, below)
         pools(below)
         below.vars = [v for v in below.vars if v.name.startswith((f"{a.alias}.", f"network.{a.alias}."))]
@@ -159,6 +163,12 @@ def _adopt_functions(roots: tuple[c.Expr | None, ...], below: Lowered, out: Lowe
     called = callees(roots) | {f.name for f in below.functions if f.in_constants}
     needed = reachable(called, call_graph(below.functions)) - {f.name for f in out.functions}
     out.functions += [f for f in below.functions if f.name in needed]
+
+
+def _check_arguments(decls: tuple[s.Decl, ...], out: Lowered) -> None:
+    for d in decls:
+        if isinstance(d, ModuleArgument):
+            out.attempt(partial(check_argument, d, out.names))
 
 
 def _variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:

@@ -20,6 +20,7 @@ from pyspec.lang.modules import terminals
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
 from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, uses_majority
 from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias
+from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
@@ -253,6 +254,12 @@ def _import(
             files.unimported[header.name] = tuple(f"terminal {end.name}" for end in ends)
         decls = terminals.without_terminals(decls)
     given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
+    # Added before the renaming, which resolves the type in the module's scope and puts the argument in.
+    decls += tuple(
+        ModuleArgument(f"{param.name} of {header.name}", param.type, s.Name(param.name, span=d.span), span=d.span)
+        for param in header.params
+        if param.type is not None
+    )
     if d.alias:
         return under_alias(decls, d.alias, given), header.kind
     return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls, header.kind

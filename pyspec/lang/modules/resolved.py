@@ -48,6 +48,15 @@ class CaseValue(s.CallExpr):
     """A case of a union of another file with its fields; `func` is its name."""
 
 
+@tree_node
+class ModuleArgument(s.Decl):
+    """What an import gives for a constant parameter, with the declared type. `parameter` is as in `K of queue`."""
+
+    parameter: str
+    type: s.Expr
+    value: s.Expr
+
+
 def _top_level(e: TopLevel, env: Env, want: Want) -> c.Expr:
     names = dataclasses.replace(env.names, members={})
     outside = Env(names, step=env.step, constant=env.constant, why_constant=env.why_constant)

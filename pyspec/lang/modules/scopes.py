@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
-from pyspec.lang.modules.resolved import CaseValue, Member, Pool, TopLevel
+from pyspec.lang.modules.resolved import CaseValue, Member, ModuleArgument, Pool, TopLevel
 from pyspec.lang.text.messages import closest
 
 DECLARES: Final = "declares"  # a top-level name; inside a role, one that only the role knows
@@ -85,6 +85,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     TopLevel: {"name": USES},
     Member: {"name": WORD, "enums": TYPE},
     Pool: {"message": TYPE},
+    ModuleArgument: {"parameter": WORD, "type": WRITTEN_TYPE},
 }
 
 #: The parts of a node in the order in which names come into scope, where that is not the order of its fields.
