@@ -18,7 +18,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import cycles
-from pyspec.model.data.domains import bound, cardinality, describe, member, values_of
+from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.membership import belongs
 from pyspec.model.data.values import Atom, Value, show
@@ -382,13 +382,23 @@ def simplify(expr: core.Expr) -> core.Expr:
     if expr.op == "set.in":
         return belongs(expr)
     if expr.op == "map.at" and isinstance(expr.args[0], core.MapComp) and _blank(expr.args[0].body):
-        return expr.args[0].body
+        return expr.args[0].body if _is_surely_key(expr.args[1], expr.args[0].type) else expr
     return _known(expr)
 
 
 def _blank(expr: core.Expr) -> bool:
     """Whether an expression is a literal or an empty collection: the same for every key, and never an error."""
     return isinstance(expr, core.Lit) or (isinstance(expr, core.SetLit | core.SeqLit | core.BagLit) and not expr.items)
+
+
+def _is_surely_key(key: core.Expr, of: ty.Type) -> bool:
+    """Whether looking a key up in a map of this type cannot fail, so that dropping the lookup hides no error."""
+    assert isinstance(of, ty.Map)
+    if isinstance(key, core.Lit):
+        return member(key.value, of.key)
+    while isinstance(key, core.Field | core.Proj):
+        key = key.item
+    return isinstance(key, core.Local | core.StateVar) and not needs_check(of.key)
 
 
 def _connective(expr: core.Op, decides: bool) -> core.Expr:
