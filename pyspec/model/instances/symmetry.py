@@ -202,7 +202,7 @@ def _reads_own(expr: core.Expr, var: str, written: set[str]) -> bool:
     """Whether an expression reads the written variables only in the cell of this iteration."""
     cell = _cell(expr)
     if cell is not None and _own_key(cell[1], var):
-        return True
+        return _reads_own(cell[1], var, written)  # the other components of a key may read what the loop writes
     if isinstance(expr, core.StateVar):
         return expr.name not in written
     below = (part for part in children(expr))
