@@ -133,13 +133,30 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
             Span(main.path, 1, 1, 1, 1),
             "write `protocol name` first",
         )
-    expanded = _expand(main, Path(main.path), files, ())
+    expanded = _without_flaws_that_lack_a_model(_expand(main, Path(main.path), files, ()), main, files)
     decls = terminals.with_one_deadlock_claim(tuple(d for d in expanded if not _is_imported_model(d)))
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
     linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
+
+
+def _without_flaws_that_lack_a_model(decls: tuple[s.Decl, ...], main: s.File, files: Files) -> tuple[s.Decl, ...]:
+    """Turn off each flaw of a module that names a model which the importer lacks, and record it as left out.
+
+    A module cannot demand a model of its importers. A flaw is off in every search that does not ask for it, so no
+    verdict on a property changes.
+    """
+    models = {d.name for d in decls if isinstance(d, s.ModelDecl)}
+    imported = [d for d in decls if isinstance(d, s.FlawDecl) and d.span.file != main.path]
+    lacking = {d.name: d for d in imported if d.model is not None and d.model.name not in models}
+    if not lacking:
+        return decls
+    files.unimported_flaws.extend(f"{name} of {Path(d.span.file).stem}" for name, d in lacking.items())
+    off = Renaming(given={name: s.Literal(False) for name in lacking})
+    # By identity: a second flaw of the same name stays, and is still reported.
+    return tuple(off.apply(d) for d in decls if not any(d is flaw for flaw in lacking.values()))
 
 
 def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
