@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeGuard
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -45,7 +45,27 @@ def note_actions(out: Lowered) -> None:
 def builtin(e: s.CallExpr, env: Env) -> str:
     """The name that is called; empty if the specification declares that name, or if no plain name is called."""
     name = e.func.name if isinstance(e.func, s.Name) else ""
+    # Specifications older than the built-in `taken` have functions of that name, and may need both. An action is not
+    # a value, so a call with an action as its argument cannot mean the function.
+    if name == "taken" and len(e.args) == 1 and _names_only_an_action(e.args[0], env):
+        return name
     return "" if name in env.names.places or name in _fields(env) else name
+
+
+def _names_only_an_action(argument: s.Expr, env: Env) -> bool:
+    """Whether an argument is `a`, `a(...)`, `Role.a` or `node.a` for an action `a`, and has no meaning as a value."""
+    head = argument.func if isinstance(argument, s.CallExpr) else argument
+    if not isinstance(head, s.Name | s.Attr):
+        return False
+    try:
+        _find(head, env)
+    except SpecError:
+        return False
+    try:
+        infer(argument, env)
+    except SpecError:
+        return True
+    return False
 
 
 def is_taken(node: object) -> TypeGuard[c.Op]:
