@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.limits import load_json
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
+from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.unparse import type_text
 from pyspec.model.data.state import State
@@ -57,6 +58,12 @@ class Saved:
     sizes: tuple[tuple[str, str], ...] = ()
     model: str | None = None
     flaws: tuple[str, ...] = ()
+    protocol: str | None = None
+
+    def sizes_in(self, spec: core.Spec) -> tuple[tuple[str, str], ...]:
+        """The sizes, without those of sorts and constants that the specification no longer has."""
+        declared = {*spec.sorts, *(const.name for const in spec.consts), *(role.name for role in spec.roles)}
+        return tuple((name, size) for name, size in self.sizes if name in declared)
 
 
 def traces_in(made: Json, path: str) -> list[Saved]:
@@ -93,7 +100,9 @@ def _saved(name: str, row: Json, report: Json) -> Saved:
     flaws += [name] if "violates" in row else []
     setting = str(row.get("sizes") or report.get("constants") or "")
     sizes = tuple(re.findall(r"(\w+) = (-?\d+)(?=,|$)", setting))
-    return Saved(name, row["trace"], sizes, model if isinstance(model, str) else None, tuple(flaws))
+    protocol = report.get("protocol")
+    protocol = protocol if isinstance(protocol, str) else None
+    return Saved(name, row["trace"], sizes, model if isinstance(model, str) else None, tuple(flaws), protocol)
 
 
 def trace_of(made: Json, instance: Instance, path: str = "the trace") -> Trace:

@@ -19,7 +19,8 @@ from pyspec.base.source import Source
 from pyspec.check.ask import Answer, Asker
 from pyspec.check.walker import Move, Walk, WalkError
 from pyspec.draw import Diagram, message_chart, state_picture
-from pyspec.draw.saved import Saved, read_json, trace_of, traces_in
+from pyspec.draw.outdated import open_trace
+from pyspec.draw.saved import Saved, read_json, traces_in
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.logs import follow_log
 from pyspec.explorer.places import Place, fingerprint, place_of
@@ -201,10 +202,14 @@ class Session:
         found = traces_in(made, name if isinstance(trace, Mapping) else str(trace))[0]
         choice = self._choice_of(found)
         instance = choice.instance(self.spec)
-        opened = trace_of(found.trace, instance, name)
-        self._enter(Walk(instance, self.searcher, self._asker(choice)), choice)
-        self.path.follow(opened)
-        self.said = f"{found.name}: {len(opened)} steps"
+        opened = open_trace(found, [instance], name)
+        if opened.instance is instance:
+            self._enter(Walk(instance, self.searcher, self._asker(choice)), choice)
+        else:
+            # Its states are not those of the specification, so expressions cannot be evaluated in them.
+            self._enter(Walk(opened.instance, self.searcher), choice)
+        self.path.follow(opened.trace)
+        self.said = "\n".join([f"{found.name}: {len(opened.trace)} steps", *opened.notes])
         return self
 
     def _asker(self, choice: Choice) -> Asker:
@@ -216,7 +221,7 @@ class Session:
         flaws = tuple(flaw.name for flaw in self.spec.flaws if flaw.name in found.flaws)
         if found.model not in known and not flaws and not found.sizes:
             return self.choice
-        return Choice(found.model if found.model in known else None, found.sizes, flaws)
+        return Choice(found.model if found.model in known else None, found.sizes_in(self.spec), flaws)
 
     def follow_log(self, files: Iterable[str | Path], mapping: str | Path) -> Self:
         """Validates a log against the specification, and replaces the path by the matching trace. For a rejected log

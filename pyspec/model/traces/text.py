@@ -247,7 +247,7 @@ def changes(before: State, after: State, instance: Instance | None) -> list[str]
 
 
 def _change(path: str, old: Value, new: Value, of: ty.Type | None, kind: str) -> Iterator[str]:
-    if isinstance(old, Map) and isinstance(new, Map):
+    if isinstance(old, Map) and isinstance(new, Map) and all(key in old for key in new):
         inner = of.value if isinstance(of, ty.Map) else None
         for key in new:
             if old[key] != new[key]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,6 +16,7 @@ from pyspec.base.source import Span
 from pyspec.draw import api, saved
 from pyspec.draw.analysis.fields import fields_of
 from pyspec.draw.measures import page
+from pyspec.draw.outdated import open_trace
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
@@ -483,15 +485,13 @@ class Maker:
         found = saved.traces_in(saved.read_json(path), path)[0]
         model = wanted.model or (found.model if found.model in {block.name for block in self.spec.models} else None)
         flaws = wanted.flaws or tuple(flaw.name for flaw in self.spec.flaws if flaw.name in found.flaws)
-        given = dict(wanted.consts)
-        try:
-            trace = saved.trace_of(found.trace, instantiate(self.spec, model, given, flaws), path)
-        except SpecError:
-            if not found.sizes or given:
-                raise
-            sized = instantiate(self.spec, model, dict(found.sizes), flaws)
-            trace = saved.trace_of(found.trace, sized, path)
-        return self._chart(trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
+        instances = [instantiate(self.spec, model, dict(wanted.consts), flaws)]
+        if found.sizes and not wanted.consts:
+            with suppress(SpecError):  # today's assumptions may exclude the file's sizes
+                instances.append(instantiate(self.spec, model, dict(found.sizes_in(self.spec)), flaws))
+        opened = open_trace(found, instances, path)
+        self.notes += [f"{path}: {note}" for note in opened.notes]
+        return self._chart(opened.trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
 
 
 def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = "E0803") -> None:
