@@ -1,0 +1,138 @@
+"""What the library of specifications offered in each release still works: names, saved traces and imports.
+
+`write_library.py` recorded each release in `library/`, so these tests need no git history.
+"""
+
+import json
+import lzma
+import shutil
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from pyspec.check.search import check
+from pyspec.explorer import views
+from pyspec.explorer.session import Session
+from pyspec.lang import load_spec
+from pyspec.lang.modules.link import read
+from pyspec.model.instances.instance import instantiate
+from pyspec.run.verbs.diagrams import Wanted, draw
+from tests.stored.write_library import list_module_names, list_names
+
+SPECS = Path(__file__).resolve().parents[2] / "specs"
+RECORDS = Path(__file__).parent / "library"
+RELEASES = {
+    path.name.removesuffix(".json.xz"): json.loads(lzma.decompress(path.read_bytes()))
+    for path in sorted(RECORDS.glob("*.json.xz"))
+}
+#: Claims that correct systems violate. Keeping their names would make the library fail; the changelog names them.
+WITHDRAWN = {
+    ("419b15f", "redlock.pspec"): {"property unlock_frees"},
+    ("419b15f", "zab_core.pspec"): {"property leaders_have_it_all"},
+}
+
+load_once = cache(load_spec)
+
+
+def each_protocol(field: str) -> Any:
+    """Runs a test for each protocol of each release whose record has this field."""
+    cases = [
+        pytest.param(release, file, protocol[field], id=f"{release}-{Path(file).stem}")
+        for release, record in RELEASES.items()
+        for file, protocol in record["protocols"].items()
+        if protocol[field] is not None
+    ]
+    return pytest.mark.parametrize(("release", "file", field), cases)
+
+
+@pytest.fixture(scope="module")
+def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A copy of today's library, to which a test may add an importer."""
+    return Path(shutil.copytree(SPECS, tmp_path_factory.mktemp("library") / "specs"))
+
+
+def test_every_release_is_recorded() -> None:
+    sizes = {release: len(record["protocols"]) for release, record in RELEASES.items()}
+    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76}
+    reports = [protocol["report"] for record in RELEASES.values() for protocol in record["protocols"].values()]
+    assert {report["properties"][0]["verdict"] for report in reports} == {"violated"}
+
+
+@each_protocol("names")
+def test_the_names_of_a_protocol_still_exist(release: str, file: str, names: list[str]) -> None:
+    assert set(names) - set(list_names(load_once(SPECS / file))) == WITHDRAWN.get((release, file), set())
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_names_of_the_modules_still_exist(release: str) -> None:
+    for file, names in RELEASES[release]["modules"].items():
+        assert set(names) <= set(list_module_names((SPECS / file).read_text(encoding="utf-8"))), file
+
+
+@each_protocol("report")
+def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str, Any], tmp_path: Path) -> None:
+    saved = tmp_path / "saved.json"
+    saved.write_text(json.dumps(report), encoding="utf-8")
+    steps = report["properties"][0]["trace"]["steps"]
+
+    drawn = draw(Wanted(str(SPECS / file), traces=(str(saved),), output="-", forms=("mermaid",)))
+    assert drawn.exit_code == 0
+    assert all(f" {number}. " in str(drawn.printed) for number in range(1, len(steps)))
+
+    session = Session(read(SPECS / file)).open(saved).goto(len(steps) - 1)
+    assert [step.action for step in session.path.steps] == [step["action"] for step in steps]
+    assert session.state.values().keys() >= steps[-1]["state"].keys()
+    lacking = {var.name for var in session.choice.instance(session.spec).spec.vars} - steps[0]["state"].keys()
+    assert all(name in session.said and name in " ".join(drawn.notes) for name in lacking)
+    assert views.whole(session)
+
+
+@each_protocol("importer")
+def test_an_importer_of_a_protocol_still_passes(release: str, file: str, importer: str, library: Path) -> None:
+    """The importer has the invariants and models of the release, in which they held. Its first states are searched."""
+    path = (library / file).with_name("mine.pspec")
+    path.write_text(importer, encoding="utf-8")
+    result = check(instantiate(load_spec(path)), max_states=100)
+    assert result.error is None
+    assert [prop.name for prop in result.properties if prop.verdict == "violated"] == []
+
+
+CHAT = """protocol chat
+sort Peer
+enum Text: hi
+import lib.causal_broadcast(Peer, Text, 1){alias}
+action post(p: Peer): {prefix}broadcast(p, hi)
+action show(m in {prefix}sent, p: Peer): {prefix}deliver(m, p)
+model ci: Peer = 2
+"""
+
+
+@pytest.mark.parametrize(("alias", "prefix"), [("", ""), (" as net", "net.")])
+def test_a_module_demands_no_model(alias: str, prefix: str, library: Path) -> None:
+    path = library / "chat.pspec"
+    path.write_text(CHAT.format(alias=alias, prefix=prefix), encoding="utf-8")
+    spec = load_spec(path)
+    result = check(instantiate(spec))
+    assert (result.verdict, result.distinct) == ("holds", 8)
+    assert spec.unimported_flaws == (f"{prefix}orders_each_sender of causal_broadcast",)
+
+
+def test_an_importer_with_the_model_keeps_the_flaw(library: Path) -> None:
+    path = library / "chat.pspec"
+    path.write_text(CHAT.format(alias="", prefix="") + "model ci_three: Peer = 3\n", encoding="utf-8")
+    assert check(instantiate(load_spec(path), "ci_three", flaws=("orders_each_sender",))).verdict == "violated"
+
+
+def test_an_importer_of_dynamo_has_both_meanings_of_taken(library: Path) -> None:
+    path = library / "mine.pspec"
+    path.write_text(
+        "protocol mine\nimport dynamo_quorums\n"
+        "invariant same: taken(written) == holders(written)\n"
+        "step only_writes_count: taken(write) == (written' > written)\n"
+        "model ci: Home = 3, Spare = 1\n",
+        encoding="utf-8",
+    )
+    result = check(instantiate(load_spec(path)))
+    assert (result.verdict, result.distinct) == ("holds", 391)
