@@ -32,7 +32,7 @@ SITE = ROOT / "site"
 DRAWING = ("base", "lang", "model", "check", "native", "draw", "run")
 #: A name without a page is left out.
 NAVIGATION = {
-    "Learn": ["tutorial", "library", "editors"],
+    "Learn": ["tutorial", "which-check", "library", "editors"],
     "How to": [
         "finding-a-bug", "exploring", "comparing", "verdicts", "checking-in-ci", "testing", "your-code", "simulator",
         "other-languages", "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
@@ -41,7 +41,7 @@ NAVIGATION = {
     ],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
     "Reference": ["glossary", "language", "cli", "python", "errors", "formats", "performance", "api"],
-    "Background": ["findings", "architecture", "decisions/index", "contributing"],
+    "Background": ["findings", "benchmarks", "architecture", "decisions/index", "contributing"],
 }  # fmt: skip
 
 
