@@ -7,11 +7,13 @@ a formula and one slow step do not. For those, a watching thread raises `OutOfTi
 from __future__ import annotations
 
 import ctypes
+import sys
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
+from types import FrameType
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE, Span
@@ -42,6 +44,21 @@ class OutOfTime(BaseException):
         return error(OUT_OF_TIME, self.describe(), self.span, "nothing was checked; raise the limit")
 
 
+def _can_interrupt(frame: FrameType | None) -> bool:
+    """Whether a thread whose innermost frame this is may get an exception now.
+
+    While it enters or leaves a limit, the exception would skip the code that disarms the limit, which would then
+    interrupt whatever runs later. In a finalizer, Python would print the exception and go on.
+    """
+    if frame and frame.f_globals.get("__name__") == "contextlib":
+        return False
+    while frame is not None:
+        if frame.f_globals is globals() or frame.f_code.co_name == "__del__":
+            return False
+        frame = frame.f_back
+    return True
+
+
 class _Alarm:
     """Interrupts the thread that made it, once `ends` and a grace period have passed, unless it is paused."""
 
@@ -64,16 +81,20 @@ class _Alarm:
         while not self._done.wait(wait):
             with self._lock:
                 due = time.monotonic() >= self._rings and time.process_time() >= self._work_done
-                if due and not self._pauses and not self._done.is_set():
+                due = due and not self._pauses and not self._done.is_set()
+                # The worker is stopped while this thread runs, and gets the exception where it stands.
+                if due and _can_interrupt(sys._current_frames().get(self._worker.value)):
                     self.fired = True
                     self._interrupt()
-            wait = AGAIN if self.fired else POLL
+                    wait = AGAIN
+                else:
+                    wait = POLL
 
     @contextmanager
     def armed(self) -> Iterator[None]:
         """Watches the block, and leaves no exception pending."""
-        threading.Thread(target=self._watch, daemon=True).start()
         try:
+            threading.Thread(target=self._watch, daemon=True).start()
             yield
         finally:
             while not self._done.is_set():

@@ -5,8 +5,11 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
 
@@ -23,6 +26,61 @@ def test_work_without_end_is_ended() -> None:
     with pytest.raises(OutOfTime), limited(0.01):
         while True:
             pass
+
+
+@pytest.fixture
+def dawdle(monkeypatch):
+    """A function that makes the limit overdue, and returns once the watching thread has seen that twice."""
+    looks = []
+    overdue = threading.Event()
+
+    def process_time():
+        looks.append(None)
+        return 0.0 if len(looks) == 1 or overdue.is_set() else -1.0  # the first reading is the start of the limit
+
+    def wait():
+        overdue.set()
+        before = len(looks)
+        while len(looks) < before + 2:
+            time.sleep(0.001)
+
+    monkeypatch.setattr(deadline, "time", SimpleNamespace(monotonic=time.monotonic, process_time=process_time))
+    return wait
+
+
+def test_a_limit_that_ends_before_its_block_begins_interrupts_only_the_block(dawdle, monkeypatch):
+    """An interruption while the limit is set up would skip its clean-up, and later code would be interrupted."""
+    watchers = []
+    start = threading.Thread.start
+
+    def start_slowly(thread):
+        watchers.append(thread)
+        start(thread)
+        dawdle()
+
+    monkeypatch.setattr(threading.Thread, "start", start_slowly)
+    entered = False
+    with pytest.raises(OutOfTime), limited(0.0):
+        entered = True
+        while True:
+            pass
+    assert entered
+    watchers[0].join()
+
+
+def test_a_finalizer_is_not_interrupted(dawdle):
+    finished = []
+
+    class Slow:
+        def __del__(self):
+            dawdle()
+            finished.append(True)
+
+    with pytest.raises(OutOfTime), limited(0.0):
+        Slow()
+        while True:
+            pass
+    assert finished
 
 
 TRACED = """
