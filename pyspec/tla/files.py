@@ -93,7 +93,10 @@ class ModelFiles(ForeignPath):
         return (*map(Path, folders), *([home] if home else []))
 
     def files(self) -> tuple[str, ...]:
-        """The module, its configuration, and each module in reach whose name occurs in one of the others."""
+        """The module, its configuration, and each module in reach whose name occurs in one of the others.
+
+        A Java class beside one of these modules counts too, since TLC takes operators from it.
+        """
         known: dict[str, Path] = {}
         for folder in (Path(self).parent, *self.search_path()):
             with suppress(OSError):
@@ -103,7 +106,8 @@ class ModelFiles(ForeignPath):
         for module in modules:  # grows while it is read
             modules += [known.pop(name) for name in sorted(known.keys() & set(_WORD.findall(_text(module))))]
         originals = [original for _, original in self._copies(modules)]
-        return (self, *dict.fromkeys(map(str, (self.config_file(), *modules[1:], *originals))))
+        classes = [file for module in modules if (file := module.with_suffix(".class")).is_file()]
+        return (self, *dict.fromkeys(map(str, (self.config_file(), *modules[1:], *originals, *classes))))
 
     def _copies(self, modules: Iterable[Path]) -> list[tuple[Path, Path]]:
         """The modules that the Toolbox copied into this model's folder, each with its original."""

@@ -85,7 +85,8 @@ def folder_for(saved: str | None, resume: bool, question: Question | None = None
     if not resume:
         path.mkdir(parents=True, exist_ok=True)
     elif not (path / "checkpoint").is_file():
-        raise error("E0908", f"nothing to resume in {saved}: {_why_nothing(path)}")
+        hint = f"start the search with --checkpoint {saved}"
+        raise error("E0908", f"nothing to resume in {saved}: {_why_nothing(path)}", hint=hint)
     handle = os.open(path / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         _claim(handle, path, resume)

@@ -42,12 +42,18 @@ def built_in(name: str) -> Module | None:
     return Module((), name=name, span=NOWHERE) if _OPAQUE.fullmatch(name) else None
 
 
+def _refuse_java_class(module: Path, span: Span) -> None:
+    if module.with_suffix(".class").is_file():
+        raise error("E0028", f"cannot translate this: TLC replaces operators by those of {module.stem}.class", span)
+
+
 class Modules:
     """The modules that one specification can reach."""
 
     def __init__(self, path: Path, libraries: Sequence[Path] = ()) -> None:
         self.folders = [path.parent, *libraries]
         self.known: dict[str, Module] = {}
+        _refuse_java_class(path, Span(str(path)))
         self.root = self._read(path, NOWHERE)
 
     def find(self, name: str, span: Span) -> Module:
@@ -60,8 +66,8 @@ class Modules:
             if file is None and ours is None:
                 hint = f"put {name}.tla beside the specification, or name its folder as a library"
                 raise error("E0026", f"cannot find the module `{name}`", span, hint)
-            if file and not ours and file.with_suffix(".class").is_file():
-                raise error("E0028", f"cannot translate this: TLC replaces operators by those of {name}.class", span)
+            if file and not ours:
+                _refuse_java_class(file, span)
             self.known[name] = _with_java_operators(self._read(file, span), ours) if file else ours or self.root
         return self.known[name]
 
