@@ -1,4 +1,8 @@
-"""Starts worker processes, singly or as a pool. Every worker ignores Ctrl-C and exits when its parent does."""
+"""Runs work in other processes: one function, several at once, or a pool.
+
+Every worker ignores Ctrl-C and exits when its parent does. A process that crashes takes only its own work along, and
+each caller decides what that means for its result.
+"""
 
 from __future__ import annotations
 
@@ -6,12 +10,119 @@ import multiprocessing
 import os
 import signal
 import threading
-from collections.abc import Callable, Iterator
+import traceback
+from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import contextmanager
-from multiprocessing.connection import wait
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from multiprocessing.connection import Connection, wait
 from multiprocessing.context import ForkContext, SpawnContext
 from multiprocessing.process import BaseProcess
+from typing import Generic, Literal, TypeVar
+
+T = TypeVar("T")
+#: The exceptions of a child that are raised again in its parent. Any other prints its traceback and is a death.
+Reraised = tuple[type[BaseException], ...]
+
+
+class ChildDied(Exception):
+    """A child process ended without a result. The message is the name of the signal, or the exit code."""
+
+
+def call_in_child(work: Callable[[], T], *, reraise: Reraised = (), max_seconds: float | None = None) -> T:
+    """Returns what `work` returns in a process of its own. Raises ChildDied, or TimeoutError after `max_seconds`."""
+    with _Child[T](partial(_without_progress, work), reraise) as child:
+        if not child.receiver.poll(max_seconds):
+            raise TimeoutError
+        return child.result()
+
+
+def call_with_progress(
+    work: Callable[[Callable[..., None]], T], on_progress: Callable[..., None] | None, *, reraise: Reraised = ()
+) -> T:
+    """Like `call_in_child`. `work` is given a function whose calls are passed on to `on_progress` in this process."""
+    with _Child(work, reraise) as child:
+        return child.result(on_progress)
+
+
+def as_they_finish(
+    works: Sequence[Callable[[], T]], *, reraise: Reraised = ()
+) -> Generator[tuple[int, T | ChildDied], None, None]:
+    """Runs all works at once, each in a process of its own. Yields the index and the result of each as it ends.
+
+    Use it with `contextlib.closing`: closing the generator kills the processes that still run.
+    """
+    with ExitStack() as stack:
+        children = [stack.enter_context(_Child[T](partial(_without_progress, work), reraise)) for work in works]
+        running = dict(enumerate(children))
+        while running:
+            ready = wait([child.receiver for child in running.values()])
+            index = next(index for index, child in running.items() if child.receiver in ready)
+            result: T | ChildDied
+            try:
+                result = running.pop(index).result()
+            except ChildDied as death:
+                result = death
+            yield index, result
+
+
+class _Child(Generic[T]):
+    """A worker that runs one function, and the pipe on which it answers. Leaving the `with` block kills it."""
+
+    def __init__(self, work: Callable[[Callable[..., None]], T], reraise: Reraised) -> None:
+        self.receiver, sender = context().Pipe(duplex=False)
+        with sender:  # only the child may keep this end open, or its death would not end the pipe
+            self._process = start_worker(_answer, work, reraise, sender)
+
+    def __enter__(self) -> _Child[T]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._kill()
+        self.receiver.close()
+
+    def result(self, on_progress: Callable[..., None] | None = None) -> T:
+        """Waits until the work returns or raises, and does the same."""
+        while True:
+            try:
+                kind, value = self.receiver.recv()
+            except (EOFError, OSError):  # OSError: it died in the middle of a message
+                self._kill()
+                raise ChildDied(_describe_exit(self._process.exitcode or 0)) from None
+            if kind == "raised":
+                raise value
+            if kind == "returned":
+                returned: T = value
+                return returned
+            if on_progress is not None:
+                on_progress(*value)
+
+    def _kill(self) -> None:
+        self._process.kill()  # not SIGTERM: the work may be a user's code, which can handle that
+        self._process.join()
+
+
+def _answer(work: Callable[[Callable[..., None]], object], reraise: Reraised, sender: Connection) -> None:
+    """Runs in the child."""
+
+    def send(kind: Literal["progress", "returned", "raised"], value: object) -> None:
+        sender.send((kind, value))
+
+    try:
+        result = work(lambda *progress: send("progress", progress))
+    except reraise as problem:
+        problem.add_note(traceback.format_exc())  # pickling drops the traceback
+        send("raised", problem)
+    else:
+        send("returned", result)
+
+
+def _without_progress(work: Callable[[], T], _: Callable[..., None]) -> T:
+    return work()
+
+
+def _describe_exit(code: int) -> str:
+    return signal.Signals(-code).name if -code in set(signal.Signals) else f"exit code {code}"
 
 
 def context() -> ForkContext | SpawnContext:

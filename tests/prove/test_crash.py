@@ -16,7 +16,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import NOWHERE
 from pyspec.prove.conditions import solve
 from pyspec.prove.conditions.solve import Outcome, Task
-from pyspec.run.workers.isolated import Tell, apart
+from pyspec.run.verbs.prove.retrying import Tell, call_with_retry
 
 TASKS = [Task(f"task {number}", "", (), 1.0) for number in range(6)]
 
@@ -50,14 +50,14 @@ def _crashes(report: Path, times: int, tell: Tell) -> str:
 def test_a_command_survives_one_crash_of_the_solver(tmp_path: Path) -> None:
     (report := tmp_path / "report").write_text("")
     told: list[tuple[int, int, str]] = []
-    assert apart(partial(_crashes, report, 1), lambda *told_: told.append(told_)) == "whole"
+    assert call_with_retry(partial(_crashes, report, 1), lambda *told_: told.append(told_)) == "whole"
     assert told == [(1, 2, "half")] * 2
 
 
 def test_a_second_crash_is_an_error_with_a_message(tmp_path: Path) -> None:
     (report := tmp_path / "report").write_text("")
     with pytest.raises(SpecError, match="crashed twice"):
-        apart(partial(_crashes, report, 2), None)
+        call_with_retry(partial(_crashes, report, 2), None)
 
 
 def _wrong(tell: Tell) -> None:
@@ -66,7 +66,7 @@ def _wrong(tell: Tell) -> None:
 
 def test_errors_come_through() -> None:
     with pytest.raises(SpecError) as caught:
-        apart(_wrong, None)
+        call_with_retry(_wrong, None)
     assert [one.code for one in caught.value.diagnostics] == ["E0001"]
 
 
@@ -75,7 +75,7 @@ def test_a_process_ends_with_its_parent(tmp_path: Path) -> None:
     note = tmp_path / "pid"
     code = f"""
 import os, signal, time
-from pyspec.run.workers.isolated import apart
+from pyspec.run.verbs.prove.retrying import call_with_retry
 def work(tell):
     open({str(note)!r}, "w").write(str(os.getpid()))
     time.sleep(60)
@@ -85,7 +85,7 @@ def kill():
     while not (os.path.exists({str(note)!r}) and open({str(note)!r}).read()): time.sleep(0.01)
     os.kill(os.getpid(), signal.SIGKILL)
 threading.Thread(target=kill).start()
-apart(work, None)
+call_with_retry(work, None)
 """
     subprocess.run([sys.executable, "-c", code], check=False)
     child = int(note.read_text())

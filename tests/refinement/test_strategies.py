@@ -186,7 +186,7 @@ def test_processes_share_a_campaign() -> None:
 
 def test_a_process_that_dies_is_no_result() -> None:
     with pytest.raises(workers.Lost):
-        workers.together(lambda number: os._exit(0) if number else campaign.Campaign("raft", 0), 2)
+        workers.run_in_workers(lambda number: os._exit(0) if number else campaign.Campaign("raft", 0), 2)
 
 
 def test_a_cluster_of_another_size_shows_what_half_of_the_votes_does() -> None:

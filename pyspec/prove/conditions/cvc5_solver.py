@@ -8,11 +8,9 @@ import importlib.util
 import re
 import signal
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from multiprocessing.connection import Connection
 from types import ModuleType
 
-from pyspec.base.processes import context, start_worker
+from pyspec.base.processes import ChildDied, call_in_child
 from pyspec.prove.conditions.limits import SLACK
 
 #: About one second of work, in cvc5's resource units.
@@ -50,32 +48,26 @@ def run(script: str, options: Sequence[str], seconds: float) -> tuple[str, tuple
     Returns what `solve` does. cvc5 cannot be interrupted, so it runs in a process that ends at its CPU time limit."""
     if _module() is None or seconds <= 0:
         return "unknown", ()
-    here, there = context().Pipe(duplex=False)
-    child = start_worker(_answer, script, options, seconds, there)
-    there.close()
     try:
-        answer: tuple[str, tuple[str, ...]] = here.recv()
-        return answer
-    except EOFError:
+        return call_in_child(functools.partial(_run_here, script, options, seconds))
+    except ChildDied:  # the time limit, or a crash
         return "unknown", ()
-    finally:
-        child.terminate()
-        child.join()
-        here.close()
 
 
-def _answer(script: str, options: Sequence[str], seconds: float, there: Connection) -> None:
+def _run_here(script: str, options: Sequence[str], seconds: float) -> tuple[str, tuple[str, ...]]:
     module = _module()
     assert module is not None
-    signal.signal(signal.SIGPROF, signal.SIG_DFL)
+    signal.signal(signal.SIGPROF, signal.SIG_DFL)  # the timer must end the process, whatever handler was inherited
     signal.setitimer(signal.ITIMER_PROF, min(START + SLACK * seconds, 1e8))
     settings = {"rlimit-per": f"{max(1, int(min(WORK * seconds, 1e15)))}", "verbosity": "-1"}  # no warnings
     settings |= {name: value or "true" for name, _, value in (option.partition("=") for option in options)}
-    with suppress(RuntimeError):  # cvc5 rejected the script, an option or the logic
+    try:
         session = _Session(module, "".join(f"(set-option :{name} {to})" for name, to in settings.items()) + script)
         status = session.text.strip()
         core = session.more("(get-unsat-core)") if status == "unsat" and "produce-unsat-cores" in options else ""
-        there.send((status if status in ("sat", "unsat") else "unknown", tuple(re.findall(r"[^\s()]+", core))))
+    except RuntimeError:  # cvc5 rejected the script, an option or the logic
+        return "unknown", ()
+    return status if status in ("sat", "unsat") else "unknown", tuple(re.findall(r"[^\s()]+", core))
 
 
 class _Session:

@@ -11,17 +11,17 @@ import copy
 import importlib.abc
 import importlib.machinery
 import importlib.util
-import multiprocessing
 import sys
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from multiprocessing.connection import Connection
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
 
-from pyspec.base.processes import end_with_parent
+from pyspec.base.processes import ChildDied, call_in_child
+from pyspec.base.user_modules import LoadError
 from pyspec.refine import loading
 from pyspec.refine.checker.refiner import Rejection
 from pyspec.refine.checker.source import ROOT, bundled_files, own_files
@@ -208,8 +208,10 @@ def sampled(protocol: str, count: int, seed: int) -> list[Change]:
     if loading.reference(protocol) is None:
         paths = bundled_files(protocol)
     else:  # this process must not import the core: each of its children imports a changed one
-        with multiprocessing.get_context("fork").Pool(1) as pool:
-            paths = pool.apply(_files_of, (protocol,))
+        try:
+            paths = call_in_child(partial(_files_of, protocol), reraise=(Exception,))
+        except ChildDied as death:
+            raise LoadError(f"{protocol}: the process that imported it ended ({death})") from None
     found = [c for path in paths if path.name not in SKIPPED for c in changes(path)]
     unique = list({(change.file, change.source): change for change in found}.values())
     return Random(seed).sample(unique, min(count, len(unique)))
@@ -253,19 +255,14 @@ class _Finder(importlib.abc.MetaPathFinder):
 
 def run_mutant(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> Caught:
     """Tests a generated mutant in a child process, which imports the changed module."""
-    ours, theirs = multiprocessing.Pipe(duplex=False)
     began = time.monotonic()
-    child = multiprocessing.get_context("fork").Process(target=_in_child, args=(change, find, seconds, theirs))
-    child.start()
-    theirs.close()
+    patience = 4 * seconds + 20  # three strategies take `seconds` each; the rest is for imports and a busy machine
     try:
-        result: Caught = ours.recv() if ours.poll(4 * seconds + 20) else _crashed("the process did not end")
-    except EOFError:
+        result = call_in_child(partial(_test_here, change, find, seconds), max_seconds=patience)
+    except TimeoutError:
+        result = _crashed("the process did not end")
+    except ChildDied:
         result = _crashed("the process ended without a result")
-    finally:
-        child.kill()
-        child.join()
-        ours.close()
     return replace(result, seconds=time.monotonic() - began)
 
 
@@ -279,11 +276,10 @@ def _crashed(how: str) -> Caught:
     return Caught("campaign", 0.0, None, how)
 
 
-def _in_child(change: Change, find: Callable[[], ProtocolMapping], seconds: float, parent: Connection) -> None:
-    end_with_parent()
+def _test_here(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> Caught:
     sys.meta_path.insert(0, _Finder(change))
     search = by(campaign.phased_walking, campaign.single_fault_testing, campaign.simulating)
     try:
-        parent.send(_result("campaign", 0.0, search(find(), seconds)))
+        return _result("campaign", 0.0, search(find(), seconds))
     except Exception as problem:  # noqa: BLE001  # for example, the mutated module cannot be imported
-        parent.send(_crashed(f"{type(problem).__name__}: {problem}"))
+        return _crashed(f"{type(problem).__name__}: {problem}")

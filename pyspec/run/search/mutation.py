@@ -16,11 +16,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.processes import worker_pool
 from pyspec.base.resources import processors
 from pyspec.base.text import lines_of, read_text
 from pyspec.run.search.runner import Request, execute, execute_native, load
 from pyspec.run.search.shards import Shard
-from pyspec.run.workers.pool import worker_pool
 
 if TYPE_CHECKING:
     from pyspec.check.mutants import Mutant

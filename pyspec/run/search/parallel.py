@@ -24,7 +24,7 @@ def each(paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]
     """
     from concurrent.futures.process import BrokenProcessPool
 
-    from pyspec.run.workers.pool import worker_pool
+    from pyspec.base.processes import worker_pool
 
     done: set[str] = set()
     try:

@@ -36,11 +36,11 @@ from pyspec.run.verbs.prove import exporting
 from pyspec.run.verbs.prove.explaining import explain_file
 from pyspec.run.verbs.prove.explaining import write as write_fragment
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
+from pyspec.run.verbs.prove.retrying import call_with_retry
 from pyspec.run.verbs.prove.scope import unexcused_claims, with_omissions
 from pyspec.run.verbs.prove.suggesting import suggest_file
 from pyspec.run.verbs.prove.suggesting import write as write_lemmas
 from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
-from pyspec.run.workers.isolated import apart
 
 COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")
 #: No file is interrupted before these CPU seconds, which load the solver and a specification.
@@ -206,7 +206,7 @@ def _reported(path: str, quiet: bool, make: Make) -> Report:
             line.show(f"{Path(path).stem}: {counted}{what}"[:145])
 
     try:
-        return apart(partial(make, path), show)
+        return call_with_retry(partial(make, path), show)
     except SpecError as wrong:
         return _of_errors(wrong.diagnostics, path)
     except OSError as wrong:
