@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
@@ -51,7 +52,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
         if prop.verdict not in ("holds", "violated"):
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
         if prop.stranded:
-            states = f"{prop.name} in {prop.stranded:,} state{'s' * (prop.stranded != 1)}"
+            states = f"{prop.name} in {plural(prop.stranded, 'state')}"
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
         checked.append(CheckedClaim(EVALUATION, evidence, extent))
@@ -94,7 +95,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     """How much of the model a search saw. It is exhaustive only if no reachable state can have been missed."""
     seen = max(result.distinct, result.beyond)
-    states = f"{seen:,} state{'s' * (seen != 1)}"
+    states = plural(seen, "state")
     if any(prop.evidence == "sampled" for prop in result.properties):
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from pyspec.base.source import Source
+from pyspec.base.words import plural
 from pyspec.check.ask import Answer, Asker
 from pyspec.check.walker import Move, Walk, WalkError
 from pyspec.draw import Diagram, message_chart, state_picture
@@ -163,7 +164,7 @@ class Session:
             self.said = _not_found(found, "no such state is reachable from here")
             assert len(self.path.steps) == before
         else:
-            self.said = f"a shortest path there has {ahead} step{'s' * (ahead != 1)}" if ahead else "it is true here"
+            self.said = f"a shortest path there has {plural(ahead, 'step')}" if ahead else "it is true here"
         return self
 
     def go(self, name: str) -> Self:

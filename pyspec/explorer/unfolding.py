@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
+from pyspec.base.words import plural
 from pyspec.draw import Diagram
 from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.diagrams.quotient import LABEL_WIDTH, NODE_WIDTH, columns
@@ -251,7 +252,7 @@ class Unfolding:
         part, lines = self.parts[number], self.lines(number)
         size = TITLE if len(lines) == 1 else DETAIL
         text = tuple(row for line in lines for row in wrap(line, size, NODE_WIDTH, bold=size == TITLE))
-        more = f"{part.states:,} state{'s' * (part.states != 1)}" + (" +" if part.waiting else "")
+        more = plural(part.states, "state") + (" +" if part.waiting else "")
         tip = f"{more[:-2]} found; {len(part.waiting):,} not expanded" if part.waiting else f"{more}, all expanded"
         title, detail = (text, (more,)) if size == TITLE else ((), (*text, more))
         here = number in self.here

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from pyspec.base.words import count, plural
 from pyspec.editor.session import Session
 from pyspec.lang import syntax as s
 from pyspec.run.reports.report import Report
-from pyspec.run.reports.text import count, plural
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request
 

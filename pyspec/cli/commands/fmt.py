@@ -11,10 +11,10 @@ import click
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
+from pyspec.base.words import plural
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.text import plural
 from pyspec.run.search import discovery
 
 

@@ -14,11 +14,12 @@ from rich.console import Console
 from rich.text import Text
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.words import plural
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.text import plain, plural
+from pyspec.run.reports.text import plain
 
 if TYPE_CHECKING:
     from pyspec.check.walker import Move, Walk

@@ -17,13 +17,14 @@ import click
 from rich.console import Console
 from rich.text import Text
 
+from pyspec.base.words import count, duration, plural
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.background.warm import Job, Warm
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import Report, violated_runs
-from pyspec.run.reports.text import count, duration, plain, plural
+from pyspec.run.reports.text import plain
 from pyspec.run.search import discovery, sources
 from pyspec.run.search.cache import digest
 from pyspec.run.verbs.arguments import spec_files

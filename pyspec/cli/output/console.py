@@ -10,7 +10,8 @@ from typing import Any
 from rich.console import Console
 from rich.text import Text
 
-from pyspec.run.reports.text import Line, count, duration, plain, plural, size
+from pyspec.base.words import count, duration, plural, size
+from pyspec.run.reports.text import Line, plain
 
 __all__ = ["PLAIN_WIDTH", "count", "duration", "make_console", "plain", "plural", "size"]
 

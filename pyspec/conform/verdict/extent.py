@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.conform.log.lines import LineTally
 from pyspec.conform.log.mapping import LogForm
 from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
@@ -158,11 +159,7 @@ def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set
 
 
 def _explained(events: int) -> CheckedClaim:
-    return CheckedClaim("the trace is a behaviour", "sampled", _count(events, "event"))
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'s' * (number != 1)}"
+    return CheckedClaim("the trace is a behaviour", "sampled", plural(events, "event"))
 
 
 def _original(spec: core.Spec, name: str) -> str:
@@ -243,7 +240,7 @@ def _list_assignments(used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:
 def _list_lines(tally: LineTally, form: LogForm) -> Iterator[SkippedClaim]:
     if tally.ignored:
         yield SkippedClaim(
-            f"{_count(tally.ignored.total(), 'line')} of {_shorten(tally.ignored)}", "[log] ignore", True
+            f"{plural(tally.ignored.total(), 'line')} of {_shorten(tally.ignored)}", "[log] ignore", True
         )
     yield from _of_files(tally.unselected, "[log] only", excused=True)
     yield from _of_files(tally.blank, "they have no field of [state]", excused=True)
@@ -257,4 +254,4 @@ def _list_lines(tally: LineTally, form: LogForm) -> Iterator[SkippedClaim]:
 
 def _of_files(lines: Counter[str], reason: str, *, excused: bool) -> Iterator[SkippedClaim]:
     if lines:
-        yield SkippedClaim(f"{_count(lines.total(), 'line')} of {_shorten(lines)}", reason, excused)
+        yield SkippedClaim(f"{plural(lines.total(), 'line')} of {_shorten(lines)}", reason, excused)

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import error
+from pyspec.base.words import plural
 from pyspec.draw.analysis.explored import Explored
 from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -177,7 +178,7 @@ def _node(explored: Explored, found: Quotient, number: int, shown: tuple[Column,
     title = tuple(wrap(lines[0], TITLE, NODE_WIDTH, bold=True)) if lone else ()
     detail = () if lone else tuple(part for line in lines for part in wrap(line, DETAIL, NODE_WIDTH))
     count, depth = found.states[number], explored.depth(found.first[number])
-    tip = f"{count:,} state{'s' if count > 1 else ''}; first reached in {depth} steps"
+    tip = f"{plural(count, 'state')}; first reached in {depth} steps"
     return Node(f"{number}", title, detail, "state", _hue(pairs, spec), number in found.initial, tip=tip)
 
 

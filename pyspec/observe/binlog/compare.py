@@ -9,10 +9,10 @@ from functools import partial
 from itertools import combinations
 from pathlib import Path
 
+from pyspec.base.words import plural
 from pyspec.observe.binlog import causes, files, findings, pairs
 from pyspec.observe.binlog.causes import Absence, Cause
 from pyspec.observe.binlog.content import Difference
-from pyspec.observe.binlog.findings import counted
 from pyspec.observe.binlog.log import Log, read_log
 from pyspec.observe.binlog.pairs import LISTED, LOGGED, UNLOGGED, Pair, Run, Side
 from pyspec.observe.binlog.purged import purged_findings
@@ -200,7 +200,9 @@ def _depth(matched: Sequence[Pair], by_gtid: int) -> Iterator[str]:
 def _state(log: Log) -> str:
     """Describes a server: its version, the size of its log, and its last GTIDs."""
     version = f"{'MariaDB' if log.is_mariadb else 'MySQL'} {log.files[-1].version.partition('-')[0]}"
-    text = f"{log.name} (server_id {log.server}, {version}): {counted(sum(map(len, log.series.values())))}"
+    text = (
+        f"{log.name} (server_id {log.server}, {version}): {plural(sum(map(len, log.series.values())), 'transaction')}"
+    )
     if not log.series:
         return text + ("" if log.listed else "; a replica logs what it applies only with log_slave_updates")
     series = max(log.series, key=lambda one: log.series[one].places[-1])

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
+from pyspec.base.words import plural
 from pyspec.observe.binlog.causes import Absence, Cause, sample
 from pyspec.observe.binlog.content import Difference, Transaction, row_texts
 from pyspec.observe.binlog.gtids import Series
@@ -22,11 +23,6 @@ _SEARCHED = 1000  # transactions whose tables are named
 _WIDTH = 120
 _SECRET = re.compile(r"\b(IDENTIFIED|PASSWORD)\b.*", re.IGNORECASE | re.DOTALL)
 _FILTER = "a replication filter would explain this, and so would skipping them, or a restored backup"
-
-
-def counted(number: int, adjective: str = "") -> str:
-    """`1 transaction`, `1,200 errant transactions`."""
-    return " ".join(filter(None, (f"{number:,}", adjective, "transaction" if number == 1 else "transactions")))
 
 
 def runs_of(log: Log, series: Series, indexes: Iterable[int]) -> list[Run]:
@@ -105,14 +101,16 @@ def of_absence(absence: Absence, logs: Sequence[Log]) -> Finding | None:
     writer = next(writers, f"server_id {runs[0].origin}")
     what, lines, facts = described(runs), _lines(runs), _facts(runs, not_on=other)
     if cause is Cause.ERRANT:
-        summary = f"{writer} has {counted(size, 'errant')}, written on it as a replica, that {other} lacks: {what}"
+        summary = (
+            f"{writer} has {plural(size, 'errant transaction')}, written on it as a replica, that {other} lacks: {what}"
+        )
         return Finding("harmful", "errant", summary, lines, [writer], facts=facts)
     if cause is Cause.REJOINED:
-        summary = f"{other} lacks the last {counted(size)} of the old source {writer}: {what}"
+        summary = f"{other} lacks the last {plural(size, 'transaction')} of the old source {writer}: {what}"
         lines.append(f"{holder} has followed the new source since, and keeps them as errant transactions")
         return Finding("harmful", "lost", summary, lines, [holder], ["keeps_errant_transactions"], facts)
     if cause is Cause.FORGOTTEN:
-        summary = f"{other} has lost {counted(size)} of its own that {holder} has: {what}"
+        summary = f"{other} has lost {plural(size, 'transaction')} of its own that {holder} has: {what}"
         lines.append(f"{other} has crashed with sync_binlog other than 1, or was restored from a backup")
         return Finding("harmful", "lost", summary, lines, [other], ["binlog_not_synced"], facts)
     why = {
@@ -122,7 +120,8 @@ def of_absence(absence: Absence, logs: Sequence[Log]) -> Finding | None:
         Cause.PERHAPS_LOST: "they are lost, unless both servers take writes and lag, or a filter drops them",
     }
     lines += [why[cause], *_gaps(absence.other)]
-    return Finding("unknown", "missing", f"{other} lacks {counted(size)} that {holder} has: {what}", lines, facts=facts)
+    summary = f"{other} lacks {plural(size, 'transaction')} that {holder} has: {what}"
+    return Finding("unknown", "missing", summary, lines, facts=facts)
 
 
 def _gaps(log: Log) -> list[str]:
@@ -132,8 +131,8 @@ def _gaps(log: Log) -> list[str]:
 def _fork(absence: Absence) -> Finding:
     runs, instead = absence.runs, absence.instead
     holder, other = runs[0].log.name, absence.other.name
-    lacks = f"{other} lacks {counted(_size(runs))} that {holder} has: {described(runs)}"
-    lines = [*_lines(runs), f"{other} has continued with {counted(_size(instead))} that {holder} lacks: "]
+    lacks = f"{other} lacks {plural(_size(runs), 'transaction')} that {holder} has: {described(runs)}"
+    lines = [*_lines(runs), f"{other} has continued with {plural(_size(instead), 'transaction')} that {holder} lacks: "]
     lines[-1] += described(instead)
     lines += _lines(instead, 2)
     facts = _facts(runs, not_on=other, instead=_facts(instead))
@@ -159,12 +158,15 @@ def of_difference(kind: Difference, mine: Sequence[Run], theirs: Sequence[Run], 
     a, b, size = one.log.name, other.log.name, _size(mine)
     gtid, facts = mine[0].series.name(mine[0].number), _facts(mine, differs_on=b)
     lines = [_line(f"{gtid} on {trx.log.name}, {utc(trx.time)}", trx) for trx in (one, other)]
-    summary = f"{a} and {b} have {counted(size, 'different')} under the same GTIDs: {described(mine)}"
+    summary = f"{a} and {b} have {plural(size, 'different transaction')} under the same GTIDs: {described(mine)}"
     if kind is Difference.PARTIAL:
-        summary = f"{b} has logged {counted(size)} without some or all of the changes that {a} has: {described(mine)}"
+        logged = plural(size, "transaction")
+        summary = f"{b} has logged {logged} without some or all of the changes that {a} has: {described(mine)}"
         return Finding("unknown", "missing", summary, [*lines, _FILTER], facts=facts)
     if kind is Difference.DRIFT:
-        summary = f"{a} and {b} have different rows in {counted(size)} that both applied: {described(mine)}"
+        summary = (
+            f"{a} and {b} have different rows in {plural(size, 'transaction')} that both applied: {described(mine)}"
+        )
         lines = list(_different_rows(one, other))
     if doubt:
         return Finding("unknown", "diverged", summary, [*lines, doubt], facts=facts)
@@ -186,7 +188,7 @@ def _different_rows(one: Transaction, other: Transaction) -> Iterator[str]:
 def of_repeats(log: Log) -> Finding:
     """Returns the finding for transactions that a log has twice."""
     gtids = [series.name(number) for series, number in log.repeated[:_LISTED]]
-    summary = f"{log.name} has logged {counted(len(log.repeated))} twice: {_some(gtids)}"
+    summary = f"{log.name} has logged {plural(len(log.repeated), 'transaction')} twice: {_some(gtids)}"
     why = "it has applied them twice, unless it was restored from a backup in between"
     return Finding(
         "unknown", "repeated", summary, [why], facts={"count": len(log.repeated), "gtids": gtids, "on": log.name}

@@ -7,11 +7,12 @@ from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 from typing import Any
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding
 from pyspec.observe.etcd.causes import Shortfall, blank_start, entries_at, forced_apart, shortfalls, was_forced
 from pyspec.observe.etcd.databases import Databases, Difference
 from pyspec.observe.etcd.folder import Folder
-from pyspec.observe.etcd.listing import SHOWN, as_json, earliest, listing, many, names
+from pyspec.observe.etcd.listing import SHOWN, as_json, earliest, listing, names
 from pyspec.observe.etcd.logs import Conflict, Fork, Logs
 from pyspec.observe.etcd.protobuf import message
 from pyspec.observe.etcd.requests import Request, key_text, request_of
@@ -55,8 +56,8 @@ class _Side:
     @property
     def amount(self) -> str:
         if self.count > len(self.requests) or not self.writes:
-            return many(self.count, "committed entry", "committed entries")
-        return many(len(self.writes), "committed write")
+            return plural(self.count, "committed entry", "committed entries")
+        return plural(len(self.writes), "committed write")
 
     def describe(self, progress: Progress) -> None:
         folder, wanted = self.folders[0], list(islice(chain(*self.spans), DECODED))

@@ -17,11 +17,6 @@ def names(folders: Iterable[Folder]) -> str:
     return ", ".join(sorted(folder.name for folder in folders))
 
 
-def many(count: int, one: str, several: str = "") -> str:
-    """A count with its noun."""
-    return f"{count:,} {one if count == 1 else several or one + 's'}"
-
-
 def listing(title: str, requests: Mapping[int, Request], has_more: bool = False) -> list[str]:
     """The first requests under a title; no lines if there are none."""
     indexes = sorted(requests)

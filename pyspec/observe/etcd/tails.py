@@ -8,11 +8,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding
 from pyspec.observe.etcd.causes import entries_at, was_forced
 from pyspec.observe.etcd.databases import Databases
 from pyspec.observe.etcd.folder import Folder
-from pyspec.observe.etcd.listing import as_json, listing, many
+from pyspec.observe.etcd.listing import as_json, listing
 from pyspec.observe.etcd.protobuf import message
 from pyspec.observe.etcd.requests import Request, request_of
 from pyspec.observe.progress import Progress
@@ -47,7 +48,7 @@ def discarded(folders: Sequence[Folder]) -> Iterator[Finding]:
         for start in sorted(index for index in indexes if index - 1 not in indexes):
             if writes := _maybe_committed(folder, start, folders):
                 summary = (
-                    f"--force-new-cluster on {folder.name} discarded {many(len(writes), 'write')} from the log "
+                    f"--force-new-cluster on {folder.name} discarded {plural(len(writes), 'write')} from the log "
                     "that a majority may have stored and acknowledged"
                 )
                 details = listing("no log records them as committed:", writes)

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any, Literal
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding
 from pyspec.observe.mongodb.branches import KEPT, Branch, Branches, Writes
 from pyspec.observe.mongodb.documents import Document, shown
@@ -20,11 +21,6 @@ from pyspec.observe.sources import utc
 SHOWN = 8  #: writes in the text
 
 
-def counted(number: int, one: str, several: str = "") -> str:
-    """`1 write`, `1,200 writes`."""
-    return f"{number:,} {one if number == 1 else several or one + 's'}"
-
-
 def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding | str | None:
     """The finding for a branch. It is a note if no write was lost, and None if nothing was."""
     count, namespaces = _extent(branch)
@@ -35,12 +31,12 @@ def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding
     who = ", ".join(sorted(branch.holders))
     if count == 0 and not went_on:
         retried = branch.writes.retried if branch.writes else 0
-        what = counted(retried, "write") if retried else "no-ops or internal entries"
+        what = plural(retried, "write") if retried else "no-ops or internal entries"
         did = "has to roll back" if branch.dumped else "rolled back"
         return f"{who} {did} only {what}{_period(branch)}{', which the driver retried' if retried else ''}"
     proofs = [*filter(None, [went_on, evidence.majority(branch)]), *commits]
     causes = list(evidence.causes(branch))
-    what = "oplog entries" if not count else counted(count, "write")
+    what = "oplog entries" if not count else plural(count, "write")
     what += f" to {_listed(namespaces)}" if namespaces else ""
     verdict: Literal["unknown", "harmful", "rejected"] = "rejected" if proofs else "harmful" if count else "unknown"
     if went_on:
@@ -184,9 +180,7 @@ def of_gaps(differences: Sequence[Difference], merged: Merged, branches: Branche
             if (missing := one.missing(name)) and name not in reported:
                 reported.add(name)
                 first, count = min(part.first for part in missing), sum(part.count for part in missing)
-                summary = (
-                    f"the dump of {name} lacks {counted(count, 'entry', 'entries')} of {other}, but has later ones"
-                )
+                summary = f"the dump of {name} lacks {plural(count, 'entry', 'entries')} of {other}, but has later ones"
                 details = [f"at {first}: {_entry(entry)}" for entry in islice(branches.entries(other, first.ts - 1), 1)]
                 details.append("a filtered or damaged dump would explain it: dump the whole oplog again")
                 yield Finding("unknown", "gap", summary, details)
@@ -216,6 +210,6 @@ def of_logs(evidence: Evidence) -> Iterator[Finding]:
     twice = [(term, list(wins.values())) for (set_id, term), wins in won.items() if set_id and len(wins) > 1]
     for term, wins in twice[:1]:
         details = [f"{name} at {utc(one.place.time)} ({one.place.at})" for name, one in wins]
-        details += [f"and in {counted(len(twice) - 1, 'more term')}"] if len(twice) > 1 else []
+        details += [f"and in {plural(len(twice) - 1, 'more term')}"] if len(twice) > 1 else []
         details.append("a forced reconfiguration or a member that forgot its vote causes this")
         yield Finding("unknown", "two_primaries", f"term {term} was won more than once", details)

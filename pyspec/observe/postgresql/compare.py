@@ -10,6 +10,7 @@ from itertools import combinations
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Comparison, Finding, Omission
 from pyspec.observe.postgresql.overlap import Overlap, overlap
 from pyspec.observe.postgresql.timelines import Branch, Server, Switch, fork, read_server
@@ -125,7 +126,7 @@ def _rewritten(one: Fork, other: Commits) -> list[Finding]:
 
 
 def _transactions(commits: Commits) -> str:
-    return f"{commits.count:,} committed transaction{'s' * (commits.count != 1)}"
+    return plural(commits.count, "committed transaction")
 
 
 def _period(commits: Commits) -> str:
@@ -140,10 +141,7 @@ def _details(branch: Branch, commits: Commits) -> list[str]:
     lines = [f"on {branch.server}: transactions {xids}"]
     for (database, file, operation), number in commits.changes.most_common(TABLES):
         table = f"pg_filenode_relation(0, {file})" if file else "system catalogs"
-        lines.append(
-            f"  {number:,} {operation}{'s' * (number != 1)}"
-            + f" in {table} of database {database}" * (database + file > 0)
-        )
+        lines.append(f"  {plural(number, operation)}" + f" in {table} of database {database}" * (database + file > 0))
     lines += [f"  and {len(commits.changes) - TABLES:,} more; --json lists them"] * (len(commits.changes) > TABLES)
     folder = branch.segments[-1].path.parent
     start = lsn_text(min(one.lsn for one in commits.first))

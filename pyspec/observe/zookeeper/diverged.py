@@ -7,10 +7,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding
 from pyspec.observe.progress import Progress
 from pyspec.observe.zookeeper import txnlog
-from pyspec.observe.zookeeper.evidence import counted, servers
+from pyspec.observe.zookeeper.evidence import servers
 from pyspec.observe.zookeeper.folders import Disk
 from pyspec.observe.zookeeper.txnlog import Block, Transaction
 from pyspec.observe.zookeeper.zxids import counter_of, epoch_of, show
@@ -81,7 +82,7 @@ def _finding(one: _Divergence) -> Finding:
     shown = {names: (one.writes[names] or [first])[0] for names, first in one.sides.items()}
     sides = ", but ".join(f"{transaction} on {servers(names)}" for names, transaction in shown.items())
     summary = (
-        f"the logs have different transactions at {counted(one.count, 'zxid')} ({show(one.first, one.last)}): {sides}"
+        f"the logs have different transactions at {plural(one.count, 'zxid')} ({show(one.first, one.last)}): {sides}"
     )
     details = [f"{servers(names)}: {write}" for names, writes in one.writes.items() for write in writes]
     if counter_of(one.first) > 1:

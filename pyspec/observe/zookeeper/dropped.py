@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding
-from pyspec.observe.zookeeper.evidence import Contents, Evidence, Start, counted, servers
+from pyspec.observe.zookeeper.evidence import Contents, Evidence, Start, servers
 from pyspec.observe.zookeeper.zxids import epoch_of, show
 
 SHOWN = 8  #: writes that a finding lists
@@ -53,7 +54,7 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
         doubts.append("these are many for a leader without a quorum: the data folders would tell more")
     if not commit and any(one.is_unacknowledged for one in read):
         forgetful, doubts = [], []
-    what = f"{counted(last - first + 1, 'transaction')} ({show(first, last)}) that {servers(names)} had"
+    what = f"{plural(last - first + 1, 'transaction')} ({show(first, last)}) that {servers(names)} had"
     # Packages start a standalone server when they are installed, and its sessions are of no consequence.
     is_from_setup = epoch_of(first) == 0 and not contents.write_count and not forgetful
     if is_from_setup or not (commit or forgetful or doubts):
@@ -67,7 +68,7 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
         details.append("a file that is missing from the sources would also explain it")
     elif not is_lost:
         details.append("no file proves a commit: requests that were never answered would also explain it")
-    among = f", with {counted(contents.write_count, 'write')} from {contents.writes[0]}" if contents.writes else ""
+    among = f", with {plural(contents.write_count, 'write')} from {contents.writes[0]}" if contents.writes else ""
     summary = f"epoch {start.epoch} {'lost' if is_lost else 'dropped'} {what}{among}"
     facts = {"first": show(first), "last": show(last), "count": last - first + 1, "writes": contents.writes}
     facts |= {"epoch": start.epoch, "committed": commit and show(commit.zxid)}
@@ -80,4 +81,4 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
 
 def _listed(contents: Contents) -> list[str]:
     more = contents.write_count - SHOWN
-    return contents.writes[:SHOWN] + [f"and {counted(more, 'more write')}"] * (more > 0)
+    return contents.writes[:SHOWN] + [f"and {plural(more, 'more write')}"] * (more > 0)

@@ -82,8 +82,3 @@ def servers(names: Iterable[str]) -> str:
     """`server a`, or `servers a, b and c`."""
     *others, last = sorted(set(names))
     return f"servers {', '.join(others)} and {last}" if others else f"server {last}"
-
-
-def counted(number: int, noun: str) -> str:
-    """`1 write`, or `2,000 writes`."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -9,11 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from pyspec.base.words import plural
 from pyspec.observe.comparison import Finding, Omission
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import utc
 from pyspec.observe.zookeeper import txnlog
-from pyspec.observe.zookeeper.evidence import KEPT, Evidence, counted
+from pyspec.observe.zookeeper.evidence import KEPT, Evidence
 from pyspec.observe.zookeeper.folders import Disk
 from pyspec.observe.zookeeper.snapshot import Damaged, Tree, Znode
 from pyspec.observe.zookeeper.txnlog import Transaction, show_path
@@ -60,7 +61,7 @@ class Trees:
                     self._against_snapshot(newest, one)
             del one
         if newest is not None and len(self.configs) > 1:
-            znodes = counted(len(newest.tree.packed), "znode")
+            znodes = plural(len(newest.tree.packed), "znode")
             self.notes.append(f"{len(self.configs)} snapshots were compared; the newest has {znodes}")
 
     def findings(self) -> Iterator[Finding]:
@@ -73,7 +74,7 @@ class Trees:
                 f"{show_path(path)} {one.how} ({show(one.zxid)}, {utc(one.milliseconds / 1000)})"
                 for one, path in found[:SHOWN]
             ]
-            summary = f"the tree of server {name} differs from another server's data in {counted(len(found), 'znode')}"
+            summary = f"the tree of server {name} differs from another server's data in {plural(len(found), 'znode')}"
             details = [*lines[1:], f"compare {file} with {found[0][0].source}"]
             facts = {"server": name, "count": len(found), "paths": [show_path(path) for _, path in found[:KEPT]]}
             if any(one.is_certain for one, _ in found):

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import plural
 from pyspec.run.reports import exits
 
 Json = Mapping[str, Any]
@@ -79,10 +80,10 @@ class RunResult:
         total = len(self.outcomes)
         if not self.ok:
             ending = "did not finish" if self.exit_code == exits.BUDGET else "failed"
-            return f"{len(self.failures)} of {total} check{'s' * (total != 1)} {ending}"
+            return f"{len(self.failures)} of {plural(total, 'check')} {ending}"
         skipped = sum(bool(one.skipped) for one in self.outcomes)
         passed = total - skipped
-        return f"{passed} check{'s' * (passed != 1)} passed" + (f", {skipped} skipped" if skipped else "")
+        return f"{plural(passed, 'check')} passed" + (f", {skipped} skipped" if skipped else "")
 
     def at_least(self, code: int, suite: str) -> RunResult:
         """Adds a failure if `code`, from a stored report, is worse than the checks account for."""
@@ -314,9 +315,7 @@ def flaw_note(found: Json) -> str:
     """How a flaw was caught, or why it was not."""
     names = ", ".join(found["violates"])
     if found["verdict"] == "caught":
-        return f"violates {names}" + (
-            "" if found["steps"] is None else f" in {found['steps']:,} step{'s' * (found['steps'] != 1)}"
-        )
+        return f"violates {names}" + ("" if found["steps"] is None else f" in {plural(found['steps'], 'step')}")
     if found["verdict"] == "error":
         return f"{found['errors'][0]['code']} {found['errors'][0]['message']}"
     if found["verdict"] == "not clean" and found["errors"]:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from pyspec.run.reports.text import count, duration, size
+from pyspec.base.words import count, duration, size
 
 REFRESH = 0.2  # seconds between two lines
 START = 0.5  # seconds before the first line: short searches show no progress

@@ -6,8 +6,9 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import count, plural
 from pyspec.run.reports.outcomes import Json, suite_of
-from pyspec.run.reports.text import Line, Printer, count, plain, plural
+from pyspec.run.reports.text import Line, Printer, plain
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
 MAX_EXCUSED = 8  # of one reason; those that fail the run are all named

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import Report, exit_code, never_fired, violated_runs
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Printer, count, duration, plain, plural, size
+from pyspec.run.reports.text import Line, Printer, plain
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
 KIND_WORDS = {

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report, exit_code, never_fired
 from pyspec.run.reports.scope import join_reports, write_summary
-from pyspec.run.reports.text import Line, Printer, Transcript, count, duration, plain, plural
+from pyspec.run.reports.text import Line, Printer, Transcript, plain
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
@@ -85,8 +86,7 @@ def summary_rows(reports: Sequence[Report], flawed: Sequence[Report], strict: bo
 def summary_row(report: Report, strict: bool) -> table.Row:
     """One specification in the closing table."""
     if report["verdict"] == "error":
-        number = len(report["errors"])
-        what = "1 error" if number == 1 else f"{number} errors"
+        what = plural(len(report["errors"]), "error")
         return table.Row((report["protocol"], "", "error", "", "", "", what), "bold red")
     code = exit_code(report, strict=strict)
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]

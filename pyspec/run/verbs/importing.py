@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.files import write_whole
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import plural
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import OnLine, Transcript, plain, plural
+from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import runner, tla
 from pyspec.run.search.request import Request
 from pyspec.run.verbs.arguments import PathLike, UsageError

@@ -14,11 +14,12 @@ from typing import TYPE_CHECKING, Any
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration, plain, plural
+from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.verbs.arguments import (

@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase, refusing_after
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult, of_skipped
 from pyspec.run.reports.report import Report, of_trace
-from pyspec.run.reports.text import OnLine, Transcript, plural
+from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Printer, plain, plural
+from pyspec.run.reports.text import Line, Printer, plain
 
 DIRECTIONS = {"newly_possible": "Newly possible", "no_longer_possible": "No longer possible"}
 CONCLUSIONS = {

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import count, plural
 from pyspec.run.reports.report import Report
-from pyspec.run.reports.text import count, plural
 from pyspec.run.search import tla
 
 if TYPE_CHECKING:

@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.words import duration, size
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
-from pyspec.run.reports.text import OnLine, Printer, Transcript, duration, plain, size
+from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
 from pyspec.run.verbs.arguments import (
     PathLike,
     Paths,

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.reports.text import count
+from pyspec.base.words import count
 from pyspec.run.verbs.observe import observing
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import error
-from pyspec.run.reports.text import count, duration, plural
+from pyspec.base.words import count, duration, plural
 
 if TYPE_CHECKING:
     from pyspec.conform import Diagnosis, TraceMapping, TraceResult

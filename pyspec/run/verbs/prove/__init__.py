@@ -14,11 +14,12 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
+from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import Report, of_errors
-from pyspec.run.reports.text import OnLine, Printer, Transcript, count, duration
+from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import (
@@ -277,7 +278,7 @@ def _row(report: Report) -> table.Row:
     style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(report["exit_code"], "bold red")
     if report["verdict"] == "error":
         number = len(report["errors"])
-        what = "1 error" if number == 1 else f"{number} errors"
+        what = plural(number, "error")
         return table.Row((report["protocol"], "", "error", "", "", "", what), style)
     open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
     proved = sum(o["status"] == "proved" for o in report["obligations"])

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable
 from typing import TYPE_CHECKING
 
+from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import Report
-from pyspec.run.reports.text import Line, Printer, plain, plural
+from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search.runner import load
 
 if TYPE_CHECKING:

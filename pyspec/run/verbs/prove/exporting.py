@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
+from pyspec.base.words import plural
 from pyspec.run.reports.report import Report
-from pyspec.run.reports.text import Line, Printer, plain, plural
+from pyspec.run.reports.text import Line, Printer, plain
 
 if TYPE_CHECKING:
     from pyspec.prove.conditions.solve import Outcome

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import VerdictScope
+from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import Report, of_trace, place
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Printer, duration, plain, plural
+from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove import explaining, exporting, needed

@@ -7,10 +7,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import Report, of_trace, place
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Printer, duration, plain, plural
+from pyspec.run.reports.text import Printer, plain
 from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked

@@ -9,11 +9,12 @@ from dataclasses import asdict, dataclass
 from itertools import groupby
 from typing import Any
 
+from pyspec.base.words import count, plural
 from pyspec.codecheck.findings import Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown
-from pyspec.run.reports.text import Line, count, plain, plural
+from pyspec.run.reports.text import Line, plain
 
 MOST_EVENTS = 40
 

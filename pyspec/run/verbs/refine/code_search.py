@@ -18,12 +18,12 @@ from pyspec.base.fixed_hash import Progress
 from pyspec.base.processes import worker_pool
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
+from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign
 from pyspec.codecheck.adapter import is_adapter
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.schedule import read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
-from pyspec.run.reports.text import count, duration, plural
 
 GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
 
