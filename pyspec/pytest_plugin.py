@@ -24,8 +24,8 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.library import library
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
+from pyspec.run.reports.schema import ModelReport, Report
 
-Report = dict[str, Any]
 #: The models of the specifications collected; None once one of them could not be read.
 MODELS = pytest.StashKey[set[str] | None]()
 
@@ -170,7 +170,7 @@ class ModelNode(pytest.Collector):
     def __init__(self, *, spec: Any, model: str | None, **kwargs: Any) -> None:
         super().__init__(**kwargs)
         self.spec, self.model = spec, model
-        self._report: Report | None = None
+        self._report: ModelReport | None = None
 
     def collect(self) -> Iterator[pytest.Item]:
         """An item for each property and each expectation."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
-from typing import Any, Literal
+from dataclasses import dataclass
+from typing import Any, Literal, TypedDict
 
 Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
 
@@ -30,6 +30,30 @@ class SkippedClaim:
     excused: bool = False
 
 
+class CheckedFields(TypedDict):
+    """A `CheckedClaim` as JSON."""
+
+    claim: str
+    evidence: Evidence
+    extent: str
+
+
+class SkippedFields(TypedDict):
+    """A `SkippedClaim` as JSON."""
+
+    claim: str
+    reason: str
+    excused: bool
+
+
+class ScopeFields(TypedDict):
+    """A `VerdictScope` as JSON."""
+
+    checked: list[CheckedFields]
+    assumed: list[str]
+    skipped: list[SkippedFields]
+
+
 @dataclass(frozen=True)
 class VerdictScope:
     """The three lists. `assumed` has only the user's own assumptions and the fixed meaning of the language."""
@@ -38,12 +62,14 @@ class VerdictScope:
     assumed: tuple[str, ...] = ()
     skipped: tuple[SkippedClaim, ...] = ()
 
-    def to_json(self) -> dict[str, Any]:
+    def to_json(self) -> ScopeFields:
         """Returns the fields `checked`, `assumed` and `skipped` of a report."""
         return {
-            "checked": [asdict(claim) for claim in self.checked],
+            "checked": [
+                {"claim": item.claim, "evidence": item.evidence, "extent": item.extent} for item in self.checked
+            ],
             "assumed": list(self.assumed),
-            "skipped": [asdict(claim) for claim in self.skipped],
+            "skipped": [{"claim": item.claim, "reason": item.reason, "excused": item.excused} for item in self.skipped],
         }
 
     @classmethod

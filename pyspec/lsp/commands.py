@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import cast
 
 from lsprotocol import types as lsp
 
@@ -16,7 +16,8 @@ from pyspec.lsp.verdicts import UNKNOWN, default_model, models_of, on_flaw, on_m
 from pyspec.run.background.warm import Job
 from pyspec.run.reference import explain_code
 from pyspec.run.reports import exits
-from pyspec.run.reports.report import Report, violated_runs
+from pyspec.run.reports.report import violated_runs
+from pyspec.run.reports.schema import ErrorReport, Report, TraceReport
 from pyspec.run.verbs.arguments import UsageError
 
 Act = Callable[[Server, Path, str, str], Awaitable[None]]
@@ -28,8 +29,8 @@ def _above(ls: Server, path: Path) -> Iterator[tuple[Entry, list[tuple[str, str]
     if not ls.session.is_protocol(path):
         return
     usual = default_model(ls.session, path)
-    flaws = ls.verdicts.of(path, "flaws")
-    reports = {name: ls.verdicts.of(path, name) for name in models_of(ls.session, path)}
+    flaws = ls.verdicts.of_flaws(path)
+    reports = {name: ls.verdicts.of_model(path, name) for name in models_of(ls.session, path)}
     for kind, entry in checkable(ls.session, path):
         if kind == "model":
             yield entry, [(on_model(*reports[entry.name]), "show"), ("check", "check"), ("draw", "draw")]
@@ -72,7 +73,8 @@ async def check(ls: Server, path: Path, kind: str, name: str) -> None:
             ls.refresh()
         await show(ls, path, kind, name)
         return
-    report = await ls.check(path, name if kind == "model" else None)
+    answer = await ls.check(path, name if kind == "model" else None)
+    report = cast("Report | ErrorReport | None", answer)  # read from JSON
     if report is None:
         return
     if violated_runs(report) or report["errors"]:
@@ -94,20 +96,21 @@ async def show(ls: Server, path: Path, kind: str, name: str) -> None:
 def _run_of(ls: Server, path: Path, kind: str, name: str) -> str | None:
     """The counterexample to a property, or the first one of a model or flaw, as a text."""
     if kind == "flaw":
-        report, _ = ls.verdicts.of(path, "flaws")
-        found = next((f for f in (report or {}).get("flaws", ()) if f["name"] == name and f["trace"]), None)
+        group, _ = ls.verdicts.of_flaws(path)
+        flaws = group.get("flaws", []) if group else []
+        found = next((f for f in flaws if f["name"] == name and f["trace"]), None)
         title = f"{name} violates {', '.join(found['violates'])}" if found else ""
         trace = found["trace"] if found else None
     else:
-        report, _ = ls.verdicts.of(path, name if kind == "model" else default_model(ls.session, path) or "")
-        title, trace = _trace(report or {}, None if kind == "model" else name)
+        report, _ = ls.verdicts.of_model(path, name if kind == "model" else default_model(ls.session, path) or "")
+        title, trace = _trace(report, None if kind == "model" else name)
     if trace is None:
         return None
     place = next((e.place for _, e in checkable(ls.session, path) if _property(e.name) == name), None)
     return text_of(title, trace, actions(ls.session, path), place)
 
 
-def _trace(report: Report, name: str | None) -> tuple[str, dict[str, Any] | None]:
+def _trace(report: Report | ErrorReport | None, name: str | None) -> tuple[str, TraceReport | None]:
     """A title and a trace: that of the named property or goal, or else of the first violation."""
     if not report or report["verdict"] == "error":
         return "", None

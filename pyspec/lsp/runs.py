@@ -6,12 +6,12 @@ import re
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from pyspec.base.cache import cache_dir
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Span
 from pyspec.editor.session import Session
+from pyspec.run.reports.schema import TraceReport
 
 SUFFIX = ".pspec-run"
 _STEP = re.compile(r" *(\d+)  \S")
@@ -26,7 +26,7 @@ def actions(session: Session, path: Path) -> dict[str, Span]:
         return {}
 
 
-def text_of(title: str, trace: dict[str, Any], places: dict[str, Span], home: Span | None) -> str:
+def text_of(title: str, trace: TraceReport, places: dict[str, Span], home: Span | None) -> str:
     """The text of a trace, with the FILE:LINE of each step's action."""
     taken = {step["number"]: step["action"] for step in trace["steps"]}
     out = [title if home is None else f"{title}    {home.file}:{home.line}", ""]

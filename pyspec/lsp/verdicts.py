@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Final, cast
 
 from pyspec.base.words import count, plural
 from pyspec.editor.session import Session
 from pyspec.lang import syntax as s
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import ErrorReport, FlawGroup, JsonObject, Report
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request
 
@@ -22,9 +22,9 @@ class Verdicts:
     """Reports by file and model name; the report on a file's flaws is under "flaws"."""
 
     session: Session
-    reports: dict[tuple[Path, str], tuple[Stamp, Report]] = field(default_factory=dict)
+    reports: dict[tuple[Path, str], tuple[Stamp, JsonObject]] = field(default_factory=dict)
 
-    def note(self, path: Path, what: str, stamp: Stamp, report: Report) -> None:
+    def note(self, path: Path, what: str, stamp: Stamp, report: JsonObject) -> None:
         """Keeps a report on a model, or on "flaws"."""
         self.reports[path, what] = (stamp, report)
 
@@ -32,7 +32,17 @@ class Verdicts:
         """What a verdict on a file depends on."""
         return self.session.stamp(self.session.linked(path))
 
-    def of(self, path: Path, what: str) -> tuple[Report | None, bool]:
+    def of_model(self, path: Path, model: str) -> tuple[Report | ErrorReport | None, bool]:
+        """The last report on a model, and whether it is about the text as it is now."""
+        report, fresh = self.of(path, model)
+        return cast("Report | ErrorReport | None", report), fresh  # read from JSON
+
+    def of_flaws(self, path: Path) -> tuple[FlawGroup | None, bool]:
+        """The last report on the flaws of a file, and whether it is about the text as it is now."""
+        report, fresh = self.of(path, "flaws")
+        return cast("FlawGroup | None", report), fresh  # read from JSON
+
+    def of(self, path: Path, what: str) -> tuple[JsonObject | None, bool]:
         """The last report on a model or on "flaws", and whether it is about the text as it is now."""
         now = self.stamp(path)
         stamp, report = self.reports.get((path, what), ((), None))
@@ -43,7 +53,7 @@ class Verdicts:
                 return stored, True
         return report, stamp == now
 
-    def _stored(self, path: Path, what: str) -> Report | None:
+    def _stored(self, path: Path, what: str) -> JsonObject | None:
         """The cached report of an earlier run."""
         for model in (what, None) if what == default_model(self.session, path) else (what,):
             asked = Request(path=str(path), model=None if what == "flaws" else model).decides()
@@ -64,7 +74,7 @@ def default_model(session: Session, path: Path) -> str | None:
     return "ci" if "ci" in names else names[0] if names else None
 
 
-def on_model(report: Report | None, fresh: bool) -> str:
+def on_model(report: Report | ErrorReport | None, fresh: bool) -> str:
     """A short summary of a report, for a model's code lens."""
     if report is None:
         return UNKNOWN
@@ -84,10 +94,12 @@ def on_model(report: Report | None, fresh: bool) -> str:
     return _dated(", ".join(filter(None, (text, states, f"depth {count(report['depth'])}"))), fresh)
 
 
-def on_property(report: Report | None, fresh: bool, name: str) -> str:
+def on_property(report: Report | ErrorReport | None, fresh: bool, name: str) -> str:
     """A short summary of a property's verdict, for its code lens."""
-    found = next((p for p in (report or {}).get("properties", ()) if p["name"] == name), None)
-    if report is None or found is None:
+    if report is None or report["verdict"] == "error":
+        return UNKNOWN
+    found = next((p for p in report["properties"] if p["name"] == name), None)
+    if found is None:
         return UNKNOWN
     reached = {"holds": "reached", "violated": "never reached"} if found["kind"] == "reachable" else {}
     text = reached.get(found["verdict"], found["verdict"])
@@ -98,9 +110,9 @@ def on_property(report: Report | None, fresh: bool, name: str) -> str:
     return _dated(f"{text}, model {report['model']}", fresh)
 
 
-def on_flaw(report: Report | None, fresh: bool, name: str) -> str:
+def on_flaw(report: FlawGroup | None, fresh: bool, name: str) -> str:
     """A short summary of a flaw's verdict, for its code lens."""
-    found = next((f for f in (report or {}).get("flaws", ()) if f["name"] == name), None)
+    found = next((f for f in report.get("flaws", ()) if f["name"] == name), None) if report else None
     if found is None:
         return UNKNOWN
     steps = f" after {plural(found['steps'], 'step')}" if found["steps"] is not None else ""

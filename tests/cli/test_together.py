@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from pyspec.run.search.flaws import Campaign
-from pyspec.run.search.runner import Request, found, load, prepared
+from pyspec.run.search.runner import Request, cached_or_search, load, prepare_search
 from pyspec.run.search.together import Together
 
 pytestmark = pytest.mark.usefixtures("unoptimized")
@@ -34,7 +34,7 @@ def test_what_differs_in_more_than_actions_has_a_library_of_its_own() -> None:
     spec, request = load("specs/two_phase_commit.pspec"), Request("specs/two_phase_commit.pspec", unpinned=True)
     group = Together()
     alone, flawed, larger = (
-        prepared(one, spec)[:2]
+        prepare_search(one, spec)[:2]
         for one in (request, replace(request, flaws=("commits_early",)), replace(request, consts=(("RM", "2"),)))
     )
     for instance, first in (alone, flawed, larger):
@@ -51,14 +51,15 @@ def test_one_library_serves_searches_with_and_without_reduction_by_symmetry() ->
     spec, request = load(name), Request(name, threads=1, use_cache=False, unpinned=True)
     group = Together()
     for one in (request, replace(request, only=("election_safety",))):
-        group.add(*prepared(one, spec)[:2])
+        group.add(*prepare_search(one, spec)[:2])
     for symmetry in (True, False):
         asked = replace(request, only=("election_safety",), symmetry=symmetry, whole=True)
-        shared, alone = found(asked, None, spec, group), found(asked, None, spec)
+        shared, alone = cached_or_search(asked, None, spec, group), cached_or_search(asked, None, spec)
         assert shared["distinct"] == alone["distinct"] and shared["symmetry"] == alone["symmetry"]
         assert bool(shared["symmetry"]) is symmetry
     assert (
-        found(request, None, spec, group)["distinct"] == found(replace(request, symmetry=False), None, spec)["distinct"]
+        cached_or_search(request, None, spec, group)["distinct"]
+        == cached_or_search(replace(request, symmetry=False), None, spec)["distinct"]
     )
 
 
@@ -90,10 +91,10 @@ def test_models_with_other_constants_actions_and_properties_share_a_library(tmp_
     spec, plain, group = load(str(path)), Request(str(path), use_cache=False), Together()
     requests = [plain, replace(plain, model="ci_two"), *(replace(plain, flaws=(f.name,)) for f in spec.flaws)]
     for one in requests:
-        group.add(*prepared(one, spec)[:2])
+        group.add(*prepare_search(one, spec)[:2])
     assert len(group.groups) == 1
     for one in requests:
-        assert group.of(*prepared(one, spec)[:2])
-        shared, alone = found(one, None, spec, group), found(one, None, spec)
+        assert group.of(*prepare_search(one, spec)[:2])
+        shared, alone = cached_or_search(one, None, spec, group), cached_or_search(one, None, spec)
         for key in ("verdict", "distinct", "generated", "properties", "actions", "warnings", "errors"):
             assert shared[key] == alone[key], (one, key)

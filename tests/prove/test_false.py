@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.runner import Request, run
 from pyspec.run.verbs.prove.proving import Asked, prove_file
 
@@ -30,12 +30,12 @@ model ci: Node = 2
 """
 
 
-Prove = Callable[..., Report]
+Prove = Callable[..., JsonObject]
 
 
 @pytest.fixture
 def prove(tmp_path: Path) -> Prove:
-    def proved(more: str = "", **asked: Any) -> Report:
+    def proved(more: str = "", **asked: Any) -> JsonObject:
         path = tmp_path / "counter.pspec"
         path.write_text(SPEC + more, encoding="utf-8")
         return prove_file(str(path), Asked(no_cache=True, **asked), None)
@@ -43,7 +43,7 @@ def prove(tmp_path: Path) -> Prove:
     return proved
 
 
-def _verdicts(report: Report) -> dict[str, str]:
+def _verdicts(report: JsonObject) -> dict[str, str]:
     return {prop["name"]: prop["verdict"] for prop in report["properties"]}
 
 

@@ -15,7 +15,7 @@ from pyspec.cli.running.calling import call, usage_errors
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import FlawGroup, ModelReport
 from pyspec.run.reports.summary import (
     COLUMNS,
     in_short,
@@ -123,13 +123,19 @@ def checked(
     return result.exit_code, not misread(result.reports)
 
 
-def check_one(path: str, base: Request, quiet: bool, budgets: dict[str, float]) -> Report:
+def check_one(path: str, base: Request, quiet: bool, budgets: dict[str, float]) -> ModelReport:
     """Returns the report for one model of one file. Kept for earlier releases."""
     return check_models(path, base, budgets, quiet)[0]
 
 
 def print_json(
-    reports: Sequence[Report], flawed: Sequence[Report], code: int, strict: bool, *, single: bool, **more: object
+    reports: Sequence[ModelReport],
+    flawed: Sequence[FlawGroup],
+    code: int,
+    strict: bool,
+    *,
+    single: bool,
+    **more: object,
 ) -> None:
     """Prints the object of `--json` for a run with the exit code `code`. Kept for earlier releases."""
     result = RunResult(tuple(outcomes.of_check(reports, flawed, strict=strict))).at_least(code, "the run")

@@ -12,7 +12,7 @@ from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, fe
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs.diff.report import CONCLUSIONS, introduction, sections
@@ -49,7 +49,7 @@ def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
     return run.diff(*arguments, **given | {"on_line": None})
 
 
-def markdown(report: Report) -> str:
+def markdown(report: JsonObject) -> str:
     """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
     heading = f"## {inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
     write_scope(scope := Transcript(None), VerdictScope.from_json(report))

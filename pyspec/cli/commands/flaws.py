@@ -12,7 +12,7 @@ from pyspec.cli.running import options, shards
 from pyspec.cli.running.calling import call, terminal
 from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.reports.outcomes import flaw_note as note
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import FlawGroup
 from pyspec.run.reports.summary import flaw_rows as summary_rows
 from pyspec.run.reports.summary import show_flaws
 from pyspec.run.reports.text import Transcript
@@ -42,6 +42,6 @@ def command(specs: tuple[str, ...], as_json: bool, **given: Any) -> int:
     return call(run.flaws, specs, as_json=as_json, progress=not as_json, **given).exit_code
 
 
-def show(groups: Sequence[Report], trace: bool = False) -> None:
+def show(groups: Sequence[FlawGroup], trace: bool = False) -> None:
     """Prints one table of the flaws of several specifications."""
     show_flaws(Transcript(terminal()), groups, trace)

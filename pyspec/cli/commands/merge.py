@@ -17,7 +17,7 @@ from pyspec.cli.running.calling import terminal
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject as Report
 from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.summary import COLUMNS, summary_rows
 from pyspec.run.reports.summary import write as write_search

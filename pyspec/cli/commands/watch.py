@@ -12,6 +12,7 @@ import signal
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import cast
 
 import click
 from rich.console import Console
@@ -23,7 +24,8 @@ from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.background.warm import Job, Warm
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.report import Report, violated_runs
+from pyspec.run.reports.report import violated_traces
+from pyspec.run.reports.schema import ErrorReport, Report, ReportWithOutcome
 from pyspec.run.reports.text import plain
 from pyspec.run.search import discovery, sources
 from pyspec.run.search.cache import digest
@@ -153,7 +155,7 @@ class Watched:
             self.running = None
 
     def _ended(self, console: Console, job: Job) -> None:
-        report = job.answer.result()
+        report = cast("ReportWithOutcome | ErrorReport | None", job.answer.result())  # read from JSON
         self.running = None
         if report is None:
             console.print(Text(f"{clock()} {plain(self.path)}: the check was killed", "red"))
@@ -167,7 +169,7 @@ def clock() -> str:
     return time.strftime("%H:%M:%S")
 
 
-def print_result(console: Console, path: str, report: Report, before: Report | None) -> None:
+def print_result(console: Console, path: str, report: ReportWithOutcome | ErrorReport, before: Report | None) -> None:
     """Prints a result: a headline, the differences from the previous result, then errors and counterexamples."""
     if report["verdict"] == "error":
         found = plural(report["error_count"], "error")
@@ -220,7 +222,7 @@ def differences(report: Report, before: Report | None) -> list[str]:
 
 def counterexamples(report: Report) -> dict[str, str]:
     """The text of each violated property's trace, and of the run to an error."""
-    found = {p["name"]: p["trace"]["text"] for p in violated_runs(report)}
-    if report.get("error_trace"):
-        found["(evaluation error)"] = report["error_trace"]["text"]
-    return found
+    texts = {name: trace["text"] for name, trace in violated_traces(report)}
+    if error_trace := report.get("error_trace"):
+        texts["(evaluation error)"] = error_trace["text"]
+    return texts

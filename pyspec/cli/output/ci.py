@@ -14,7 +14,7 @@ from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.outcomes import of_check as outcomes
 from pyspec.run.reports.outcomes import of_snapshot as of_drift
 from pyspec.run.reports.paths import shown as here
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import ModelReport
 
 __all__ = ["Outcome", "github", "here", "junit", "of_drift", "outcomes", "sarif", "summary", "workflow_commands"]
 __all__ += ["CHART_LIMIT", "MOST_CHARTS", "SUMMARY_LIMIT"]
@@ -28,7 +28,7 @@ def write_files(found: Sequence[Outcome], junit_file: str | None, sarif_file: st
         write_whole(sarif_file, sarif(found))
 
 
-def github(reports: Sequence[Report], found: Sequence[Outcome]) -> list[str]:
+def github(reports: Sequence[ModelReport], found: Sequence[Outcome]) -> list[str]:
     """Annotations to print; the job summary is appended to $GITHUB_STEP_SUMMARY if that is set."""
     target = os.environ.get("GITHUB_STEP_SUMMARY")
     if target:

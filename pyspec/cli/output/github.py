@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from pyspec.run.reports.outcomes import Outcome, RunResult, label, suite_of
 from pyspec.run.reports.paths import in_repository
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import ModelReport
 from pyspec.run.reports.text import plain
 
 SUMMARY_LIMIT = 900_000  # bytes; GitHub refuses a summary of more than a mebibyte
@@ -35,7 +35,7 @@ def _property(text: str) -> str:
     return _data(text).replace(":", "%3A").replace(",", "%2C")
 
 
-def summary(reports: Sequence[Report], found: Sequence[Outcome]) -> str:
+def summary(reports: Sequence[ModelReport], found: Sequence[Outcome]) -> str:
     """Returns the job summary: the result, a table of searches, and as many failures as fit in the size limit."""
     result = RunResult(tuple(found))
     text = "\n".join([f"## pyspec: {result.headline}", *_table(reports, result)]) + "\n"
@@ -49,13 +49,14 @@ def summary(reports: Sequence[Report], found: Sequence[Outcome]) -> str:
     return text
 
 
-def _table(reports: Sequence[Report], result: RunResult) -> Iterator[str]:
+def _table(reports: Sequence[ModelReport], result: RunResult) -> Iterator[str]:
     if reports:
         yield from ("", "| protocol | model | verdict | states |", "| --- | --- | --- | ---: |")
     for r in reports[:MOST_ROWS]:
         own = RunResult(tuple(o for o in result.failures if (o.spec, o.suite) == (r["file"], suite_of(r))))
-        states = f"{r['distinct']:,}" if "distinct" in r else ""
-        yield f"| {inline(r['protocol'])} | {inline(r.get('model', ''))} | {label(r, own.exit_code)} | {states} |"
+        states = f"{r['distinct']:,}" if r["verdict"] != "error" else ""
+        model = r["model"] if r["verdict"] != "error" else ""
+        yield f"| {inline(r['protocol'])} | {inline(model)} | {label(r, own.exit_code)} | {states} |"
     if len(reports) > MOST_ROWS:
         yield f"\n... and {len(reports) - MOST_ROWS} more searches."
 

@@ -15,7 +15,8 @@ from pyspec.base.source import Span
 from pyspec.cli.output.formats import FORMATS, render
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
-from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.report import of_errors
+from pyspec.run.reports.schema import ModelReport
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,7 @@ class Reports:
         files = {name: file for name in FORMATS if isinstance(file := options[f"{name}_file"], str) and file}
         return cls(files, options["github"] is True, options["as_json"] is True)
 
-    def write(self, result: RunResult, searches: Sequence[Report] = ()) -> None:
+    def write(self, result: RunResult, searches: Sequence[ModelReport] = ()) -> None:
         """Writes the result; `searches` are the rows of the job summary's table."""
         for name, file in self.files.items():
             write_whole(file, render(name, result.outcomes))

@@ -4,12 +4,32 @@ from __future__ import annotations
 
 import html
 from dataclasses import dataclass
+from typing import TypedDict
 
 from pyspec.model.data.state import State
 from pyspec.model.data.values import to_json
 from pyspec.model.traces.steps import Arguments, Failing, Step, TraceData
 
 __all__ = ["Arguments", "Failing", "Step", "Trace"]
+
+
+class StepFields(TypedDict):
+    """A step as JSON."""
+
+    number: int
+    action: str | None
+    args: dict[str, object]
+    label: str
+    state: object
+    changes: list[str]
+
+
+class TraceFields(TypedDict):
+    """A trace as JSON."""
+
+    steps: list[StepFields]
+    loop_start: int | None
+    failing: object
 
 
 @dataclass(frozen=True)
@@ -28,11 +48,11 @@ class Trace(TraceData):
 
         return explanation(self)
 
-    def to_json(self) -> dict[str, object]:
+    def to_json(self) -> TraceFields:
         """Steps as JSON: number, action, arguments, the whole state, and what changed as text."""
         from pyspec.model.traces.text import changes, label
 
-        steps: list[object] = []
+        steps: list[StepFields] = []
         before: State | None = None
         for number, step in enumerate(self.steps):
             steps.append(

@@ -23,7 +23,8 @@ from pyspec.editor.session import Session
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import RunResult, of_search
-from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.report import of_errors
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line
 from pyspec.run.search.runner import Request, load, run
 from pyspec.run.verbs.arguments import UsageError
@@ -127,7 +128,7 @@ def _copy(session: Session, what: Asked, pipe: int) -> None:
         os._exit(code)
 
 
-def _check(session: Session, what: Asked) -> Report:
+def _check(session: Session, what: Asked) -> JsonObject:
     path = what["path"]
     try:
         asked = {name: _frozen(value) for name, value in what["asked"].items()}
@@ -135,7 +136,7 @@ def _check(session: Session, what: Asked) -> Report:
         spec = load(path, session.correct) if request.use_cache else session.correct(Path(path))
         report = run(request, None, spec)
     except SpecError as wrong:
-        return of_errors(wrong.diagnostics, path)
+        return {**of_errors(wrong.diagnostics, path)}
     return {**report, **RunResult(tuple(of_search(report))).to_json()}
 
 
@@ -149,7 +150,7 @@ def _cached(what: Asked) -> bool:
     return bool(what["asked"].get("use_cache", True)) and not what["texts"]
 
 
-def _mistakes(session: Session, what: Asked) -> Report:
+def _mistakes(session: Session, what: Asked) -> JsonObject:
     from pyspec.lang.queries.lints import lint
 
     path = Path(what["path"])
@@ -161,7 +162,7 @@ def _mistakes(session: Session, what: Asked) -> Report:
     return {"errors": [to_json(one) for one in found]}
 
 
-def _call(session: Session, what: Asked) -> Report:
+def _call(session: Session, what: Asked) -> JsonObject:
     """Calls a function of `pyspec.run`; whatever it raises becomes an exit code and a message."""
     lines: list[Line] = []
     try:
@@ -177,11 +178,11 @@ def _call(session: Session, what: Asked) -> Report:
     return {"code": result.exit_code, "out": out, "errors": errors, "report": result.to_json()}
 
 
-def _failure(code: int, message: str) -> Report:
+def _failure(code: int, message: str) -> JsonObject:
     return {"code": code, "out": "", "errors": f"pyspec: {message}\n", "report": None}
 
 
-def _draw(session: Session, what: Asked) -> Report:
+def _draw(session: Session, what: Asked) -> JsonObject:
     from pyspec.run.verbs.diagrams import BudgetSpent, Wanted, draw
 
     try:
@@ -193,13 +194,13 @@ def _draw(session: Session, what: Asked) -> Report:
     return {"files": [path for path, _ in drawn.files], "errors": []}
 
 
-def _run(session: Session, what: Asked) -> Report:
+def _run(session: Session, what: Asked) -> JsonObject:
     command = [sys.executable, "-m", "pyspec", *what["arguments"]]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     return {"code": done.returncode, "out": done.stdout, "errors": done.stderr}
 
 
-_DO: dict[str, Callable[[Session, Asked], Report]] = {
+_DO: dict[str, Callable[[Session, Asked], JsonObject]] = {
     "check": _check,
     "mistakes": _mistakes,
     "call": _call,

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
-from pyspec.base.diagnostics import Diagnostic, Severity
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.base.text import lines_in
 from pyspec.base.text import lines_of as split_lines
+from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.text import Line, Printer, display_width, plain
 
 MARGIN = 60  # characters shown either side of the place in a very long line
 MOST_SHOWN = 20  # diagnostics printed as text
-JsonObject = dict[str, object]
 
 
 class SourceLines:
@@ -40,11 +40,11 @@ class SourceLines:
         return None if found is None else found.rstrip("\n")
 
 
-def to_json(diagnostic: Diagnostic) -> JsonObject:
+def to_json(diagnostic: Diagnostic) -> DiagnosticReport:
     """One diagnostic as JSON; lines and columns count from 1 and are null where there is no place."""
     span = diagnostic.span
     placed = span.line > 0
-    found: JsonObject = {
+    report: DiagnosticReport = {
         "code": diagnostic.code,
         "severity": diagnostic.severity,
         "message": diagnostic.message,
@@ -56,30 +56,21 @@ def to_json(diagnostic: Diagnostic) -> JsonObject:
         "hint": diagnostic.hint,
     }
     if diagnostic.notes:
-        found["notes"] = [
+        report["notes"] = [
             {"message": m, "file": s.file, "line": s.line, "column": s.column} for m, s in diagnostic.notes
         ]
-    return found
+    return report
 
 
-def from_json(found: JsonObject) -> Diagnostic:
+def from_json(report: DiagnosticReport) -> Diagnostic:
     """The inverse of `to_json` (for cached reports)."""
-
-    def number(name: str) -> int:
-        value = found.get(name)
-        return value if isinstance(value, int) else 0
-
-    span = Span(
-        str(found["file"] or "<none>"), number("line"), number("column"), number("end_line"), number("end_column")
+    start = report.get("line") or 0, report.get("column") or 0
+    end = report.get("end_line") or 0, report.get("end_column") or 0
+    span = Span(report["file"] or "<none>", *start, *end)
+    notes = tuple(
+        (note["message"], Span(note["file"], note["line"], note["column"])) for note in report.get("notes", ())
     )
-    hint = found["hint"]
-    severity: Severity = "warning" if found["severity"] == "warning" else "error"
-    notes = found.get("notes", [])
-    assert isinstance(notes, list)
-    placed = tuple((str(n["message"]), Span(n["file"], n["line"], n["column"])) for n in notes)
-    return Diagnostic(
-        str(found["code"]), str(found["message"]), span, None if hint is None else str(hint), severity, placed
-    )
+    return Diagnostic(report["code"], report["message"], span, report["hint"], report["severity"], notes)
 
 
 def excerpt(line: str, span: Span) -> tuple[str, int, int]:

@@ -13,7 +13,23 @@ from typing import Any
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
+from pyspec.run.reports.schema import (
+    DiagnosticReport,
+    ErrorReport,
+    ExpectationReport,
+    FailureReport,
+    FlawFindings,
+    FlawGroup,
+    FlawReport,
+    ModelReport,
+    OutcomeFields,
+    PropertyReport,
+    Report,
+    TraceReport,
+)
 
+#: A report of any command, or a part of one. The functions that take it read only what all commands have in common,
+#: or a report whose type is not in `schema.py`.
 Json = Mapping[str, Any]
 
 EXCERPT = 100_000  # characters
@@ -92,9 +108,9 @@ class RunResult:
         problem = f"{suite} ended with exit code {code}"
         return RunResult((*self.outcomes, Outcome("", suite, "exit code", problem, code="run", severity=code)))
 
-    def to_json(self) -> dict[str, Any]:
+    def to_json(self) -> OutcomeFields:
         """The fields that `--json` has at its top level."""
-        failures = [
+        failures: list[FailureReport] = [
             {
                 "suite": one.suite,
                 "name": one.name,
@@ -123,15 +139,17 @@ def _at(report: Json, suite: str, name: str, place: Json) -> Outcome:
     return Outcome(file, suite, name, line=line, column=column, end_line=end_line, end_column=end_column, spec=spec)
 
 
-def _with_trace(outcome: Outcome, trace: Json | None) -> Outcome:
-    story = "\n".join(filter(None, (outcome.story, (trace or {}).get("text"))))
-    return replace(outcome, story=story, chart=(trace or {}).get("mermaid", ""))
+def _with_trace(outcome: Outcome, trace: TraceReport | None) -> Outcome:
+    if not trace:
+        return outcome
+    story = "\n".join(filter(None, (outcome.story, trace.get("text"))))
+    return replace(outcome, story=story, chart=trace.get("mermaid", ""))
 
 
-def _of_diagnostic(report: Json, suite: str, found: Json, severity: int) -> Outcome:
-    hint = f"hint: {found['hint']}" if found.get("hint") else ""
-    at = _at(report, suite, found["code"], found)
-    return replace(at, problem=found["message"], story=hint, code=found["code"], severity=severity)
+def _of_diagnostic(report: Json, suite: str, problem: DiagnosticReport, severity: int) -> Outcome:
+    hint = f"hint: {problem['hint']}" if problem.get("hint") else ""
+    at = _at(report, suite, problem["code"], problem)
+    return replace(at, problem=problem["message"], story=hint, code=problem["code"], severity=severity)
 
 
 def of_errors(report: Json, suite: str) -> list[Outcome]:
@@ -162,27 +180,29 @@ def of_skipped(report: Json, suite: str, known: Sequence[Outcome] = ()) -> list[
 # ------------------------------------------------------------------------------------------------------ check
 
 
-def of_check(reports: Sequence[Json], flawed: Sequence[Json] = (), *, strict: bool = False) -> list[Outcome]:
+def of_check(
+    reports: Sequence[ModelReport], flawed: Sequence[FlawGroup] = (), *, strict: bool = False
+) -> list[Outcome]:
     """The checks of some searches, then those of their flaws."""
     searched = [one for report in reports for one in of_search(report, strict=strict)]
     return searched + [one for group in flawed for one in of_flaws(group)]
 
 
-def of_search(report: Json, *, strict: bool = False) -> list[Outcome]:
+def of_search(report: ModelReport | ErrorReport, *, strict: bool = False) -> list[Outcome]:
     """The checks of the search of one model."""
     suite = suite_of(report)
     if report["verdict"] == "error":
         return of_errors(report, suite)
     errors = [_of_diagnostic(report, suite, one, exits.FAILED) for one in report["errors"]]
-    found = [_with_trace(one, report.get("error_trace")) for one in errors]
-    found += [_of_property(report, one) for one in report["properties"]]
-    found += [_of_expectation(report, one) for one in report["expectations"]]
-    found += of_omissions(report)
-    found += _of_whole_search(report, found)
-    found += of_skipped(report, suite, found)
+    checks = [_with_trace(one, report.get("error_trace")) for one in errors]
+    checks += [_of_property(report, one) for one in report["properties"]]
+    checks += [_of_expectation(report, one) for one in report["expectations"]]
+    checks += of_omissions(report)
+    checks += _of_whole_search(report, checks)
+    checks += of_skipped(report, suite, checks)
     if strict and not _is_unfinished(report):
-        found += _of_strict(report)
-    return [replace(found[0], seconds=report["seconds"]), *found[1:]]
+        checks += _of_strict(report)
+    return [replace(checks[0], seconds=report["seconds"]), *checks[1:]]
 
 
 def of_omissions(report: Json) -> list[Outcome]:
@@ -191,63 +211,65 @@ def of_omissions(report: Json) -> list[Outcome]:
     return [_of_diagnostic(report, suite_of(report) or "translation", one, exits.BUDGET) for one in omitted]
 
 
-def expected_violations(report: Json) -> set[str]:
+def expected_violations(report: Report) -> set[str]:
     """The properties that the model expects to be violated."""
     return {e["what"].removeprefix("violated ") for e in report["expectations"] if e["expected"] == "violated"}
 
 
-def unexpected_violations(report: Json) -> list[str]:
+def unexpected_violations(report: Report) -> list[str]:
     """The violated properties that fail the run."""
     expected = expected_violations(report)
     return [p["name"] for p in report["properties"] if p["verdict"] == "violated" and p["name"] not in expected]
 
 
-def never_fired(report: Json) -> list[str]:
+def never_fired(report: Report) -> list[str]:
     """Returns the actions that were never taken in a complete search."""
     if report["verdict"] != "holds" or report["stopped_by"] or report.get("partial"):
         return []
     return [a["name"] for a in report["actions"] if not a["fired"]]
 
 
-def label(report: Json, code: int) -> str:
+def label(report: ModelReport, code: int) -> str:
     """One word for a search that has this exit code. It is `holds` only if the search passes."""
     if report["verdict"] == "error" or code == exits.OK:
-        return str(report["verdict"])
+        return report["verdict"]
     if code == exits.BUDGET:
         return "unknown" if report["verdict"] == "unknown" else "incomplete"
     return "violated" if unexpected_violations(report) else "failed"
 
 
-def _is_unfinished(report: Json) -> bool:
+def _is_unfinished(report: Report) -> bool:
     return bool(report["stopped_by"]) or report["verdict"] in ("incomplete", "unknown")
 
 
-def _of_property(report: Json, found: Json) -> Outcome:
-    passed = replace(_at(report, suite_of(report), found["name"], found), code=found["kind"])
-    verdict = found["verdict"]
-    if verdict == "holds" or (verdict == "violated" and found["name"] in expected_violations(report)):
+def _of_property(report: Report, prop: PropertyReport) -> Outcome:
+    passed = replace(_at(report, suite_of(report), prop["name"], prop), code=prop["kind"])
+    verdict = prop["verdict"]
+    if verdict == "holds" or (verdict == "violated" and prop["name"] in expected_violations(report)):
         return passed
-    problem = f"{found['kind']} {found['name']} is {verdict}"
+    problem = f"{prop['kind']} {prop['name']} is {verdict}"
     if verdict == "violated":
-        return _with_trace(replace(passed, problem=problem), found["trace"])
+        return _with_trace(replace(passed, problem=problem), prop["trace"])
     if _is_unfinished(report) or not (report["errors"] or unexpected_violations(report)):
         return replace(passed, problem=problem, severity=exits.BUDGET)
     why = "an error" if report["errors"] else "a violation of another property"
     return replace(passed, skipped=f"not decided: the search ended at {why}")
 
 
-def _of_expectation(report: Json, found: Json) -> Outcome:
-    what = found["what"] if found["expected"] == "violated" else f"{found['expected']} {found['what']}"
-    problem = "" if found["met"] else f"expected {what}, found {found['found']}"
-    at = _at(report, suite_of(report), f"expect {found['what']}", found)
-    undecided = report["stopped_by"] or found["found"] in ("incomplete", "unknown")
+def _of_expectation(report: Report, expectation: ExpectationReport) -> Outcome:
+    what = expectation["what"]
+    if expectation["expected"] != "violated":
+        what = f"{expectation['expected']} {what}"
+    problem = "" if expectation["met"] else f"expected {what}, found {expectation['found']}"
+    at = _at(report, suite_of(report), f"expect {expectation['what']}", expectation)
+    undecided = report["stopped_by"] or expectation["found"] in ("incomplete", "unknown")
     return replace(at, problem=problem, code="expectation", severity=exits.BUDGET if undecided else exits.FAILED)
 
 
-def _of_whole_search(report: Json, found: Sequence[Outcome]) -> list[Outcome]:
+def _of_whole_search(report: Report, checks: Sequence[Outcome]) -> list[Outcome]:
     """Returns a check for the search itself, if no other check shows how it ended."""
     search = replace(_at(report, suite_of(report), "search", {}), code="search")
-    codes = {one.exit_code for one in found}
+    codes = {one.exit_code for one in checks}
     violated = any(p["verdict"] == "violated" for p in report["properties"])
     if report["verdict"] == "violated" and not violated and exits.FAILED not in codes:
         return [replace(search, problem="the search found a violation")]
@@ -259,8 +281,9 @@ def _of_whole_search(report: Json, found: Sequence[Outcome]) -> list[Outcome]:
     return []
 
 
-def _of_strict(report: Json) -> Iterator[Outcome]:
-    suite, idle = suite_of(report), never_fired(report)
+def _of_strict(report: Report) -> Iterator[Outcome]:
+    suite = suite_of(report)
+    idle = never_fired(report)
     for action in report["actions"]:
         if action["name"] in idle:
             at = _at(report, suite, f"action {action['name']}", action)
@@ -281,7 +304,7 @@ def of_snapshot(path: str | None, drift: Sequence[str], *, update: bool) -> list
 # --------------------------------------------------------------------------------------------- other commands
 
 
-def of_simulation(report: Json) -> list[Outcome]:
+def of_simulation(report: Report) -> list[Outcome]:
     """The checks of random walks. A property that they leave undecided is no failure, unless a budget ran out."""
     undecided = () if report["stopped_by"] else (exits.BUDGET,)
     checks = [
@@ -293,7 +316,7 @@ def of_simulation(report: Json) -> list[Outcome]:
     return checks + of_skipped(report, suite_of(report), checks)
 
 
-def of_flaws(group: Json) -> list[Outcome]:
+def of_flaws(group: FlawFindings | FlawGroup) -> list[Outcome]:
     """The checks of the flaws of one specification."""
     suite = suite_of(group, "flaws")
     if group.get("verdict") == "error":
@@ -302,31 +325,31 @@ def of_flaws(group: Json) -> list[Outcome]:
     return flaws + of_skipped(group, suite, flaws)
 
 
-def _of_flaw(group: Json, suite: str, found: Json) -> Outcome:
-    passed = replace(_at(group, suite, found["name"], found), code="flaw", seconds=found["seconds"])
-    if found["verdict"] == "caught":
+def _of_flaw(group: FlawFindings | FlawGroup, suite: str, flaw: FlawReport) -> Outcome:
+    passed = replace(_at(group, suite, flaw["name"], flaw), code="flaw", seconds=flaw["seconds"])
+    if flaw["verdict"] == "caught":
         return passed
-    problem = f"flaw {found['name']} should violate {', '.join(found['violates'])}: {found['verdict']}"
-    severity = exits.BUDGET if found["verdict"] == "incomplete" else exits.FAILED
-    return replace(passed, problem=problem, story=flaw_note(found), severity=severity)
+    problem = f"flaw {flaw['name']} should violate {', '.join(flaw['violates'])}: {flaw['verdict']}"
+    severity = exits.BUDGET if flaw["verdict"] == "incomplete" else exits.FAILED
+    return replace(passed, problem=problem, story=flaw_note(flaw), severity=severity)
 
 
-def flaw_note(found: Json) -> str:
+def flaw_note(flaw: FlawReport) -> str:
     """How a flaw was caught, or why it was not."""
-    names = ", ".join(found["violates"])
-    if found["verdict"] == "caught":
-        return f"violates {names}" + ("" if found["steps"] is None else f" in {plural(found['steps'], 'step')}")
-    if found["verdict"] == "error":
-        return f"{found['errors'][0]['code']} {found['errors'][0]['message']}"
-    if found["verdict"] == "not clean" and found["errors"]:
-        return f"without the flaw, too: {found['errors'][0]['code']} {found['errors'][0]['message']}"
-    if found["verdict"] == "not clean":
-        return f"{', '.join(found['clean']['violated'])}: violated without the flaw, too"
-    if found["verdict"] == "missed" and found["changes_nothing"]:
+    names = ", ".join(flaw["violates"])
+    if flaw["verdict"] == "caught":
+        return f"violates {names}" + ("" if flaw["steps"] is None else f" in {plural(flaw['steps'], 'step')}")
+    if flaw["verdict"] == "error":
+        return f"{flaw['errors'][0]['code']} {flaw['errors'][0]['message']}"
+    if flaw["verdict"] == "not clean" and flaw["errors"]:
+        return f"without the flaw, too: {flaw['errors'][0]['code']} {flaw['errors'][0]['message']}"
+    if flaw["verdict"] == "not clean":
+        return f"{', '.join(flaw['clean']['violated'])}: violated without the flaw, too"
+    if flaw["verdict"] == "missed" and flaw["changes_nothing"]:
         return f"does not violate {names}: it changes nothing, as many states as without it"
-    if found["verdict"] == "missed":
+    if flaw["verdict"] == "missed":
         return f"does not violate {names}"
-    return "a budget ran out" if found["stopped_by"] else "a search with or without the flaw was not decided"
+    return "a budget ran out" if flaw["stopped_by"] else "a search with or without the flaw was not decided"
 
 
 def of_proof(report: Json) -> list[Outcome]:

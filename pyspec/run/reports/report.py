@@ -1,30 +1,40 @@
-"""Reports: the result of a search as plain data. `--json` prints it, and the text is made from it.
+"""Makes reports from the results of engines and from errors, and compares them with `expect` lines.
 
-A report can be cached, and shown later without loading the specification or an engine.
+`schema.py` has their types. A report can be cached, and shown later without loading the specification or an engine.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Literal
 
 from pyspec.base.deadline import OUT_OF_TIME
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.expectation import Expectation
 from pyspec.base.source import Span
-from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult, of_search
 from pyspec.run.reports.outcomes import never_fired as never_fired
+from pyspec.run.reports.schema import (
+    EngineReport,
+    ErrorReport,
+    ExpectationReport,
+    ModelReport,
+    PlaceFields,
+    PropertyReport,
+    TraceReport,
+)
+from pyspec.run.reports.schema import Report as Report
 
 if TYPE_CHECKING:  # a cached report is shown without loading any of these
     from pyspec.lang.core import Expect
     from pyspec.model.traces.result import CheckResult, PropertyResult
     from pyspec.model.traces.trace import Trace
 
-Report = dict[str, Any]
+MOST_ERRORS = 200  # errors listed in one report
 
 
-def place(span: Span) -> Report:
+def place(span: Span) -> PlaceFields:
     """Returns a source location as JSON."""
     return {
         "file": span.file if span.line else None,
@@ -35,7 +45,7 @@ def place(span: Span) -> Report:
     }
 
 
-def of_trace(trace: Trace | None) -> Report | None:
+def of_trace(trace: Trace | None) -> TraceReport | None:
     """Returns a trace as JSON, with its readable form under "text"."""
     if trace is None:
         return None
@@ -43,7 +53,7 @@ def of_trace(trace: Trace | None) -> Report | None:
     return {"length": len(trace.steps) - 1, **trace.to_json(), "text": trace.text(), "mermaid": chart}
 
 
-def of_property(result: PropertyResult) -> Report:
+def of_property(result: PropertyResult) -> PropertyReport:
     """One property's verdict."""
     return {
         "name": result.name,
@@ -55,8 +65,8 @@ def of_property(result: PropertyResult) -> Report:
     }
 
 
-def of_result(result: CheckResult, file: str) -> Report:
-    """Returns a search result as plain data. "told" lists the violated properties, most important first."""
+def of_result(result: CheckResult, file: str) -> EngineReport:
+    """Returns a search result as plain data."""
     from pyspec.check.growth import bounded
     from pyspec.model.traces.result import by_weight
 
@@ -92,29 +102,39 @@ def of_result(result: CheckResult, file: str) -> Report:
     }
 
 
-def of_errors(found: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> Report:
+def of_errors(problems: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> ErrorReport:
     """The report of a run that could not be carried out: its errors. Running out of time is exit code 3."""
-    errors = [diagnostics.to_json(d) for d in found]
+    errors = [diagnostics.to_json(problem) for problem in problems]
     code = exits.BUDGET if any(problem["code"] in (OUT_OF_TIME, "E0835") for problem in errors) else code
     shown = errors[:MOST_ERRORS]
-    report = {"file": file, "verdict": "error", "errors": shown, "error_count": len(errors), "exit_code": code}
-    return {**report, **RunResult(tuple(of_search(report))).to_json()}
+    result = RunResult(tuple(outcomes.of_errors({"file": file, "errors": shown, "exit_code": code}, suite="")))
+    return {
+        "file": file,
+        "verdict": "error",
+        "errors": shown,
+        "error_count": len(errors),
+        "exit_code": result.exit_code,
+        "ok": result.ok,
+        "failures": result.to_json()["failures"],
+    }
 
 
-def of_spec_error(wrong: SpecError, file: str) -> Report:
+def of_spec_error(wrong: SpecError, file: str) -> ErrorReport:
     """The report of a search that raised an error. A full disk is a budget that ran out."""
     full_disk = {d.code for d in wrong.diagnostics} == {"E0907"}
     return of_errors(wrong.diagnostics, file, exits.BUDGET if full_disk else exits.WRONG)
 
 
-MOST_ERRORS = 200  # errors listed in one report
-
-
-def violated_runs(report: Report) -> list[Report]:
+def violated_runs(report: Report) -> list[PropertyReport]:
     """The violated properties that have a trace, the most important first."""
-    found = [p for p in report["properties"] if p["verdict"] == "violated" and p["trace"]]
+    violated = [p for p in report["properties"] if p["verdict"] == "violated" and p["trace"]]
     order = {name: number for number, name in enumerate(report["told"])}
-    return sorted(found, key=lambda p: order.get(p["name"], len(order)))
+    return sorted(violated, key=lambda p: order.get(p["name"], len(order)))
+
+
+def violated_traces(report: Report) -> list[tuple[str, TraceReport]]:
+    """The name and the counterexample of each of `violated_runs`."""
+    return [(prop["name"], trace) for prop in violated_runs(report) if (trace := prop["trace"])]
 
 
 def is_complete(report: Report) -> bool:
@@ -122,7 +142,13 @@ def is_complete(report: Report) -> bool:
     return report["verdict"] in ("holds", "violated") and not report["stopped_by"]
 
 
-COUNTED = {"states": "distinct", "symmetric states": "distinct", "generated": "generated", "depth": "depth"}
+#: The field of a report that each kind of expected count is compared with.
+COUNTED: dict[str, Literal["distinct", "generated", "depth"]] = {
+    "states": "distinct",
+    "symmetric states": "distinct",
+    "generated": "generated",
+    "depth": "depth",
+}
 
 
 def needs_symmetry(expect: Expect) -> bool | None:
@@ -130,25 +156,27 @@ def needs_symmetry(expect: Expect) -> bool | None:
     return {"states": False, "generated": False, "symmetric states": True}.get(expect.kind)
 
 
-def expectations(expects: Sequence[Expect], report: Report, *, symmetric: bool | None) -> list[Report]:
+def expectations(expects: Sequence[Expect], report: EngineReport, *, symmetric: bool | None) -> list[ExpectationReport]:
     """Compares a search with the model's `expect` lines.
 
     Counts of a search that ended early, at a violation, are compared too: they do not depend on threads. Expectations
     about the other symmetry setting are left out; None: there is no symmetry, so both settings are the same.
     """
-    out = []
+    compared = []
     for expect in expects:
         if expect.kind == "violated":
             found = next((p["verdict"] for p in report["properties"] if p["name"] == expect.name), "unknown")
-            out.append(of_expectation(expect, f"violated {expect.name}", "violated", found, met=found == "violated"))
+            compared.append(
+                of_expectation(expect, f"violated {expect.name}", "violated", found, met=found == "violated")
+            )
         elif (symmetric is None or needs_symmetry(expect) in (None, symmetric)) and expect.kind in COUNTED:
             number = report[COUNTED[expect.kind]]
             met = number == expect.number and not report["stopped_by"]
-            out.append(of_expectation(expect, expect.kind, expect.number, number, met=met))
-    return out
+            compared.append(of_expectation(expect, expect.kind, expect.number, number, met=met))
+    return compared
 
 
-def of_expectation(expect: Expect, what: str, expected: int | str, found: int | str, *, met: bool) -> Report:
+def of_expectation(expect: Expect, what: str, expected: int | str, found: int | str, *, met: bool) -> ExpectationReport:
     """One `expect` of a model, compared with a search."""
     return {"what": what, "expected": expected, "found": found, "met": met, **place(expect.span)}
 
@@ -158,6 +186,11 @@ def expectations_in(report: Report) -> tuple[Expectation, ...]:
     return tuple(Expectation(e["what"], e["expected"], e["found"], e["met"]) for e in report["expectations"])
 
 
-def exit_code(report: Report, *, strict: bool = False) -> int:
+def only_searched(reports: Iterable[ModelReport]) -> list[Report]:
+    """Leaves out the reports of specifications that could not be searched."""
+    return [report for report in reports if report["verdict"] != "error"]
+
+
+def exit_code(report: ModelReport | ErrorReport, *, strict: bool = False) -> int:
     """The exit code of one search. A violation that the model expects is no failure."""
     return RunResult(tuple(of_search(report, strict=strict))).exit_code

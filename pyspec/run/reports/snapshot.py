@@ -15,16 +15,17 @@ from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, lines_of, read_text
-from pyspec.run.reports.report import Report, is_complete
+from pyspec.run.reports.report import is_complete, only_searched
+from pyspec.run.reports.schema import FlawGroup, FlawReport, ModelReport, Report
 
 HEAD = "# Counts and verdicts of searches, for review. Written by `pyspec check ... --snapshot FILE --update-snapshot`."
 FORM = 1  #: the format version; a newer file has a line such as `# form 2`
 Sections = dict[str, list[str]]
 
 
-def sections(reports: Sequence[Report], flawed: Sequence[Report]) -> Sections:
+def sections(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup]) -> Sections:
     """Returns heading -> lines for the complete searches."""
-    found = {title(r): list(_lines(r)) for r in reports if _comparable(r)}
+    found = {title(r): list(_lines(r)) for r in only_searched(reports) if _comparable(r)}
     for group in flawed:
         lines = [f"  {_flaw(f)}" for f in group["flaws"] if f["verdict"] in ("caught", "missed", "not clean")]
         if lines:
@@ -36,9 +37,9 @@ def _comparable(report: Report) -> bool:
     return is_complete(report) and not report.get("partial")
 
 
-def left_out(reports: Sequence[Report]) -> list[str]:
+def left_out(reports: Sequence[ModelReport]) -> list[str]:
     """The models whose searches ended too early to compare anything."""
-    return [title(r) for r in reports if r["verdict"] != "error" and not _comparable(r)]
+    return [title(r) for r in only_searched(reports) if not _comparable(r)]
 
 
 def title(report: Report) -> str:
@@ -59,20 +60,18 @@ def _lines(report: Report) -> Iterable[str]:
     yield f"  depth: {report['depth']}"
     if report["limited"]:
         yield "  limited: states beyond the model's limit were not expanded"
-    for found in report["properties"]:
-        goal = found["kind"] == "reachable" and found["trace"]
-        yield f"  {found['kind']} {found['name']}: {found['verdict']}" + (
-            f", {found['trace']['length']} steps" if goal else ""
-        )
+    for prop in report["properties"]:
+        steps = f", {prop['trace']['length']} steps" if prop["kind"] == "reachable" and prop["trace"] else ""
+        yield f"  {prop['kind']} {prop['name']}: {prop['verdict']}{steps}"
     for action in report["actions"]:
         yield f"  action {action['name']}: {action['fired']:,}"
 
 
-def _flaw(found: Report) -> str:
-    if found["verdict"] != "caught":
-        return f"{found['name']}: {found['verdict']}"
-    how = f"violates {', '.join(found['violates'])} after {found['steps']} steps"
-    return f"{found['name']} (model {found['model']}): {how}, {found['distinct']:,} states"
+def _flaw(flaw: FlawReport) -> str:
+    if flaw["verdict"] != "caught":
+        return f"{flaw['name']}: {flaw['verdict']}"
+    how = f"violates {', '.join(flaw['violates'])} after {flaw['steps']} steps"
+    return f"{flaw['name']} (model {flaw['model']}): {how}, {flaw['distinct']:,} states"
 
 
 def parse(text: str) -> Sections:
@@ -124,7 +123,7 @@ def drift(path: str, old: Sections, new: Sections) -> list[str]:
     return list(difflib.unified_diff(before, after, path, "this run", n=100, lineterm=""))
 
 
-def compare(path: str, reports: Sequence[Report], flawed: Sequence[Report], *, update: bool) -> list[str]:
+def compare(path: str, reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], *, update: bool) -> list[str]:
     """Compares the reports with a snapshot file and returns the diff. With `update`, also rewrites the file.
 
     Raises OSError or SpecError if the file cannot be read or written. A file that does not exist is an empty snapshot.

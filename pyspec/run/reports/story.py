@@ -7,7 +7,8 @@ from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
-from pyspec.run.reports.report import Report, exit_code, never_fired, violated_runs
+from pyspec.run.reports.report import exit_code, never_fired, violated_traces
+from pyspec.run.reports.schema import PlaceFields, PropertyReport, Report
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 
@@ -41,7 +42,8 @@ def heading(report: Report) -> Line:
 
 def numbers(report: Report) -> str:
     """Returns the line with the counts, the time and the engine."""
-    seconds, compiling = report["seconds"], report["compile_seconds"]
+    seconds = report["seconds"]
+    compiling = report["compile_seconds"]
     text = f"{plural(report['distinct'], 'state')}, {count(report['generated'])} generated, depth {report['depth']}"
     text += f" in {duration(seconds)}"
     if compiling >= 0.005:
@@ -79,15 +81,16 @@ def reductions(report: Report) -> list[str]:
     return out
 
 
-def property_line(found: Report, width: int, spec: str | None = None) -> Line:
+def property_line(prop: PropertyReport, width: int, spec: str | None = None) -> Line:
     """One property: its name, verdict and evidence; if it is violated and not declared in `spec`, its place."""
-    verdict, evidence = found["verdict"], found["evidence"]
-    kind = KIND_WORDS.get(found["kind"], found["kind"])
-    name = found["name"] if found["kind"] != "deadlock_free" else "deadlock free"
+    verdict = prop["verdict"]
+    evidence = prop["evidence"]
+    kind = KIND_WORDS.get(prop["kind"], prop["kind"])
+    name = prop["name"] if prop["kind"] != "deadlock_free" else "deadlock free"
     label = name if kind == "deadlock" else f"{kind} {name}"
-    if found["kind"] == "reachable":
+    if prop["kind"] == "reachable":
         word = {"holds": "reached", "violated": "NEVER REACHED"}.get(verdict, str(verdict))
-        steps = found["trace"]["length"] if found["trace"] and "length" in found["trace"] else None
+        steps = prop["trace"]["length"] if prop["trace"] and "length" in prop["trace"] else None
         detail = f"in {plural(steps, 'step')}" if steps is not None and verdict == "holds" else evidence
     else:
         word = str(verdict).upper() if verdict == "violated" else str(verdict)
@@ -96,14 +99,14 @@ def property_line(found: Report, width: int, spec: str | None = None) -> Line:
     if detail and detail != verdict:
         text = Line.assemble(text, f" ({detail})")
     if verdict == "violated" and spec:
-        text = Line.assemble(text, _if_imported(found, spec))
+        text = Line.assemble(text, _if_imported(prop, spec))
     return text
 
 
-def _if_imported(found: Report, spec: str) -> str:
+def _if_imported(place: PlaceFields, spec: str) -> str:
     """The place of a property or an action, if that is not in the file that was checked."""
-    file = shown(found.get("file") or spec)
-    return f" at {plain(file)}:{found['line']}" if file != shown(spec) else ""
+    file = shown(place.get("file") or spec)
+    return f" at {plain(file)}:{place['line']}" if file != shown(spec) else ""
 
 
 def label_width(report: Report) -> int:
@@ -117,17 +120,17 @@ def traces(out: Printer, report: Report) -> None:
 
     Unless all properties were asked for, only the first counterexample is shown in full.
     """
-    runs = violated_runs(report)
+    runs = violated_traces(report)
     whole = runs if report.get("each") else runs[:1]
-    for found in whole:
+    for name, trace in whole:
         out.print()
-        out.print(Line(f"Counterexample to {plain(found['name'])}", "bold"))
-        out.print(Line(found["trace"]["text"].rstrip("\n")))
+        out.print(Line(f"Counterexample to {plain(name)}", "bold"))
+        out.print(Line(trace["text"].rstrip("\n")))
     if len(whole) < len(runs):
         out.print()
-    for found in runs[len(whole) :]:
-        steps = f"after {plural(found['trace']['length'], 'step')}" if found["trace"]["length"] >= 0 else "in one case"
-        out.print(f"{plain(found['name'])} is violated, too, {steps}: --property {plain(found['name'])} shows it")
+    for name, trace in runs[len(whole) :]:
+        steps = f"after {plural(trace['length'], 'step')}" if trace["length"] >= 0 else "in one case"
+        out.print(f"{plain(name)} is violated, too, {steps}: --property {plain(name)} shows it")
     if report["errors"]:
         out.print()
         diagnostics.show(out, [diagnostics.from_json(e) for e in report["errors"]])
@@ -150,13 +153,13 @@ def oddities(out: Printer, report: Report) -> None:
 def expectation_lines(report: Report) -> list[Line]:
     """Returns a line for each `expect` of the model, met or not."""
     out = []
-    for found in report["expectations"]:
-        numeric = isinstance(found["expected"], int)
-        expected = f"{count(found['expected'])} {found['what']}" if numeric else found["what"]
-        if found["met"]:
+    for expectation in report["expectations"]:
+        number = expectation["expected"]
+        expected = f"{count(number)} {expectation['what']}" if isinstance(number, int) else expectation["what"]
+        if expectation["met"]:
             out.append(Line.assemble("  ", f"expect {expected}", ("  as expected", "green")))
         else:
-            actual = count(found["found"]) if isinstance(found["found"], int) else str(found["found"])
+            actual = count(expectation["found"]) if isinstance(expectation["found"], int) else str(expectation["found"])
             out.append(Line.assemble("  ", f"expect {expected}", (f"  NOT MET: found {actual}", "bold red")))
     return out
 
@@ -205,9 +208,9 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     scope = f" within the {' and the '.join(bounds)}" if bounds else ""
     what = f"all {plural(report['distinct'], 'state')}" if report["distinct"] != 1 else "the only state"
     if report.get("partial"):
-        found = ", ".join(map(plain, report.get("asked", ()))) or "every property"
+        which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
         seen = plural(report["distinct"], "state")
-        return Line(f"holds: {found}, decided in the first {seen}; the search ended there{cached}", "bold green")
+        return Line(f"holds: {which}, decided in the first {seen}; the search ended there{cached}", "bold green")
     if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
         scope += " after its reduction"
     if not report["properties"]:
@@ -257,8 +260,8 @@ def write(out: Printer, report: Report, *, strict: bool = False) -> None:
     for note in [*reductions(report), *report.get("notes", [])]:
         out.print(Line(f"  {note}", "dim"))
     width = label_width(report)
-    for found in report["properties"]:
-        out.print(property_line(found, width, report["file"]))
+    for prop in report["properties"]:
+        out.print(property_line(prop, width, report["file"]))
     for line in expectation_lines(report):
         out.print(line)
     write_scope(out, VerdictScope.from_json(report))

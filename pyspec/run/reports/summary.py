@@ -8,7 +8,8 @@ from dataclasses import replace
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.report import Report, exit_code, never_fired
+from pyspec.run.reports.report import exit_code, never_fired, only_searched
+from pyspec.run.reports.schema import FlawGroup, ModelReport
 from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.text import Line, Printer, Transcript, plain
 
@@ -16,7 +17,7 @@ COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
 
 def show_table(
-    out: Printer, reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool
+    out: Printer, reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], result: RunResult, strict: bool
 ) -> None:
     """Writes the failures and the closing table, unless there is only one search."""
     if not reports:
@@ -28,18 +29,19 @@ def show_table(
         table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
 
 
-def in_short(reports: Sequence[Report], group: Report | None, strict: bool) -> Line | None:
+def in_short(reports: Sequence[ModelReport], group: FlawGroup | None, strict: bool) -> Line | None:
     """One line for a specification that passes without warnings; None for any other."""
     codes = [*(exit_code(report, strict=strict) for report in reports), group["exit_code"] if group else exits.OK]
-    if any(codes) or any(report["warnings"] or never_fired(report) for report in reports):
+    searched = only_searched(reports)
+    if any(codes) or any(report["warnings"] or never_fired(report) for report in searched):
         return None
     models = f" in {len(reports)} models" if len(reports) > 1 else ""
     flaws = f", {plural(len(group['flaws']), 'flaw')} caught" if group and group["flaws"] else ""
-    states = plural(sum(report["distinct"] for report in reports), "state")
+    states = plural(sum(report["distinct"] for report in searched), "state")
     return Line(f"{plain(reports[0]['protocol'])}: {states}{models}{flaws}")
 
 
-def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence[Report], *, update: bool) -> None:
+def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence[ModelReport], *, update: bool) -> None:
     """Writes the differences from the snapshot."""
     from pyspec.run.reports.snapshot import left_out
 
@@ -55,7 +57,7 @@ def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence
     out.print(Line(f"snapshot {plain(path)}: {said}", "bold" if update else "bold red"))
 
 
-def write(out: Transcript, report: Report, strict: bool) -> None:
+def write(out: Transcript, report: ModelReport, strict: bool) -> None:
     """Writes one report: the errors of an invalid specification, or the result of its search."""
     if report["verdict"] == "error":
         for line in diagnostics.rendered(report["diagnostics"]):
@@ -64,7 +66,7 @@ def write(out: Transcript, report: Report, strict: bool) -> None:
         story.write(out, report, strict=strict)
 
 
-def summary_rows(reports: Sequence[Report], flawed: Sequence[Report], strict: bool) -> list[table.Row]:
+def summary_rows(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], strict: bool) -> list[table.Row]:
     """The closing table: a line for each specification, and below it one for each of its flaws."""
     rows: list[table.Row] = []
     for number, report in enumerate(reports):
@@ -83,7 +85,7 @@ def summary_rows(reports: Sequence[Report], flawed: Sequence[Report], strict: bo
     return rows
 
 
-def summary_row(report: Report, strict: bool) -> table.Row:
+def summary_row(report: ModelReport, strict: bool) -> table.Row:
     """One specification in the closing table."""
     if report["verdict"] == "error":
         what = plural(len(report["errors"]), "error")
@@ -107,26 +109,27 @@ def summary_row(report: Report, strict: bool) -> table.Row:
     return table.Row((*cells, duration(report["seconds"]), "  ".join(n for n in notes if n)), style)
 
 
-def flaw_rows(group: Report, *, alone: bool = False) -> list[table.Row]:
+def flaw_rows(group: FlawGroup, *, alone: bool = False) -> list[table.Row]:
     """The table rows for the flaws of one specification; `alone` if it has no row of its own above them."""
     rows = []
-    if group.get("verdict") == "error":
+    if "errors" in group:
         return [table.Row((group["protocol"], "", "error", "", "", "", group["errors"][0]["message"]), "bold red")]
-    for found in group["flaws"]:
-        style = {"caught": "green", "incomplete": "yellow"}.get(found["verdict"], "bold red")
-        steps = "" if found["steps"] is None else str(found["steps"])
-        name = f"{group['protocol']}: {found['name']}" if alone else f"flaw {found['name']}"
-        cells = (name, found["model"], found["verdict"], count(found["distinct"]), steps, duration(found["seconds"]))
-        rows.append(table.Row((*cells, outcomes.flaw_note(found)), style, indent=not alone))
+    for flaw in group["flaws"]:
+        style = {"caught": "green", "incomplete": "yellow"}.get(flaw["verdict"], "bold red")
+        steps = "" if flaw["steps"] is None else str(flaw["steps"])
+        name = f"{group['protocol']}: {flaw['name']}" if alone else f"flaw {flaw['name']}"
+        cells = (name, flaw["model"], flaw["verdict"], count(flaw["distinct"]), steps, duration(flaw["seconds"]))
+        rows.append(table.Row((*cells, outcomes.flaw_note(flaw)), style, indent=not alone))
     return rows
 
 
-def show_flaws(out: Printer, groups: Sequence[Report], trace: bool = False) -> None:
+def show_flaws(out: Printer, groups: Sequence[FlawGroup], trace: bool = False) -> None:
     """One table of the flaws of all specifications."""
     if trace:
-        for found in (f for g in groups for f in g["flaws"] if f["trace"]):
-            out.print(Line(f"{found['name']}: counterexample to {', '.join(found['violates'])}", "bold"))
-            out.print(found["trace"]["text"])
+        for flaw in (flaw for group in groups for flaw in group["flaws"]):
+            if flaw["trace"]:
+                out.print(Line(f"{flaw['name']}: counterexample to {', '.join(flaw['violates'])}", "bold"))
+                out.print(flaw["trace"]["text"])
     result = RunResult(tuple(outcomes.of_check((), groups)))
     if not result.ok:
         story.list_failures(out, result)

@@ -10,9 +10,11 @@ from pyspec.base.scope import VerdictScope
 from pyspec.check.claims import scope_of_search
 from pyspec.check.options import SearchOptions
 from pyspec.lang import core
+from pyspec.model.instances.instance import describe_constants
 from pyspec.model.traces.result import Assessment, CheckResult
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import exit_code, expectations, expectations_in, of_result
+from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.search import runner
 
 
@@ -25,10 +27,16 @@ def assess(
     asked = {name: value for name, value in options.items() if name in names}
     request = replace(runner.Request(**loaded), engine=engine, use_cache=False, **asked)
     if result.stopped_by:
-        report = of_result(result, request.path)
-        instance, _, expects = runner.prepared(request, spec)
-        report |= scope_of_search(instance, result).to_json()
-        report["expectations"] = expectations(expects, report, symmetric=True if result.symmetry else None)
+        report = _of_unfinished(request, spec, result)
     else:
         report = runner.without_idle_flaws(request, runner.search(request, spec, None, done=result), spec)
     return Assessment(exit_code(report) == exits.OK, expectations_in(report), VerdictScope.from_json(report))
+
+
+def _of_unfinished(request: runner.Request, spec: core.Spec, result: CheckResult) -> Report:
+    """The report of a search whose budget is spent, so that no further search may be made for it."""
+    instance, _, expects = runner.prepare_search(request, spec)
+    measured = of_result(result, request.path)
+    compared = expectations(expects, measured, symmetric=True if result.symmetry else None)
+    context: ContextFields = {"each": request.keep_going, "constants": describe_constants(instance)}
+    return {**measured, "expectations": compared, **context, **scope_of_search(instance, result).to_json()}

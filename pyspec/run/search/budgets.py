@@ -10,7 +10,7 @@ from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import VerdictScope
 from pyspec.check.claims import claims_of
 from pyspec.run.reports.progress import ProgressLine
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import BudgetedPropertyReport, ExpectationReport, PropertyReport, Report
 from pyspec.run.search.runner import Request, load, run
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def _counts(request: Request, seconds: float, progress: ProgressLine | None, spe
 
 
 def _with_part(report: Report, part: Report, name: str) -> Report:
-    found = [
+    own: list[BudgetedPropertyReport] = [
         {**p, "seconds": part["seconds"], "stopped_by": part["stopped_by"]}
         for p in part["properties"]
         if p["name"] == name
@@ -58,7 +58,7 @@ def _with_part(report: Report, part: Report, name: str) -> Report:
     note = f"{name}: searched separately, {part['seconds']:.2f} s, {part['distinct']:,} states"
     return {
         **report,
-        "properties": [*report["properties"], *found],
+        "properties": [*report["properties"], *own],
         "told": [*report["told"], *part["told"]],
         "verdict": min(report["verdict"], part["verdict"], key=_WORST.index),
         "stopped_by": report["stopped_by"] or part["stopped_by"],
@@ -66,12 +66,12 @@ def _with_part(report: Report, part: Report, name: str) -> Report:
         "error_trace": report["error_trace"] or part["error_trace"],
         "cached": report["cached"] and part["cached"],
         "notes": [*report["notes"], note],
-        "expectations": [_with_verdict(expectation, name, found) for expectation in report["expectations"]],
+        "expectations": [_with_verdict(expectation, name, own) for expectation in report["expectations"]],
         **_with_scope(VerdictScope.from_json(report), VerdictScope.from_json(part), name).to_json(),
     }
 
 
-def _with_verdict(expectation: Report, name: str, verdicts: Sequence[Report]) -> Report:
+def _with_verdict(expectation: ExpectationReport, name: str, verdicts: Sequence[PropertyReport]) -> ExpectationReport:
     """An expectation, compared again if it is that the separately searched property is violated."""
     if expectation["what"] != f"violated {name}" or not verdicts:
         return expectation
@@ -90,6 +90,6 @@ def _with_scope(shared: VerdictScope, part: VerdictScope, name: str) -> VerdictS
 _WORST = ("violated", "incomplete", "unknown", "holds")
 
 
-def _in_order(report: Report, spec: core.Spec) -> list[Report]:
+def _in_order(report: Report, spec: core.Spec) -> list[PropertyReport]:
     order = {p.name: number for number, p in enumerate(spec.properties)}
     return sorted(report["properties"], key=lambda p: order.get(p["name"], len(order)))

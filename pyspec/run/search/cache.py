@@ -11,7 +11,7 @@ import hashlib
 import json
 import os
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -68,7 +68,7 @@ def load(name: Key) -> dict[str, object] | None:
     return None
 
 
-def store(name: Key, report: dict[str, object], files: Iterable[str]) -> None:
+def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None:
     """Stores a report that was made from these files, if they are among the sources of the key and are unchanged.
 
     If the cache cannot be written, nothing is stored and no error is raised.

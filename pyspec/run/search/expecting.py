@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import SkippedClaim
-from pyspec.run.reports.report import Report, needs_symmetry
+from pyspec.run.reports.report import needs_symmetry
+from pyspec.run.reports.schema import EngineReport
 from pyspec.run.search.request import Request
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from pyspec.model.traces.result import CheckResult
 
 
-def list_uncompared(expects: Sequence[Expect], report: Report, request: Request) -> list[SkippedClaim]:
+def list_uncompared(expects: Sequence[Expect], report: EngineReport, request: Request) -> list[SkippedClaim]:
     """The `expect` lines that a report has no comparison for. Each is excused by an option that the user gave."""
     compared = {expectation["what"] for expectation in report["expectations"]}
     skipped = []

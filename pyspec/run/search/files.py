@@ -12,25 +12,23 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.report import Report, of_errors, of_spec_error
-from pyspec.run.search import parallel as side_by_side
+from pyspec.run.reports.report import of_errors, of_spec_error, only_searched
+from pyspec.run.reports.schema import ErrorReport, FlawGroup, ModelReport, UnsearchedReport
+from pyspec.run.search import parallel
 from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.runner import Request, models, run
 
 
 def searched(
     paths: Sequence[str], base: Request, quiet: bool, budgets: dict[str, float], with_flaws: bool
-) -> Iterator[tuple[list[Report], Report | None]]:
+) -> Iterator[tuple[list[ModelReport], FlawGroup | None]]:
     """Yields, for each file, the reports of its models and, if asked for, the report on its flaws.
 
     Unless `threads` is given, several files are searched in parallel and come in the order in which they finish.
     """
     if len(paths) > 1 and base.threads is None and processors() > 1:
-        work = partial(
-            check_flaws_first if with_flaws else check_models, base=replace(base, threads=1), budgets=budgets
-        )
-        for _, reports in side_by_side.each(paths, work):
-            group = reports.pop(0) if with_flaws else None
+        work = partial(_check_file, base=replace(base, threads=1), budgets=budgets, with_flaws=with_flaws)
+        for _, (reports, group) in parallel.each(paths, work):
             yield reports, None if misread(reports) else group
         return
     for path in paths:
@@ -38,13 +36,25 @@ def searched(
         yield reports, check_flaws(path, base, quiet)[0] if with_flaws and not misread(reports) else None
 
 
-def misread(reports: Sequence[Report]) -> bool:
+def misread(reports: Sequence[ModelReport]) -> bool:
     """Whether a specification could not be searched because of an error."""
     return any(report["verdict"] == "error" for report in reports)
 
 
-def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> list[Report]:
-    """The report on the flaws of one file, then the reports of its models.
+def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> list[FlawGroup | ModelReport]:
+    """The report on the flaws of one file, then the reports of its models. Kept for earlier releases."""
+    reports, group = _check_with_flaws(path, base, budgets)
+    return [group, *reports]
+
+
+def _check_file(
+    path: str, base: Request, budgets: dict[str, float], with_flaws: bool
+) -> tuple[list[ModelReport], FlawGroup | None]:
+    return _check_with_flaws(path, base, budgets) if with_flaws else (check_models(path, base, budgets), None)
+
+
+def _check_with_flaws(path: str, base: Request, budgets: dict[str, float]) -> tuple[list[ModelReport], FlawGroup]:
+    """The reports of the models of one file, and the report on its flaws, which are searched first.
 
     In this order one compiled library serves all searches, and the model's search is the control for the flaws.
     """
@@ -55,10 +65,13 @@ def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> li
             along = [replace(plain, model=model) for model in models(path, base)]
     flaws, *_ = check_flaws(path, base, True, along)
     reports = check_models(path, base, budgets)
-    return [flaws, *(r if flaws.get("cached") or r["verdict"] == "error" else {**r, "cached": False} for r in reports)]
+    if not flaws.get("cached"):
+        for report in only_searched(reports):
+            report["cached"] = False  # it came from the cache, but this run has just put it there
+    return reports, flaws
 
 
-def check_models(path: str, base: Request, budgets: dict[str, float], quiet: bool = True) -> list[Report]:
+def check_models(path: str, base: Request, budgets: dict[str, float], quiet: bool = True) -> list[ModelReport]:
     """The reports for the models of one file. An invalid file gives a report too, so that other files are checked."""
     progress = progress_line(quiet=quiet)
     try:
@@ -69,17 +82,21 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
             return [run_within(request, budgets, progress) for request in requests]
         return [run(request, progress) for request in requests]
     except SpecError as wrong:
-        return [{**of_spec_error(wrong, path), "protocol": Path(path).stem, "diagnostics": wrong.diagnostics}]
+        return [_of_unsearched(of_spec_error(wrong, path), path, wrong.diagnostics)]
     except OSError as wrong:
         if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
             raise
         problem = Diagnostic("E0001", f"cannot read the file: {wrong.strerror}", Span(path))
-        return [{**of_errors([problem], path), "protocol": Path(path).stem, "diagnostics": (problem,)}]
+        return [_of_unsearched(of_errors([problem], path), path, (problem,))]
     finally:
         if progress:
             progress.close()
 
 
-def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] = ()) -> list[Report]:
+def _of_unsearched(errors: ErrorReport, path: str, problems: tuple[Diagnostic, ...]) -> UnsearchedReport:
+    return {**errors, "file": path, "protocol": Path(path).stem, "diagnostics": problems}
+
+
+def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] = ()) -> list[FlawGroup]:
     """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
     return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import SpecError
@@ -12,7 +12,16 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.report import Report, of_spec_error, place
+from pyspec.run.reports.report import of_spec_error, place
+from pyspec.run.reports.schema import (
+    FlawDecision,
+    FlawFindings,
+    FlawGroup,
+    FlawReport,
+    FlawsReport,
+    Report,
+    UnsearchedFlawsReport,
+)
 from pyspec.run.search import cache, runner
 from pyspec.run.search.idle import same_behaviour
 from pyspec.run.search.runner import Request
@@ -22,45 +31,52 @@ if TYPE_CHECKING:
     from pyspec.run.search.together import Together
 
 
-def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] = ()) -> Report:
+def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] = ()) -> FlawGroup:
     """The report on the flaws of one specification, which is cached as a whole.
 
     The searches of `models` share the compiled code and are cached too.
     """
     name = cache.key(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
-    if name and (known := cache.load(name)):
-        return {**known, "cached": True}
+    if name and (stored := cast("FlawsReport | None", cache.load(name))):
+        return {**stored, "cached": True}
     try:
         with refusing_after(base.max_seconds):
             spec = runner.load(path)
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
         campaign = Campaign(spec, replace(base, path=path), quiet, models)
-        found = campaign.run(chosen)
+        flaws = campaign.run(chosen)
     except SpecError as wrong:
-        return {**of_spec_error(wrong, path), "protocol": path, "flaws": []}
-    report: Report = {"file": path, "protocol": spec.name, "flaws": found, "cached": False}
+        return _of_unsearched(wrong, path)
     unnamed = [SkippedClaim(f"flaw {f.name}", "not named with --flaw", True) for f in spec.flaws if f not in chosen]
     unnamed += [SkippedClaim(f"flaw {name}", "an import turns flaws off", True) for name in spec.unimported_flaws]
-    report |= VerdictScope(tuple(campaign.checked), tuple(campaign.assumed), (*campaign.skipped, *unnamed)).to_json()
-    report |= RunResult(tuple(outcomes.of_flaws(report))).to_json()
-    if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in found):
+    scope = VerdictScope(tuple(campaign.checked), tuple(campaign.assumed), (*campaign.skipped, *unnamed))
+    findings: FlawFindings = {"file": path, "protocol": spec.name, "flaws": flaws, "cached": False, **scope.to_json()}
+    report: FlawsReport = {**findings, **RunResult(tuple(outcomes.of_flaws(findings))).to_json()}
+    if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in flaws):
         runner.remember(name, report, spec)
     return report
+
+
+def _of_unsearched(wrong: SpecError, path: str) -> UnsearchedFlawsReport:
+    return {**of_spec_error(wrong, path), "file": path, "protocol": path, "flaws": []}
 
 
 class Campaign:
     """The searches for the flaws of one specification. Flaws with the same bounds share one control search."""
 
     def __init__(self, spec: Spec, base: Request, quiet: bool, models: Sequence[Request] = ()) -> None:
-        self.spec, self.base, self.quiet = spec, replace(base, named_only=False), quiet
-        self._named_only, self._models = base.named_only, models
+        self.spec = spec
+        self.base = replace(base, named_only=False)
+        self.quiet = quiet
+        self._named_only = base.named_only
+        self._models = models
         self._clean: dict[object, Report] = {}
         self._together: Together | None = None
         self.checked: list[CheckedClaim] = []
         self.assumed: list[str] = []
         self.skipped: list[SkippedClaim] = []
 
-    def run(self, flaws: Sequence[Flaw]) -> list[Report]:
+    def run(self, flaws: Sequence[Flaw]) -> list[FlawReport]:
         """The outcome of each flaw."""
         from pyspec.model.instances.instance import instantiate
 
@@ -80,7 +96,7 @@ class Campaign:
         pairs = [self._requests(flaw) for flaw in flaws]
         controls = {_key(pair[1], flaw): pair[1] for flaw, pair in reversed(list(zip(flaws, pairs, strict=True)))}
         for request in dict.fromkeys([*self._models, *controls.values(), *(pair[0] for pair in pairs)]):
-            instance, first, _ = together.prepared[request] = runner.prepared(request, self.spec)
+            instance, first, _ = together.prepared[request] = runner.prepare_search(request, self.spec)
             together.add(instance, first)
         return together
 
@@ -110,10 +126,11 @@ class Campaign:
         """Whether the flaw's model, its overrides or the given constants may put goals out of reach."""
         return bool(flaw.model or flaw.overrides or self.base.consts)
 
-    def outcome(self, flaw: Flaw) -> Report:
+    def outcome(self, flaw: Flaw) -> FlawReport:
         """The report on one flaw, from its search and the control search."""
         with_flaw, without = self._requests(flaw)
-        flawed, clean = self._search(with_flaw), self._without(without, flaw)
+        flawed = self._search(with_flaw)
+        clean = self._without(without, flaw)
         goals = {p.name for p in self.spec.properties if p.kind == "reachable" and self._bounded(flaw)}
         excused = goals - set(flaw.violates)
         already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated" and p["name"] not in excused]
@@ -143,7 +160,7 @@ class Campaign:
             "trace": traces[0] if traces else None,
         }
 
-    def _record_scope(self, flaw: Flaw, decision: str, clean: Report) -> None:
+    def _record_scope(self, flaw: Flaw, decision: FlawDecision, clean: Report) -> None:
         """Adds a flaw to the three lists. Its counterexample is certain, so the evidence is that of the control."""
         from pyspec.check.claims import EVALUATION, NOT_NAMED
 
@@ -165,7 +182,7 @@ class Campaign:
     def _search(self, request: Request) -> Report:
         progress = progress_line(quiet=self.quiet)
         try:
-            return runner.found(request, progress, self.spec, self._together)
+            return runner.cached_or_search(request, progress, self.spec, self._together)
         finally:
             if progress:
                 progress.close()
@@ -181,7 +198,7 @@ class Campaign:
         """Returns the properties that the model expects to be violated."""
         from pyspec.model.instances.instance import choose_model
 
-        return {one.name for one in choose_model(self.spec, model).expects if one.kind == "violated"}
+        return {expect.name for expect in choose_model(self.spec, model).expects if expect.kind == "violated"}
 
 
 def _key(control: Request, flaw: Flaw) -> object:
@@ -194,7 +211,7 @@ def _may_hide_a_goal(flaw: Flaw, flawed: Report) -> bool:
     return names_goal and bool(flawed["limited"] or flawed["viewed"])
 
 
-def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, already: Sequence[str]) -> str:
+def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, already: Sequence[str]) -> FlawDecision:
     """`caught`, or why not: `missed`, `not clean` (something is violated without the flaw), `error`, `incomplete`."""
     if already or clean["errors"]:
         return "not clean"

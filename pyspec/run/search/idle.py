@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.run.reports.diagnostics import to_json
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import Report
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Flaw, Spec
@@ -16,15 +16,16 @@ def same_behaviour(flawed: Report, plain: Report) -> bool:
     """Whether two complete searches have the same number of states and the same depth."""
     if any(report["stopped_by"] or report["errors"] or report.get("partial") for report in (flawed, plain)):
         return False
-    return all(flawed[name] == plain[name] for name in ("distinct", "depth", "symmetry"))
+    same_size = flawed["distinct"] == plain["distinct"] and flawed["depth"] == plain["depth"]
+    return same_size and flawed["symmetry"] == plain["symmetry"]
 
 
 def of_idle(report: Report, spec: Spec, names: list[str]) -> Report:
     """The report with an error for each of these flaws, and the verdict "unknown"."""
     if not names:
         return report
-    found = [_problem(flaw, report) for flaw in spec.flaws if flaw.name in names]
-    return {**report, "verdict": "unknown", "errors": [to_json(one) for one in found]}
+    problems = [_problem(flaw, report) for flaw in spec.flaws if flaw.name in names]
+    return {**report, "verdict": "unknown", "errors": [to_json(problem) for problem in problems]}
 
 
 def _problem(flaw: Flaw, report: Report) -> Diagnostic:

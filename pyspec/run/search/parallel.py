@@ -5,19 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.resources import processors as processors
-from pyspec.run.reports.report import Report
 
 if TYPE_CHECKING:
     from concurrent.futures import ProcessPoolExecutor
 
-#: Checks the specification at a path.
-Work = Callable[[str], list[Report]]
+T = TypeVar("T")
 
 
-def each(paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]:
+def each(paths: Sequence[str], work: Callable[[str], T]) -> Iterator[tuple[str, T]]:
     """Yields each path with its reports, in the order in which they finish.
 
     If a worker dies, for example for lack of memory, the remaining paths are checked in this process.
@@ -38,7 +36,7 @@ def each(paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]
                 yield path, work(path)
 
 
-def _finished(pool: ProcessPoolExecutor, paths: Sequence[str], work: Work) -> Iterator[tuple[str, list[Report]]]:
+def _finished(pool: ProcessPoolExecutor, paths: Sequence[str], work: Callable[[str], T]) -> Iterator[tuple[str, T]]:
     """Starts the shortest file first, for early output, then the others from the longest, to balance the load."""
     from concurrent.futures import as_completed
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import fnmatch
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
@@ -16,7 +16,8 @@ from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
-from pyspec.run.reports.report import Report, expectations, is_complete, needs_symmetry, of_expectation, of_result
+from pyspec.run.reports.report import expectations, is_complete, needs_symmetry, of_expectation, of_result
+from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
 from pyspec.run.search import cache, sources, tla
 from pyspec.run.search.expecting import list_uncompared, list_unvisited
 from pyspec.run.search.request import Prepared
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from pyspec.check.options import Progress
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
-    from pyspec.model.traces.result import CheckResult
+    from pyspec.model.traces.result import CheckResult, Verdict
     from pyspec.native.search.engine import Compiled
     from pyspec.run.search.together import Together
 
@@ -58,16 +59,17 @@ def load(path: str, read: Callable[[Path], core.Spec] | None = None) -> core.Spe
 
     The last specification is reused while its files are unchanged. `read` replaces `load_spec`.
     """
-    known = _loaded(path, os.path.abspath(path))
+    entry = _loaded(path, os.path.abspath(path))
     if isinstance(path, ForeignPath):
-        read_from = sources.resolve(path)
-        known.spec, known.read_from = tla.load(path), read_from
-        return known.spec
-    if known.spec is not None and known.current():
-        return known.spec
+        before = sources.resolve(path)
+        entry.spec = tla.load(path)
+        entry.read_from = before
+        return entry.spec
+    if entry.spec is not None and entry.current():
+        return entry.spec
     from pyspec.lang import load_spec
 
-    before = sources.resolve(path)
+    before = sources.resolve(path)  # before reading, so that an edit in between counts as a change
     try:
         spec = (read or load_spec)(Path(path))
     except SpecError as wrong:
@@ -75,15 +77,16 @@ def load(path: str, read: Callable[[Path], core.Spec] | None = None) -> core.Spe
             hint = f"`pyspec check --changed {path}` checks the protocols that import it"
             raise error("E0006", "this is a module with parameters, not a protocol", Span(path), hint) from None
         raise
-    known.spec, known.read_from = spec, before if os.path.isfile(path) else None
+    entry.spec = spec
+    entry.read_from = before if os.path.isfile(path) else None
     return spec
 
 
-def remember(name: cache.Key, report: Report, spec: core.Spec) -> None:
+def remember(name: cache.Key, report: Mapping[str, object], spec: core.Spec) -> None:
     """Caches a report, unless `spec` was read from another version of the files than the key was."""
     path = name.sources.files[0]
-    known = _loaded(path, os.path.abspath(path))
-    if known.spec is spec and known.read_from == name.sources:
+    entry = _loaded(path, os.path.abspath(path))
+    if entry.spec is spec and entry.read_from == name.sources:
         cache.store(name, report, spec.files)
 
 
@@ -103,7 +106,8 @@ def models(path: str, request: Request) -> list[str | None]:
 
     with refusing_after(request.max_seconds):
         spec = load(path)
-    names, usual = [model.name for model in spec.models], choose_model(spec, None).name
+    names = [model.name for model in spec.models]
+    usual = choose_model(spec, None).name  # given as None, so that it shares the cache record of a plain check
     fitting = [None if model == usual else model for model in fnmatch.filter(names, pattern)]
     if not fitting:
         raise error("E0709", f"{spec.name} has no model {pattern}", hint=f"models of {spec.name}: {', '.join(names)}")
@@ -114,7 +118,7 @@ def models(path: str, request: Request) -> list[str | None]:
 
 def run(request: Request, progress: ProgressLine | None = None, spec: core.Spec | None = None) -> Report:
     """The report of a request, from the cache or from a search. A flaw that changes nothing is an error in it."""
-    return without_idle_flaws(request, found(request, progress, spec), spec)
+    return without_idle_flaws(request, cached_or_search(request, progress, spec), spec)
 
 
 def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None) -> Report:
@@ -124,30 +128,36 @@ def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None)
     from pyspec.run.search.idle import of_idle, same_behaviour
 
     spec = spec or load(request.path)
-    plain = replace(unsaved(request), unpinned=True)
+    plain = replace(without_checkpoint(request), unpinned=True)
     others = {flaw: tuple(name for name in request.flaws if name != flaw) for flaw in request.flaws}
-    idle = [f for f in others if same_behaviour(report, found(replace(plain, flaws=others[f]), None, spec))]
+    idle = [f for f in others if same_behaviour(report, cached_or_search(replace(plain, flaws=others[f]), None, spec))]
     return of_idle(report, spec, idle)
 
 
-def found(
+def cached_or_search(
     request: Request, progress: ProgressLine | None, spec: core.Spec | None, together: Together | None = None
 ) -> Report:
     """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
-    name = cache.key(request.path, request.decides()) if request.use_cache and not saved(request) else None
-    if name and (known := cache.load(name)) and not _warns_of_compiler_in_vain(known):
-        return {**known, "cached": True}
+    name = cache.key(request.path, request.decides()) if request.use_cache and not checkpoint_folder(request) else None
+    if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
+        return {**stored, "cached": True}
     with refusing_after(request.max_seconds):
         spec = spec or load(request.path)
         report = search(request, spec, progress, together)
+    # Budgets are not in the key, so only a report that no budget has affected may be stored.
     if name and is_complete(report) and not _cut_short(request, report):
         remember(name, report, spec)
     return report
 
 
+def load_cached(name: cache.Key) -> Report | None:
+    """The stored report of a search. It has today's fields, since the key covers pyspec's own code."""
+    return cast("Report | None", cache.load(name))
+
+
 def _warns_of_compiler_in_vain(report: Report) -> bool:
     """Whether a report was made without a C compiler, and there is one now: its warning would fail `--strict`."""
-    if not any(one["code"] == "W0902" and one["hint"] for one in report["warnings"]):
+    if not any(warning["code"] == "W0902" and warning["hint"] for warning in report["warnings"]):
         return False
     from pyspec.native.search.engine import available
 
@@ -177,29 +187,34 @@ def search(
 
     given = request
     request = in_generated_names(request, spec)
-    instance, first, expects = (together and together.prepared.get(request)) or prepared(request, spec)
-    request = leaving_out(request, spec)
+    instance, first, expects = (together and together.prepared.get(request)) or prepare_search(request, spec)
+    request = apply_without(request, spec)
     full_only = request.symmetry and not first.symmetry
-    usable = done is not None and not (full_only and done.symmetry)
+    usable = done is not None and not (full_only and done.symmetry)  # a reduced search has other counts
     result = execute_on(first, instance, progress, together, done if usable else None, expects)
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
-    report = {**of_result(result, request.path), "known_mistakes": known_mistakes(request, result)}
-    if is_pristine(given) and spec.origin is None:
-        report["warnings"] = [*map(to_json, lint(spec)), *report["warnings"]]
-    report["asked"] = list(given.only or ())
-    report["each"] = request.keep_going or bool(given.only)
-    report["constants"] = describe_constants(instance)
-    report["files"] = list(spec.files)
-    report["notes"] = _notes(request, spec, instance, result, full_only)
-    report |= _compare_expects(report, request, instance, expects, progress, full_only)
+    lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
+    context: ContextFields = {
+        "known_mistakes": find_known_mistakes(request, result),
+        "asked": list(given.only or ()),
+        "each": request.keep_going or bool(given.only),
+        "constants": describe_constants(instance),
+        "files": list(spec.files),
+        "notes": _list_notes(request, spec, instance, result, full_only),
+    }
+    compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
-    uncompared = list_uncompared(instance.model.expects, report, given)
-    uncompared += [] if request.keep_going else list_unvisited(expects, result)
-    return report | replace(scope, skipped=(*scope.skipped, *uncompared)).to_json()
+    skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
+    if not request.keep_going:
+        skipped += list_unvisited(expects, result)
+    warnings = [*map(to_json, lints), *compared["warnings"]]
+    return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
 
-def _notes(request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool) -> list[str]:
+def _list_notes(
+    request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
+) -> list[str]:
     from pyspec.check.growth import endless
 
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
@@ -208,45 +223,46 @@ def _notes(request: Request, spec: core.Spec, instance: Instance, result: CheckR
     notes += endless(instance) if result.stopped_by else []
     if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
         notes += ["no reduction by symmetry: liveness is decided on the graph of all states"]
-    if result.stopped_by and (folder := saved(request)) and (Path(folder) / "checkpoint").exists():
+    if result.stopped_by and (folder := checkpoint_folder(request)) and (Path(folder) / "checkpoint").exists():
         notes += [f"the search is saved: continue with --resume {folder}"]
     return notes
 
 
 def _compare_expects(
-    report: Report,
+    report: EngineReport,
     request: Request,
     instance: Instance,
     expects: Sequence[core.Expect],
     progress: ProgressLine | None,
     full_only: bool,
-) -> Report:
-    """The fields of a report that its `expect` lines decide. Searches again for counts pinned without symmetry."""
+) -> EngineReport:
+    """The report with its `expect` lines compared. Searches again for counts pinned without symmetry."""
     reduced = bool(report["symmetry"])
     compared = expectations(expects, report, symmetric=reduced if instance.symmetric else None)
     if request.symmetry and not full_only and instance.symmetric and not reduced:
         never = [e for e in expects if needs_symmetry(e)]
         compared += [of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never]
     pinned = [e for e in expects if needs_symmetry(e) is False]
-    if not reduced or not pinned or (report["stopped_by"] and saved(request)):
-        return {"expectations": compared}
-    second = of_result(execute(replace(unsaved(request), symmetry=False), instance, progress), request.path)
+    if not reduced or not pinned or (report["stopped_by"] and checkpoint_folder(request)):
+        return {**report, "expectations": compared}
+    second = of_result(execute(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
     compared += expectations(pinned, second, symmetric=False)
     if not second["stopped_by"]:
-        return {"expectations": compared}
-    verdict = "incomplete" if report["verdict"] == "holds" else report["verdict"]
-    return {"expectations": compared, "stopped_by": second["stopped_by"], "verdict": verdict}
+        return {**report, "expectations": compared}
+    # A count that could not be compared is no pass; a violation stands.
+    verdict: Verdict = "incomplete" if report["verdict"] == "holds" else report["verdict"]
+    return {**report, "expectations": compared, "stopped_by": second["stopped_by"], "verdict": verdict}
 
 
 def in_generated_names(request: Request, spec: core.Spec) -> Request:
     """For a translation, replaces each property that a request names by the parts that stand for it."""
     if spec.origin is None:
         return request
-    parts = partial(spec.origin.generated, among=[one.name for one in spec.properties])
+    parts = partial(spec.origin.generated, among=[prop.name for prop in spec.properties])
     return replace(request, only=request.only and parts(request.only), without=parts(request.without))
 
 
-def known_mistakes(request: Request, result: CheckResult) -> list[dict[str, str]]:
+def find_known_mistakes(request: Request, result: CheckResult) -> list[MistakeReport]:
     """The flaws of refined protocols that explain a counterexample. Skipped with a flaw on, and for `soon`."""
     broken = [(p.name, p.trace) for p in result.properties if p.kind == "refines" and p.trace is not None]
     if not broken or request.flaws or request.soon:
@@ -268,23 +284,24 @@ def is_pristine(request: Request) -> bool:
     return not (request.consts or request.flaws or request.only or request.bounds_of or request.unpinned)
 
 
-def prepared(request: Request, spec: core.Spec) -> Prepared:
+def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     """The instance, the request for the first search, and the `expect` lines that apply."""
     from pyspec.model.instances.instance import choose_model, instantiate
 
     model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
     instance = instantiate(spec, model, dict(request.consts), request.flaws)
-    known(request.only or (), spec)
+    require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
     if request.partial_order or request.bitstate:  # these reductions change the counts
-        expects = tuple(one for one in expects if one.kind == "violated")
+        expects = tuple(expect for expect in expects if expect.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
+    # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
     full_only = request.symmetry and False in wanted and True not in wanted and bool(instance.symmetric)
-    request = leaving_out(request, spec)
+    request = apply_without(request, spec)
     return instance, replace(request, symmetry=request.symmetry and not full_only), expects
 
 
-def known(names: Iterable[str], spec: core.Spec) -> None:
+def require_known_properties(names: Iterable[str], spec: core.Spec) -> None:
     """Raises SpecError unless each name is a property that a search can check."""
     from pyspec.check.claims import claims_of
     from pyspec.lang.text.messages import closest
@@ -296,7 +313,7 @@ def known(names: Iterable[str], spec: core.Spec) -> None:
             raise error("E0720", f"{spec.name} has no property {name}", hint=hint)
 
 
-def leaving_out(request: Request, spec: core.Spec) -> Request:
+def apply_without(request: Request, spec: core.Spec) -> Request:
     """Applies `without` to a request. The search still visits every state."""
     if not request.without:
         return request
@@ -311,12 +328,12 @@ def asks_liveness(spec: core.Spec, request: Request) -> bool:
     return any(p.kind in LIVENESS and (request.only is None or p.name in request.only) for p in spec.properties)
 
 
-def saved(request: Request) -> str | None:
+def checkpoint_folder(request: Request) -> str | None:
     """The folder in which the search is to be saved; it holds one search."""
     return request.checkpoint or (request.resume if isinstance(request.resume, str) else None)
 
 
-def unsaved(request: Request) -> Request:
+def without_checkpoint(request: Request) -> Request:
     """The request for a further search, which must keep out of the folder of the first."""
     return replace(request, checkpoint=None, resume=None)
 
@@ -341,17 +358,18 @@ def execute_on(
     result = done or execute(request, instance, progress, together)
     if request.keep_going:
         return result
+    # Further searches share the time limit; never 0, which could be read as no limit.
     left = None if request.max_seconds is None else max(request.max_seconds - result.seconds, 0.001)
 
     def again(names: tuple[str, ...], states: int, whole: bool = request.whole) -> CheckResult:
-        further = replace(unsaved(request), only=names, max_states=states, max_seconds=left, whole=whole)
+        further = replace(without_checkpoint(request), only=names, max_states=states, max_seconds=left, whole=whole)
         return execute(further, instance, None)
 
     expected = {expect.name for expect in expects if expect.kind == "violated"}
     if only_expected(result, expected):
         asserts = has_assertions(instance)
         return finish_after_expected(result, expected, partial(again, whole=asserts), request.max_states, asserts)
-    return result if saved(request) else go_on(instance, result, again, request.max_states)
+    return result if checkpoint_folder(request) else go_on(instance, result, again, request.max_states)
 
 
 def execute(

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from pyspec.base.program import identity
 from pyspec.run.reports.paths import renamed, shown
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.sources import resolve
 
 FORM = 1  #: the format version of a shard's report
@@ -40,7 +40,7 @@ class Shard:
         job = hashlib.sha256(repr((identity(), texts, asked)).encode()).hexdigest()[:16]
         return {"form": FORM, "number": self.number, "of": self.of, "job": job}
 
-    def to_json(self, command: str, paths: Sequence[str], asked: object, **found: object) -> Report:
+    def to_json(self, command: str, paths: Sequence[str], asked: object, **found: object) -> JsonObject:
         """The report of this job."""
         label = {**self.label(paths, (command, asked)), "command": command}
         return {**portable(found, paths), "shard": label}
@@ -54,6 +54,6 @@ def _in_order(paths: Sequence[str]) -> list[str]:
     return sorted(paths, key=lambda path: (Path(path).name, shown(path)))
 
 
-def portable(report: Report, paths: Sequence[str]) -> Report:
+def portable(report: Mapping[str, object], paths: Sequence[str]) -> JsonObject:
     """Makes a report's paths relative to the working directory, so that another checkout can merge it."""
     return renamed(report, {file: shown(file) for path in paths for file in resolve(path).files})

@@ -12,7 +12,8 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.report import only_searched
+from pyspec.run.reports.schema import FlawGroup, JsonObject, ModelReport
 from pyspec.run.reports.scope import join_reports, write_scope
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import discovery, sources, tla
@@ -46,7 +47,7 @@ class CheckRun(Result):
 
     searches: tuple[Search, ...] = ()  # one for each file and model
     flaws: tuple[FlawVerdict, ...] = ()  # if `with_flaws` was given
-    reports: tuple[Report, ...] = ()  # the searches as plain data
+    reports: tuple[ModelReport, ...] = ()  # the searches as plain data
 
 
 @failing_as(CheckRun)
@@ -131,7 +132,9 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     paths = discovery.affected(names) if plan.changed else spec_files(names)
     paths = [tla.fitted(path, "tight", plan.base.consts) for path in paths]
     plan.validate(len(paths))
-    strict, snapshot, shard = plan.strict, plan.snapshot, plan.shard
+    strict = plan.strict
+    snapshot = plan.snapshot
+    shard = plan.shard
     mine = shard.share(paths) if shard else paths
     coming = searched(mine, plan.base, not progress, plan.budgets, plan.with_flaws)
     reports, flawed = gathered(coming, paths, out, strict)
@@ -161,7 +164,7 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
         _json=report,
         scope=scope,
         searches=tuple(map(Search.of, reports)),
-        flaws=tuple(one for group in flawed for one in FlawVerdict.all_in(group)),
+        flaws=tuple(flaw for group in flawed for flaw in FlawVerdict.all_in(group)),
         reports=tuple(reports),
     )
 
@@ -176,7 +179,7 @@ def _list_unchecked_files(names: Sequence[str], paths: Sequence[str], plan: _Pla
     return [SkippedClaim(shown(file), "a module that no protocol imports", excused=True) for file in unread]
 
 
-def _list_uncompared(reports: Sequence[Report], path: str | None) -> list[SkippedClaim]:
+def _list_uncompared(reports: Sequence[ModelReport], path: str | None) -> list[SkippedClaim]:
     """The models whose searches ended too early for the snapshot."""
     if path is None:
         return []
@@ -187,25 +190,28 @@ def _list_uncompared(reports: Sequence[Report], path: str | None) -> list[Skippe
 
 
 def gathered(
-    coming: Iterator[tuple[list[Report], Report | None]], paths: Sequence[str], out: Transcript, strict: bool
-) -> tuple[list[Report], list[Report]]:
+    coming: Iterator[tuple[list[ModelReport], FlawGroup | None]], paths: Sequence[str], out: Transcript, strict: bool
+) -> tuple[list[ModelReport], list[FlawGroup]]:
     """Collects the reports on models and on flaws, in the order of the paths. Each is written as it comes."""
-    reports: list[Report] = []
-    flawed: list[Report] = []
-    for found, group in coming:
-        reports += found
-        flawed += [group] if group else []
-        if len(paths) > 1 and (short := summary.in_short(found, group, strict)):
+    reports: list[ModelReport] = []
+    flawed: list[FlawGroup] = []
+    for of_file, group in coming:
+        reports += of_file
+        if group:
+            flawed.append(group)
+        if len(paths) > 1 and (short := summary.in_short(of_file, group, strict)):
             out.print(short)
         else:
-            for report in found:
+            for report in of_file:
                 summary.write(out, report, strict)
-    for several in (reports, flawed):
-        several.sort(key=lambda one: paths.index(one["file"]))
+    reports.sort(key=lambda report: paths.index(report["file"]))
+    flawed.sort(key=lambda group: paths.index(group["file"]))
     return reports, flawed
 
 
-def snapshot_drift(path: str | None, reports: Sequence[Report], flawed: Sequence[Report], *, update: bool) -> list[str]:
+def snapshot_drift(
+    path: str | None, reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], *, update: bool
+) -> list[str]:
     """Returns the diff from the snapshot; empty if no snapshot is given."""
     if path is None:
         return []
@@ -214,9 +220,9 @@ def snapshot_drift(path: str | None, reports: Sequence[Report], flawed: Sequence
     return snapshot.compare(path, reports, flawed, update=update)
 
 
-def known_properties(budgets: Sequence[tuple[str, float]], reports: Sequence[Report]) -> None:
+def known_properties(budgets: Sequence[tuple[str, float]], reports: Sequence[ModelReport]) -> None:
     """Raises UsageError if a budget names no property, unless a specification could not be read."""
-    names = {p["name"] for r in reports for p in r.get("properties", ())}
+    names = {p["name"] for r in only_searched(reports) for p in r["properties"]}
     wrong = [name for name, _ in budgets if name not in names]
     if wrong and all(r["verdict"] != "error" for r in reports):
         raise UsageError(f"--budget {wrong[0]}: no specification has such a property")
@@ -239,13 +245,20 @@ def one_search(files: int, asked: dict[str, object]) -> None:
 
 
 def to_json(
-    reports: Sequence[Report], flawed: Sequence[Report], result: RunResult, strict: bool, *, single: bool = False
-) -> Report:
+    reports: Sequence[ModelReport],
+    flawed: Sequence[FlawGroup],
+    result: RunResult,
+    strict: bool,
+    *,
+    single: bool = False,
+) -> JsonObject:
     """The object of `--json`: the report itself for a single search, else a list of them under "results"."""
     plain = [
-        {k: v for k, v in r.items() if k != "diagnostics"}
-        | RunResult(tuple(outcomes.of_search(r, strict=strict))).to_json()
-        for r in reports
+        {
+            **{key: value for key, value in report.items() if key != "diagnostics"},
+            **RunResult(tuple(outcomes.of_search(report, strict=strict))).to_json(),
+        }
+        for report in reports
     ]
     if single and len(plain) == 1 and not flawed:
         return {**plain[0], **result.to_json()}

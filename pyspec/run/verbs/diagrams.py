@@ -18,6 +18,7 @@ from pyspec.draw.measures import page
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
+from pyspec.run.reports.schema import Report
 from pyspec.run.search import tla
 from pyspec.run.verbs.arguments import UsageError
 
@@ -439,25 +440,25 @@ class Maker:
             raise self._no_trace(prop, flaws, report, verdict)
         block = bounds(self.spec, choose_model(self.spec, model), bounds_of)
         instance = instantiate(self.spec, block, dict(wanted.consts), flaws)
-        return saved.trace_of(found["trace"], instance)
+        return saved.trace_of(dict(found["trace"]), instance)
 
-    def _run(self, request: Request) -> dict[str, Any]:
+    def _run(self, request: Request) -> Report:
         """Searches with one thread, so that the trace is deterministic. It has its own cache key, because other
         searches may find other traces.
         """
         from pyspec.run.reports.report import is_complete
         from pyspec.run.search import cache
-        from pyspec.run.search.runner import remember, run
+        from pyspec.run.search.runner import load_cached, remember, run
 
         name = cache.key(request.path, {**request.decides(), "for": "chart"})
-        if name and (known := cache.load(name)):
+        if name and (known := load_cached(name)):
             return known
         report = run(dataclasses.replace(request, threads=1, use_cache=False), None, self.spec)
         if name and is_complete(report):
             remember(name, report, self.spec)
         return report
 
-    def _no_trace(self, prop: str, flaws: tuple[str, ...], report: dict[str, Any], verdict: str) -> Exception:
+    def _no_trace(self, prop: str, flaws: tuple[str, ...], report: Report, verdict: str) -> Exception:
         where = f"in model {report['model']}" + (f" with {', '.join(flaws)}" if flaws else "")
         if report["errors"]:
             first = report["errors"][0]

@@ -64,15 +64,18 @@ def flaws(
     )
     paths = spec_files(located(specs))
     groups = [run_flaws(path, base, not progress) for path in (shard.share(paths) if shard else paths)]
-    result, out = RunResult(tuple(outcomes.of_check((), groups))), Transcript(on_line)
+    result = RunResult(tuple(outcomes.of_check((), groups)))
+    out = Transcript(on_line)
     summary.show_flaws(out, groups, trace)
     scope = join_reports((), groups)
     common = {**scope.to_json(), **result.to_json()}
     if shard:
         report = shard.to_json("flaws", paths, base.decides(), results=groups, **common)
+    elif len(groups) == 1:
+        report = {**groups[0], **common}
     else:
-        report = {**(groups[0] if len(groups) == 1 else {"results": groups}), **common}
-    found = tuple(one for group in groups for one in FlawVerdict.all_in(group))
+        report = {"results": groups, **common}
+    verdicts = tuple(flaw for group in groups for flaw in FlawVerdict.all_in(group))
     return FlawsRun(
-        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=report, scope=scope, flaws=found
+        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=report, scope=scope, flaws=verdicts
     )

@@ -13,7 +13,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import runner, tla
@@ -80,7 +80,7 @@ def import_tla(
     diagnostics.show(out, (*source.origin.omissions, *source.origin.warnings))
     omitted = list(map(diagnostics.to_json, source.origin.omissions))
     result = RunResult(tuple(outcomes.of_omissions({"file": model, "warnings": omitted})))
-    report: Report = {"file": model, "config": imported.config.file, "output": target and str(target)}
+    report: JsonObject = {"file": model, "config": imported.config.file, "output": target and str(target)}
     report |= {"omitted": omitted, "warnings": list(map(diagnostics.to_json, source.origin.warnings))}
     report["unapplied"] = list(map(asdict, source.origin.unapplied))
     report |= {"bounds_confirmed": confirmed, "specification": None if target else source.text, **result.to_json()}

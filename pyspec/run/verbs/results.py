@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import errno
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
@@ -15,7 +15,8 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome, RunResult, of_search
-from pyspec.run.reports.report import Report, expectations_in, of_errors
+from pyspec.run.reports.report import expectations_in, of_errors
+from pyspec.run.reports.schema import FlawDecision, FlawGroup, ModelReport, PropertyReport, TraceReport
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -25,7 +26,7 @@ class Result:
     exit_code: int
     text: str
     outcomes: tuple[Outcome, ...]  # every check, passed or failed
-    _json: Report
+    _json: Mapping[str, object]
     error: SpecError | None = None  # why the run could not be carried out
     scope: VerdictScope = field(default_factory=VerdictScope)
 
@@ -101,10 +102,14 @@ def failing_as(kind: type[R]) -> Callable[[Callable[P, R]], Callable[P, R]]:
 
 
 def _failed(kind: type[R], wrong: SpecError) -> R:
-    found = wrong.diagnostics
-    report = of_errors(found, next((d.span.file for d in found if d.span.file != "<none>"), None))
-    text = "\n".join(diagnostics.rendered(found))
+    problems = wrong.diagnostics
+    report = of_errors(problems, next((d.span.file for d in problems if d.span.file != "<none>"), None))
+    text = "\n".join(diagnostics.rendered(problems))
     return kind(exit_code=report["exit_code"], text=text, outcomes=tuple(of_search(report)), _json=report, error=wrong)
+
+
+def _text_of(trace: TraceReport | None) -> str | None:
+    return trace["text"] if trace else None
 
 
 @dataclass(frozen=True)
@@ -117,9 +122,9 @@ class PropertyVerdict:
     trace: str | None  # the counterexample, or the path to a goal, as text
 
     @classmethod
-    def of(cls, found: Report) -> PropertyVerdict:
+    def of(cls, prop: PropertyReport) -> PropertyVerdict:
         """Reads an entry of a report's "properties"."""
-        return cls(found["name"], found["kind"], found["verdict"], found["trace"] and found["trace"]["text"])
+        return cls(prop["name"], prop["kind"], prop["verdict"], _text_of(prop["trace"]))
 
 
 @dataclass(frozen=True)
@@ -138,15 +143,18 @@ class Search:
     cached: bool
 
     @classmethod
-    def of(cls, report: Report) -> Search:
+    def of(cls, report: ModelReport) -> Search:
         """Reads the report of a search."""
         if report["verdict"] == "error":
             return cls(report["file"], report["protocol"], "", "error", 0, 0, 0, (), (), False)
         return cls(
-            **{
-                name: report[name]
-                for name in ("file", "protocol", "model", "verdict", "distinct", "generated", "depth")
-            },
+            file=report["file"],
+            protocol=report["protocol"],
+            model=report["model"],
+            verdict=report["verdict"],
+            distinct=report["distinct"],
+            generated=report["generated"],
+            depth=report["depth"],
             properties=tuple(map(PropertyVerdict.of, report["properties"])),
             expectations=expectations_in(report),
             cached=report["cached"],
@@ -155,18 +163,18 @@ class Search:
 
 @dataclass(frozen=True)
 class FlawVerdict:
-    """One declared flaw. The verdict is "caught", "missed", "not clean", "error" or "incomplete"."""
+    """One declared flaw."""
 
     protocol: str
     name: str
-    verdict: str
+    verdict: FlawDecision
     violates: tuple[str, ...]
     trace: str | None  # the counterexample, as text
 
     @classmethod
-    def all_in(cls, group: Report) -> list[FlawVerdict]:
+    def all_in(cls, group: FlawGroup) -> list[FlawVerdict]:
         """Reads the report on the flaws of one specification."""
         return [
-            cls(group["protocol"], f["name"], f["verdict"], tuple(f["violates"]), f["trace"] and f["trace"]["text"])
+            cls(group["protocol"], f["name"], f["verdict"], tuple(f["violates"]), _text_of(f["trace"]))
             for f in group["flaws"]
         ]

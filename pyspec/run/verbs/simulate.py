@@ -11,6 +11,7 @@ from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_result
+from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
@@ -70,18 +71,16 @@ def simulate(
             walked = origin.in_original_terms(origin.searched(instance, dict(as_constants(consts)), walk))
         else:
             walked = walk(instance)
-    report = {**of_result(walked, path), "constants": describe_constants(instance), "seed": seed, "runs": runs}
-    report["each"] = True
     scope = scope_of_walks(instance, walked, runs, seed)
-    report |= scope.to_json()
+    context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
+    report: Report = {**of_result(walked, path), **context, **scope.to_json()}
     story.write(out, report)
     result = RunResult(tuple(outcomes.of_simulation(report)))
-    report |= result.to_json()
     return SimulateRun(
         exit_code=result.exit_code,
         text=out.text,
         outcomes=result.outcomes,
-        _json=report,
+        _json={**report, **result.to_json()},
         scope=scope,
         search=Search.of(report),
     )

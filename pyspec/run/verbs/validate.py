@@ -17,7 +17,7 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
 from pyspec.run.search import tla
@@ -140,7 +140,7 @@ def _write_total(out: Printer, results: Sequence[TraceResult]) -> None:
         out.print(f"{plural(len(results), 'trace')}: {', '.join(parts)}")
 
 
-def _coverage(out: Printer, coverage: Coverage, loaded: TraceMapping) -> Report:
+def _coverage(out: Printer, coverage: Coverage, loaded: TraceMapping) -> JsonObject:
     """Writes what the traces did not exercise, and returns it as JSON."""
     unmissed = coverage.unmissed(loaded.known.spec)
     shown = [f"needed by no trace and no property: {what} ({action}, line {line})" for action, line, what in unmissed]

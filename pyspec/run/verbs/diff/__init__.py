@@ -11,7 +11,8 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult, of_skipped
-from pyspec.run.reports.report import Report, of_trace
+from pyspec.run.reports.report import of_trace
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
@@ -121,7 +122,7 @@ def _settable(spec: Spec) -> set[str]:
     return {*spec.sorts, *consts, *(name.removeprefix("budget.") for name in consts)}
 
 
-def _compare(old: _Version, new: _Version, *, unchanged: bool) -> Report:
+def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
     """The report without its verdict. Versions with `unchanged` sources are not searched."""
     from pyspec.check.behaviour import Behaviour, ExtraRun, compare
     from pyspec.check.projection import Projection
@@ -171,38 +172,38 @@ def _changed_sorts(old: Instance, new: Instance) -> Iterator[str]:
             yield f"the sort {name} {change}; -c {name}={len(after)} gives both versions the same"
 
 
-def _of_version(version: _Version, instance: Instance) -> Report:
+def _of_version(version: _Version, instance: Instance) -> JsonObject:
     from pyspec.model.instances.instance import describe_constants
 
     constants = describe_constants(instance)
     return {"file": version.name, "protocol": version.spec.name, "model": instance.model.name, "constants": constants}
 
 
-def _of_definition(change: DefinitionChange) -> Report:
+def _of_definition(change: DefinitionChange) -> JsonObject:
     return {**asdict(change), "through": list(change.through)}
 
 
-def _of_run(found: ExtraRun) -> Report:
+def _of_run(found: ExtraRun) -> JsonObject:
     return {"verdict": found.verdict, "reason": found.reason or None, "trace": of_trace(found.trace)}
 
 
 def _verdicts(version: _Version) -> Verdicts:
     """Decides every property and flaw of a version, and whether its evaluation fails."""
-    search = runner.found(replace(version.request, keep_going=True, unpinned=True), None, version.spec)
+    search = runner.cached_or_search(replace(version.request, keep_going=True, unpinned=True), None, version.spec)
     flaws = []
     if version.spec.flaws and search["stopped_by"] != "interrupt":
         flaws = Campaign(version.spec, version.request, quiet=True).run(version.spec.flaws)
-    if any(one["stopped_by"] == "interrupt" for one in (search, *flaws)):
+    if search["stopped_by"] == "interrupt" or any(flaw["stopped_by"] == "interrupt" for flaw in flaws):
         raise KeyboardInterrupt
     errors = "found" if search["errors"] else "incomplete" if search["stopped_by"] else "none"
     return {
         ("evaluation", "errors"): {"kind": "evaluation", "verdict": errors, "trace": search["error_trace"]},
-        **{("property", one["name"]): one for one in search["properties"]},
+        **{("property", one["name"]): {**one} for one in search["properties"]},
         **{("flaw", one["name"]): {**one, "kind": "flaw", "trace": None} for one in flaws},
     }
 
 
-def _changes(old: Verdicts, new: Verdicts) -> Report:
+def _changes(old: Verdicts, new: Verdicts) -> JsonObject:
     """The verdicts that changed, and those that cannot be compared because a search did not finish."""
     changed, undecided = [], []
     for key, entry in {**old, **new}.items():
@@ -215,7 +216,7 @@ def _changes(old: Verdicts, new: Verdicts) -> Report:
     return {"changed": changed, "undecided": undecided}
 
 
-def _result(report: Report, out: Transcript) -> DiffRun:
+def _result(report: JsonObject, out: Transcript) -> DiffRun:
     from pyspec.check.definitions import DefinitionChange
 
     findings = list(diff_report.outcomes_of(report))

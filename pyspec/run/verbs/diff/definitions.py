@@ -12,7 +12,7 @@ from pyspec.check.ghost_updates import GhostUpdates
 from pyspec.check.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
 
@@ -47,7 +47,7 @@ class DefinitionComparison:
         """Whether both versions have a fairness condition that the other does not write in the same way."""
         return all(any(item.group == "fairness" for item in side) for side in (self._removed, self._added))
 
-    def list_changes(self, behaviour: Behaviour, verdict_changes: Sequence[Report]) -> list[DefinitionChange]:
+    def list_changes(self, behaviour: Behaviour, verdict_changes: Sequence[JsonObject]) -> list[DefinitionChange]:
         """The changes, without the added and removed properties and flaws that `verdict_changes` has."""
         old_steps, new_steps = behaviour.fair_steps
         # A fair action that was rewritten, and has the same steps as before, is no change.

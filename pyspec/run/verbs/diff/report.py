@@ -8,7 +8,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 
@@ -20,7 +20,7 @@ CONCLUSIONS = {
 }
 
 
-def introduction(report: Report) -> Iterator[str]:
+def introduction(report: JsonObject) -> Iterator[str]:
     """The lines that say what was compared."""
     for side in ("old", "new"):
         version = report[side]
@@ -33,7 +33,7 @@ def introduction(report: Report) -> Iterator[str]:
         yield f"Note: {note}"
 
 
-def run_line(direction: str, found: Report) -> str:
+def run_line(direction: str, found: JsonObject) -> str:
     """The result of the search in one direction."""
     if found["verdict"] == "found":
         steps = found["trace"]["length"]
@@ -43,21 +43,21 @@ def run_line(direction: str, found: Report) -> str:
     return f"{DIRECTIONS[direction]}: {answer}"
 
 
-def verdict_line(change: Report) -> str:
+def verdict_line(change: JsonObject) -> str:
     """A property or flaw with its verdicts in both versions."""
     old, new = change["old"], change["new"]
     what = f"added ({new})" if old is None else f"removed (was {old})" if new is None else f"{old} -> {new}"
     return f"{change['kind']} {change['name']}: {what}"
 
 
-def definition_line(change: Report) -> str:
+def definition_line(change: JsonObject) -> str:
     """A definition that was added, removed or changed."""
     what = f"{change['detail']} changed" if change["change"] == "changed" else change["change"]
     through = f", through {', '.join(change['through'])}" if change["through"] else ""
     return f"{change['kind']} {change['name']}".rstrip() + f": {what}{through}"
 
 
-def sections(report: Report) -> Iterator[tuple[str, Report | None]]:
+def sections(report: JsonObject) -> Iterator[tuple[str, JsonObject | None]]:
     """Each finding as one line, with its trace if it has one."""
     for direction in DIRECTIONS:
         yield run_line(direction, report[direction]), report[direction]["trace"]
@@ -69,7 +69,7 @@ def sections(report: Report) -> Iterator[tuple[str, Report | None]]:
         yield f"Undecided: {verdict_line(change)}", None
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes the report as text."""
     for line in introduction(report):
         out.print(plain(line))
@@ -82,10 +82,10 @@ def write(out: Printer, report: Report) -> None:
     out.print(Line(CONCLUSIONS[report["verdict"]], "green" if report["verdict"] == "same" else "bold"))
 
 
-def outcomes_of(report: Report) -> Iterator[Outcome]:
+def outcomes_of(report: JsonObject) -> Iterator[Outcome]:
     """One outcome for each direction, each changed definition, and each verdict that changed or is undecided."""
 
-    def outcome(name: str, problem: str, trace: Report | None, severity: int) -> Outcome:
+    def outcome(name: str, problem: str, trace: JsonObject | None, severity: int) -> Outcome:
         story, chart = (trace["text"], trace["mermaid"]) if trace else ("", "")
         file, suite = report["new"]["file"], f"{report['new']['protocol']}.diff"
         return Outcome(file, suite, name, problem, story, "diff", chart=chart, severity=severity, spec=file)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
 
 #: The kind, verdict and trace of everything that has a verdict, by its group and its name.
-Verdicts = Mapping[tuple[str, str], Report]
+Verdicts = Mapping[tuple[str, str], JsonObject]
 UNDECIDED = ("incomplete", "unknown")
 
 

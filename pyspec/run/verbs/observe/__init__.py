@@ -16,7 +16,8 @@ from pyspec.base.words import duration, size
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.report import of_errors
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
 from pyspec.run.verbs.arguments import (
     PathLike,
@@ -103,7 +104,7 @@ def observe(
     return ObserveRun(exit_code=code, text=out.text, outcomes=found, _json=report, traces=traces, suspects=suspects)
 
 
-def _traces(report: Report) -> tuple[ObservedTrace, ...]:
+def _traces(report: JsonObject) -> tuple[ObservedTrace, ...]:
     setting = report.get("setting", "")
     found = report["traces"]
     return tuple(ObservedTrace(one["name"], one["verdict"], one["events"], setting, one["checked"]) for one in found)
@@ -121,14 +122,14 @@ class _Options:
 class _Checked:
     """One trace or comparison: its JSON, its text, and the events that a chart can show."""
 
-    summary: Report
+    summary: JsonObject
     lines: Sequence[str]
     events: observing.Validated | None = None
 
 
-def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options) -> Report:
+def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options) -> JsonObject:
     """Reads the sources and writes each verdict. Only the events of the worst stay in memory, for the chart."""
-    found: list[Report] = []
+    found: list[JsonObject] = []
     worst = None
     for one in _until_time_is_up(out, chosen, sources, folder, options):
         found.append(one.summary)

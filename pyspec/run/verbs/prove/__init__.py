@@ -18,7 +18,8 @@ from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.report import Report, of_errors
+from pyspec.run.reports.report import of_errors
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
@@ -49,7 +50,7 @@ LEAST_SECONDS = 3.0
 #: Called with the obligations solved, their total, and what is being solved.
 Progress = Callable[[int, int, str], None] | None
 #: Makes the report of one file.
-Make = Callable[[str, Progress], Report]
+Make = Callable[[str, Progress], JsonObject]
 
 
 @dataclass(frozen=True)
@@ -64,7 +65,7 @@ class Proof:
     lemmas: tuple[str, ...]  # suggested, as lines to paste
 
     @classmethod
-    def of(cls, report: Report) -> Proof:
+    def of(cls, report: JsonObject) -> Proof:
         """Reads the report of one file."""
         verdict = report.get("verdict") or report.get("status") or report["fragment"]
         properties = tuple(map(PropertyVerdict.of, report.get("properties", ())))
@@ -149,7 +150,7 @@ def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
         raise UsageError("--explain is for proofs for any size: it cannot be combined with --suggest, -m or --const")
 
 
-def join_scopes(reports: Sequence[Report]) -> VerdictScope:
+def join_scopes(reports: Sequence[JsonObject]) -> VerdictScope:
     """The three lists of several proofs, each entry with the name of its suite."""
     return VerdictScope.join((outcomes.suite_of(report, "proof"), VerdictScope.from_json(report)) for report in reports)
 
@@ -180,7 +181,7 @@ def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
         raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
 
 
-def show_merged(out: Transcript, reports: Sequence[Report]) -> None:
+def show_merged(out: Transcript, reports: Sequence[JsonObject]) -> None:
     """Writes the reports of several shards, and their table."""
     for report in reports:
         _write(out, report)
@@ -188,7 +189,7 @@ def show_merged(out: Transcript, reports: Sequence[Report]) -> None:
         table.show(out, [_row(report) for report in reports], COLUMNS)
 
 
-def _write(out: Transcript, report: Report) -> None:
+def _write(out: Transcript, report: JsonObject) -> None:
     if report.get("verdict") == "error":
         for line in diagnostics.rendered(map(diagnostics.from_json, report["shown"])):
             out.error(line)
@@ -197,7 +198,7 @@ def _write(out: Transcript, report: Report) -> None:
         diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
 
 
-def _reported(path: str, quiet: bool, make: Make) -> Report:
+def _reported(path: str, quiet: bool, make: Make) -> JsonObject:
     """The report of one file; an invalid file gives a report of its errors."""
     line = progress_line(quiet=quiet)
 
@@ -218,8 +219,8 @@ def _reported(path: str, quiet: bool, make: Make) -> Report:
 
 
 def _within_limit(
-    make: Callable[[Asked, str, Progress], Report], asked: Asked, path: str, progress: Progress
-) -> Report:
+    make: Callable[[Asked, str, Progress], JsonObject], asked: Asked, path: str, progress: Progress
+) -> JsonObject:
     """Makes a report. A phase that has no partial result, such as parsing, ends with E0912 after the time limit."""
     from pyspec.prove.conditions.limits import cpu_limit
 
@@ -234,11 +235,11 @@ def _within_limit(
         raise late.to_error() from None
 
 
-def _prove(request: Asked, path: str, progress: Progress) -> Report:
+def _prove(request: Asked, path: str, progress: Progress) -> JsonObject:
     return prove_file(path, request, progress)
 
 
-def _suggest(request: Asked, path: str, progress: Progress) -> Report:
+def _suggest(request: Asked, path: str, progress: Progress) -> JsonObject:
     def on_progress(line: str) -> None:
         if progress is not None:
             progress(0, 0, line)
@@ -251,30 +252,30 @@ def _suggest(request: Asked, path: str, progress: Progress) -> Report:
     return with_omissions(in_tla(report, path, request), path)
 
 
-def _explain(request: Asked, path: str, progress: Progress) -> Report:
+def _explain(request: Asked, path: str, progress: Progress) -> JsonObject:
     return with_omissions(explain_file(path, request.flaws), path)
 
 
-def _writer(report: Report) -> Callable[[Printer, Report], None]:
+def _writer(report: JsonObject) -> Callable[[Printer, JsonObject], None]:
     """The function that writes this kind of report."""
     if "fragment" in report:
         return write_fragment
     return write_lemmas if "lemmas" in report else write
 
 
-def _unread(wrong: OSError, path: str) -> Report:
+def _unread(wrong: OSError, path: str) -> JsonObject:
     if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
         raise wrong
     return _of_errors([Diagnostic("E0001", f"cannot read the file: {wrong.strerror}", Span(path))], path)
 
 
-def _of_errors(found: Sequence[Diagnostic], path: str) -> Report:
+def _of_errors(found: Sequence[Diagnostic], path: str) -> JsonObject:
     report = {**of_errors(found, path), "protocol": Path(path).stem}
     report["shown"] = [diagnostics.to_json(one) for one in found]
     return report
 
 
-def _row(report: Report) -> table.Row:
+def _row(report: JsonObject) -> table.Row:
     style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(report["exit_code"], "bold red")
     if report["verdict"] == "error":
         number = len(report["errors"])

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search.runner import load
 
@@ -29,12 +29,12 @@ ORDER = (
 )
 
 
-def explain_file(path: str, flaws: tuple[str, ...]) -> Report:
+def explain_file(path: str, flaws: tuple[str, ...]) -> JsonObject:
     """Returns the report for one file."""
     return {"file": path, **explained(load(path), flaws)}
 
 
-def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | None = None) -> Report:
+def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | None = None) -> JsonObject:
     """Analyzes all obligations, or those named in `only`."""
     from pyspec.prove.conditions.fragment import explain
 
@@ -59,7 +59,7 @@ def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | No
     return report | {"hints": _hints(report)}
 
 
-def _arc(spec: core.Spec, arc: Arc, place: Place) -> Report:
+def _arc(spec: core.Spec, arc: Arc, place: Place) -> JsonObject:
     from pyspec.prove.conditions.fragment import EXISTS, declaration, spelled
 
     exists = arc.by == EXISTS
@@ -76,12 +76,12 @@ def _arc(spec: core.Spec, arc: Arc, place: Place) -> Report:
     }
 
 
-def _cycle(spec: core.Spec, found: Explanation, cycle: tuple[str, ...], number: int) -> Report:
+def _cycle(spec: core.Spec, found: Explanation, cycle: tuple[str, ...], number: int) -> JsonObject:
     arcs = [_arc(spec, arc, place) for arc, place in found.along(cycle)]
     return {"sorts": list(cycle), "obligations": number, "arcs": arcs}
 
 
-def _hints(report: Report) -> list[str]:
+def _hints(report: JsonObject) -> list[str]:
     """Suggestions for breaking the cycles and for avoiding arithmetic."""
     arcs = [arc for cycle in report["cycles"] for arc in cycle["arcs"]]
     variables = sorted({f"`{arc['variable']}`" for arc in arcs if arc["variable"]})
@@ -90,7 +90,7 @@ def _hints(report: Report) -> list[str]:
     return [*hints, ORDER] if report["arithmetic"] else hints
 
 
-def _arithmetic(what: Arithmetic, place: Place, number: int) -> Report:
+def _arithmetic(what: Arithmetic, place: Place, number: int) -> JsonObject:
     from pyspec.prove.conditions.fragment import spelled
 
     symbols = sorted(set(map(spelled, what.symbols)))
@@ -106,7 +106,7 @@ def _arithmetic(what: Arithmetic, place: Place, number: int) -> Report:
 # -------------------------------------------------------------------------------------------------------- text
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes the report as text."""
     total = len(report["obligations"])
     inside = sum(one["fragment"] == "EPR" for one in report["obligations"])
@@ -121,7 +121,7 @@ def write(out: Printer, report: Report) -> None:
     say(out, _conclusion(report), "green" if report["fragment"] == "EPR" else "bold yellow")
 
 
-def write_open(out: Printer, report: Report) -> None:
+def write_open(out: Printer, report: JsonObject) -> None:
     """Writes why the solver may not have decided the open obligations, and what to try."""
     outside = sum(one["fragment"] != "EPR" for one in report["obligations"])
     if not outside:
@@ -132,7 +132,7 @@ def write_open(out: Printer, report: Report) -> None:
     say(out, f"hint: {PREMISES}")
 
 
-def _write_causes(out: Printer, report: Report) -> None:
+def _write_causes(out: Printer, report: JsonObject) -> None:
     for cycle in report["cycles"][:MOST_LISTED]:
         way = " -> ".join((*cycle["sorts"], cycle["sorts"][0]))
         say(out, f"cycle {way}: in {plural(cycle['obligations'], 'obligation')}", "yellow")
@@ -154,13 +154,13 @@ def say(out: Printer, text: str, style: str = "") -> None:
     out.print(Line(plain(text), style))
 
 
-def _conclusion(report: Report) -> str:
+def _conclusion(report: JsonObject) -> str:
     if report["fragment"] == "EPR":
         return "in the decidable fragment: finitely many instances decide every obligation"
     return "outside the decidable fragment: proofs may still succeed, but the solver may not terminate"
 
 
-def _write_arcs(out: Printer, arcs: Iterable[Report]) -> None:
+def _write_arcs(out: Printer, arcs: Iterable[JsonObject]) -> None:
     """Writes the sort graph: for each pair of sorts, the functions and quantifiers that link them."""
     ways: dict[tuple[str, str], dict[str, None]] = {}
     for arc in arcs:
@@ -170,7 +170,7 @@ def _write_arcs(out: Printer, arcs: Iterable[Report]) -> None:
         say(out, f"  {source} -> {target}  {', '.join(by)}")
 
 
-def _grouped(items: Iterable[Report], name: Callable[[Report], str]) -> dict[str, list[str]]:
+def _grouped(items: Iterable[JsonObject], name: Callable[[JsonObject], str]) -> dict[str, list[str]]:
     """The locations of some items, grouped by name."""
     groups: dict[str, dict[str, None]] = {}
     for item in items:
@@ -179,13 +179,13 @@ def _grouped(items: Iterable[Report], name: Callable[[Report], str]) -> dict[str
     return {what: list(places) for what, places in groups.items()}
 
 
-def _why(arc: Report) -> str:
+def _why(arc: JsonObject) -> str:
     line = f" (line {arc['declared']})" if arc["declared"] else ""
     why = arc["function"] + line if arc["function"] else f"all {arc['from']} ... exists {arc['to']}"
     return f"{arc['from']} -> {arc['to']}  {why}"
 
 
-def _operation(used: Report) -> str:
+def _operation(used: JsonObject) -> str:
     return f"`{used['operation']}` on {', '.join(used['on']) or 'a bound variable'}"
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def folder_of(folder: str, path: str) -> Path:
     return Path(folder) / (Path(path).stem.strip(".") or "spec")
 
 
-def add_recheck(report: Report, results: Sequence[ObligationResult], outcomes: Mapping[str, Outcome]) -> None:
+def add_recheck(report: JsonObject, results: Sequence[ObligationResult], outcomes: Mapping[str, Outcome]) -> None:
     """Records cvc5's answers. A property with an obligation that cvc5 does not confirm is no longer proved."""
     for entry, one in zip(report["obligations"], results, strict=True):
         if (outcome := outcomes.get(one.script)) is not None:
@@ -59,7 +59,7 @@ def add_recheck(report: Report, results: Sequence[ObligationResult], outcomes: M
     report["rechecked"] = True
 
 
-def export(report: Report, results: Sequence[ObligationResult], folder: Path) -> None:
+def export(report: JsonObject, results: Sequence[ObligationResult], folder: Path) -> None:
     """Writes the scripts and their index, in place of those of an earlier export."""
     entries = []
     try:
@@ -81,7 +81,7 @@ def export(report: Report, results: Sequence[ObligationResult], folder: Path) ->
     report["exported"] = {"folder": str(folder), "files": sum(entry["file"] is not None for entry in entries)}
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes what was exported and what cvc5 confirmed."""
     if exported := report.get("exported"):
         out.print(Line(f"  exported {plural(exported['files'], 'obligation')} to {plain(exported['folder'])}"))

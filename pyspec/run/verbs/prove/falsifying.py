@@ -7,7 +7,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
-from pyspec.run.reports.report import Report, of_trace
+from pyspec.run.reports.report import of_trace
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.runner import Request, bounds
 from pyspec.run.verbs.prove.searching import search_for
 
@@ -63,7 +64,7 @@ def violated(searched: CheckResult | None) -> dict[str, Trace | None]:
     return {prop.name: prop.trace for prop in searched.properties if prop.verdict == "violated"}
 
 
-def mark_false(report: Report, found: dict[str, Trace | None]) -> None:
+def mark_false(report: JsonObject, found: dict[str, Trace | None]) -> None:
     """Marks the violated properties in a report, each with its trace and the step that breaks the induction."""
     from pyspec.prove.counterexamples.along import first_break
 
@@ -79,7 +80,7 @@ def mark_false(report: Report, found: dict[str, Trace | None]) -> None:
             }
 
 
-def break_line(breaks: Report) -> str:
+def break_line(breaks: JsonObject) -> str:
     """Describes the step of a trace that is a counterexample to induction."""
     names = ", ".join(breaks["conjuncts"])
     verb = "is" if len(breaks["conjuncts"]) == 1 else "are"

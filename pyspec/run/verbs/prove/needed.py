@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def add(
-    report: Report,
+    report: JsonObject,
     spec: core.Spec,
     prove: Prover,
     small: Prover | None,
@@ -39,12 +39,12 @@ def add(
         )
 
 
-def is_open(report: Report) -> bool:
+def is_open(report: JsonObject) -> bool:
     """Whether some lemma was left undecided for lack of time."""
     return any(one["needed"] is None for one in report["needs"] or ())
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes which lemmas are needed."""
     lemmas = report["needs"]
     if lemmas is None:
@@ -61,7 +61,7 @@ def write(out: Printer, report: Report) -> None:
             out.print(Line.assemble((f"  {word}: ", "yellow"), ", ".join(names)))
 
 
-def _why(lemma: Report) -> str:
+def _why(lemma: JsonObject) -> str:
     what = "not inductive" if lemma["not_inductive"] else "undecided"
     names = lemma[what.replace(" ", "_")]
     shown = ", ".join(map(plain, names[:2])) + (", ..." if len(names) > 2 else "")

@@ -12,7 +12,8 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.report import Report, of_trace, place
+from pyspec.run.reports.report import of_trace, place
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import cache
@@ -44,7 +45,7 @@ REACH_STATES, REACH_SECONDS = 2_000_000, 10.0
 AFTERWARDS = 0.7
 
 
-def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
+def prove_file(path: str, asked: Asked, progress: Progress | None) -> JsonObject:
     """Proves one file and returns its report, from the cache if possible."""
     from pyspec.prove.conditions.limits import cpu_time
 
@@ -76,7 +77,7 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> Report:
     return report
 
 
-def _scope(report: Report, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
+def _scope(report: JsonObject, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
     """The three lists. `spec` has those properties of `whole` that the options ask for."""
     from pyspec.check.claims import list_unimported
     from pyspec.prove.result import scope_of
@@ -125,7 +126,7 @@ def _asked_for(spec: core.Spec, asked: Asked) -> core.Spec:
 
 def _prove(
     spec: core.Spec, path: str, asked: Asked, until: float, progress: Progress | None
-) -> tuple[Report, ProofResult]:
+) -> tuple[JsonObject, ProofResult]:
     """Searches, proves, and explains what is left, all until `cpu_time` reaches `until`. A recheck has its own time."""
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
@@ -221,7 +222,7 @@ def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
     return untried(spec, setting, asked.flaws)
 
 
-def _add_reached(result: ProofResult, report: Report, until: float) -> None:
+def _add_reached(result: ProofResult, report: JsonObject, until: float) -> None:
     """Records whether the first state of each counterexample to induction is reachable: one search per instance."""
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 
@@ -230,7 +231,7 @@ def _add_reached(result: ProofResult, report: Report, until: float) -> None:
         for prop, found in zip(_listed(result), report["properties"], strict=True)
         if prop.cti is not None and found["verdict"] == "not inductive"
     ]
-    instances: dict[object, list[tuple[Cti, Report]]] = {}
+    instances: dict[object, list[tuple[Cti, JsonObject]]] = {}
     for cti, found in shown:
         if cti.target.kind in ("initial", "law") or not cti.trace.steps:
             found["reachable"] = "yes"
@@ -273,7 +274,7 @@ def _reached(ctis: list[Cti], seconds: float) -> list[str]:
 # ---------------------------------------------------------------------------------------------------- report
 
 
-def _report(result: ProofResult, path: str) -> Report:
+def _report(result: ProofResult, path: str) -> JsonObject:
     return {
         "file": path,
         "protocol": result.protocol,
@@ -300,7 +301,7 @@ def _report(result: ProofResult, path: str) -> Report:
 VERDICTS = {"refuted": "not inductive", "untried": "not tried"}
 
 
-def _property(prop: PropertyProof) -> Report:
+def _property(prop: PropertyProof) -> JsonObject:
     from pyspec.check.search import diagnostic_of
 
     return {
@@ -323,7 +324,7 @@ def _property(prop: PropertyProof) -> Report:
     }
 
 
-def _obligation(one: ObligationResult) -> Report:
+def _obligation(one: ObligationResult) -> JsonObject:
     return {
         "name": one.name,
         "action": one.action,
@@ -336,7 +337,7 @@ def _obligation(one: ObligationResult) -> Report:
     }
 
 
-def exit_code(report: Report) -> int:
+def exit_code(report: JsonObject) -> int:
     """Returns 0 if everything is proved, 1 if something is false or not inductive, and 3 if it is undecided."""
     verdicts = {prop["verdict"] for prop in report["properties"]}
     if verdicts & {"false", "not inductive"}:
@@ -356,7 +357,7 @@ STYLES = {
 }
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes the text of a proof."""
     if report["verdict"] == "error":
         diagnostics.show(out, map(diagnostics.from_json, report["shown"]))
@@ -380,7 +381,7 @@ def write(out: Printer, report: Report) -> None:
 tell = write  # the name in earlier releases
 
 
-def _numbers(report: Report) -> str:
+def _numbers(report: JsonObject) -> str:
     if any(prop["verdict"] == "not tried" for prop in report["properties"]):
         return f"no proof was tried: {_why_untried(report)}"
     total = plural(len(report["obligations"]), "obligation")
@@ -390,14 +391,14 @@ def _numbers(report: Report) -> str:
     return f"{total}{known} in {duration(report['seconds'])} ({building}); {report['solver']}"
 
 
-def _why_untried(report: Report) -> str:
+def _why_untried(report: JsonObject) -> str:
     searched = report["searched"]
     if not any(prop["verdict"] == "false" for prop in report["properties"]):
         return f"with this flaw there is a counterexample to induction, found in {duration(report['seconds'])}"
     return f"a search of model {searched['model']} ({plural(searched['distinct'], 'state')}) found a violation"
 
 
-def _line(prop: Report, width: int) -> Line:
+def _line(prop: JsonObject, width: int) -> Line:
     verdict = prop["verdict"]
     word = {"proved": "proved", "false": "FALSE", "not inductive": "NOT INDUCTIVE"}.get(verdict, verdict.upper())
     word = "FALSE" if prop["kind"] == "law" and verdict == "not inductive" else word
@@ -409,7 +410,7 @@ def _line(prop: Report, width: int) -> Line:
     return Line.assemble("  ", label, (word, f"bold {STYLES.get(verdict, 'red')}"), detail)
 
 
-def _write_property(out: Printer, prop: Report) -> None:
+def _write_property(out: Printer, prop: JsonObject) -> None:
     if prop["verdict"] == "false" and prop["trace"]:
         out.print()
         out.print(Line(f"{plain(prop['name'])} is false in a reachable state", "bold red"))
@@ -450,7 +451,7 @@ REACHED = {
 }
 
 
-def _write_rest(out: Printer, report: Report) -> None:
+def _write_rest(out: Printer, report: JsonObject) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
     needed.write(out, report)
@@ -468,7 +469,7 @@ VACUOUS = (
 )
 
 
-def _conclusion(report: Report) -> Line:
+def _conclusion(report: JsonObject) -> Line:
     cached = " (cached)" if report["cached"] else ""
     names = {v: [p["name"] for p in report["properties"] if p["verdict"] == v] for v in ("false", "not inductive")}
     if names["false"]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 
 if TYPE_CHECKING:
@@ -47,14 +47,14 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | N
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
 
 
-def with_scope(report: Report, scope: VerdictScope) -> Report:
+def with_scope(report: JsonObject, scope: VerdictScope) -> JsonObject:
     """The report with the three lists. It no longer passes if something was skipped without excuse."""
     unexcused = any(not omission.excused for omission in scope.skipped)
     code = exits.BUDGET if unexcused and report["exit_code"] == exits.OK else report["exit_code"]
     return report | scope.to_json() | {"exit_code": code}
 
 
-def with_omissions(report: Report, path: str) -> Report:
+def with_omissions(report: JsonObject, path: str) -> JsonObject:
     """The report with the parts of a TLA+ model that are not translated or not used, and its warnings."""
     if not isinstance(path, ForeignPath):
         return report
@@ -66,7 +66,7 @@ def with_omissions(report: Report, path: str) -> Report:
     return with_scope(report | {"warnings": warnings}, replace(scope, skipped=(*scope.skipped, *skipped)))
 
 
-def unexcused_claims(report: Report) -> list[str]:
+def unexcused_claims(report: JsonObject) -> list[str]:
     """The claims that a report skipped without excuse."""
     skipped = VerdictScope.from_json(report).skipped
     return list(dict.fromkeys(omission.claim for omission in skipped if not omission.excused))

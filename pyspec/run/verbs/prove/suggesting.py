@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
-from pyspec.run.reports.report import Report, of_trace, place
+from pyspec.run.reports.report import of_trace, place
+from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer, plain
 from pyspec.run.search.runner import Request, load
@@ -45,7 +46,7 @@ ENDS = {
 }
 
 
-def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> Report:
+def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> JsonObject:
     """Searches for lemmas and returns the report."""
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
@@ -58,7 +59,14 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
 
     began = cpu_time()
     spec = load(path)
-    report: Report = {"file": path, "protocol": spec.name, "status": "nothing", "lemmas": [], "left": [], "errors": []}
+    report: JsonObject = {
+        "file": path,
+        "protocol": spec.name,
+        "status": "nothing",
+        "lemmas": [],
+        "left": [],
+        "errors": [],
+    }
     report |= {"reason": "", "rounds": 0, "seconds": 0.0, "exit_code": exits.BUDGET}
     searchable = not has_many_starts(spec)
     if searchable and (violation := _find_violation(spec, asked, max_seconds)) is not None:
@@ -100,7 +108,7 @@ def _find_violation(spec: core.Spec, asked: Asked, max_seconds: float) -> Violat
     return search_small_sizes(spec, asked.flaws, cpu_time() + min(FIRST_SECONDS, SEARCH_SHARE * max_seconds))
 
 
-def _of_violation(report: Report, spec: core.Spec, violation: Violation, seconds: float) -> Report:
+def _of_violation(report: JsonObject, spec: core.Spec, violation: Violation, seconds: float) -> JsonObject:
     """The report of a property that is false, with its run."""
     from pyspec.prove.result import scope_of
 
@@ -143,7 +151,7 @@ def _explore(instance: Instance, seconds: float) -> CheckResult:
     return search_for(min(seconds, EXPLORE_SECONDS), limits, instance)
 
 
-def _left(cti: Cti) -> Report:
+def _left(cti: Cti) -> JsonObject:
     return {
         "action": cti.target.action,
         "property": cti.target.prop,
@@ -152,14 +160,14 @@ def _left(cti: Cti) -> Report:
     }
 
 
-def _write_for_tla(out: Printer, report: Report) -> None:
+def _write_for_tla(out: Printer, report: JsonObject) -> None:
     if names := [lemma["tla"].split()[0] for lemma in report["lemmas"] if "tla" in lemma]:
         out.print(f"  Add these definitions to the module, and `INVARIANTS {' '.join(names)}` to its configuration.")
     elif report["lemmas"] or report["left"]:
         out.print("  `pyspec import --for-proofs` writes the specification to which you can add lemmas and hints.")
 
 
-def write(out: Printer, report: Report) -> None:
+def write(out: Printer, report: JsonObject) -> None:
     """Writes the lemmas as lines to paste, and the remaining counterexamples to induction."""
     end = ENDS[report["status"]].replace("any size", report.get("setting", "any size"))
     out.print(plain(f"{report['protocol']}  {end}"))

@@ -1,0 +1,260 @@
+"""The types of the reports of `check`, `flaws` and `simulate`.
+
+A report is plain data: `--json` prints it, the cache and shards store it, and the text is made from it. Its keys are a
+released format, so a key may be added, but none may be renamed or removed.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Literal, NotRequired, TypedDict, final
+
+from pyspec.base.diagnostics import Diagnostic, Severity
+from pyspec.base.scope import ScopeFields
+
+if TYPE_CHECKING:  # a cached report is shown without loading the model
+    from pyspec.model.traces.result import Verdict
+    from pyspec.model.traces.trace import StepFields
+
+#: JSON of a shape that is not declared here: the report of another command, or a file that was just read.
+JsonObject = dict[str, Any]
+FlawDecision = Literal["caught", "missed", "not clean", "error", "incomplete"]
+
+
+class PlaceFields(TypedDict):
+    """Where something is declared. Lines and columns count from 1; without a place they are 0 and `file` is None."""
+
+    file: str | None
+    line: int
+    column: int
+    end_line: int
+    end_column: int
+
+
+class NoteReport(TypedDict):
+    """A second place that a diagnostic points to."""
+
+    message: str
+    file: str
+    line: int
+    column: int
+
+
+class DiagnosticReport(TypedDict):
+    """An error or a warning."""
+
+    code: str
+    severity: Severity
+    message: str
+    file: str | None
+    line: int | None
+    column: int | None
+    end_line: int | None
+    end_column: int | None
+    hint: str | None
+    notes: NotRequired[list[NoteReport]]
+
+
+class TraceReport(TypedDict):
+    """A counterexample, or the path to a goal: the fields of `Trace.to_json`, and its readable forms."""
+
+    length: int  # in steps; -1 for a law, which fails without a run
+    steps: list[StepFields]
+    loop_start: int | None
+    failing: object
+    text: str
+    mermaid: str
+
+
+class PropertyReport(PlaceFields):
+    """The verdict of one property."""
+
+    name: str
+    kind: str
+    verdict: Verdict
+    evidence: str
+    trace: TraceReport | None
+
+
+class BudgetedPropertyReport(PropertyReport):
+    """The verdict of a property that had a time limit, and so a search, of its own."""
+
+    seconds: float
+    stopped_by: str | None
+
+
+class ActionReport(PlaceFields):
+    """How many successors an action produced."""
+
+    name: str
+    fired: int
+
+
+class ExpectationReport(PlaceFields):
+    """One `expect` line of a model, compared with a search."""
+
+    what: str  # a kind of count, or "violated NAME"
+    expected: int | str
+    found: int | str
+    met: bool
+
+
+class MistakeReport(TypedDict):
+    """A declared flaw of a refined protocol that would allow the counterexample to a `refines`."""
+
+    property: str
+    flaw: str
+    sentence: str
+
+
+class EngineReport(TypedDict):
+    """What an engine found in one model. `CheckResult` explains the fields."""
+
+    file: str
+    protocol: str
+    model: str
+    engine: Literal["native", "python"]
+    verdict: Verdict
+    distinct: int
+    generated: int
+    depth: int
+    seconds: float
+    compile_seconds: float
+    properties: list[PropertyReport]
+    actions: list[ActionReport]
+    told: list[str]  # the violated properties that have a trace, most important first
+    warnings: list[DiagnosticReport]
+    errors: list[DiagnosticReport]
+    error_trace: TraceReport | None
+    stopped_by: str | None
+    limited: bool
+    viewed: bool
+    partial: bool
+    beyond: int
+    symmetry: list[str]
+    collision_probability: float
+    threads: int
+    peak_bytes: int
+    cached: bool
+    flaws: list[str]  # those that were switched on
+    expectations: list[ExpectationReport]
+
+
+class ContextFields(TypedDict):
+    """What was asked of the engine, and what helps to read its answer."""
+
+    constants: str
+    each: bool  # whether the text shows every counterexample in full
+    # Only of a search:
+    known_mistakes: NotRequired[list[MistakeReport]]
+    asked: NotRequired[list[str]]  # the properties named with --property
+    files: NotRequired[list[str]]
+    notes: NotRequired[list[str]]
+    # Only of random walks:
+    seed: NotRequired[int]
+    runs: NotRequired[int]
+
+
+class Report(EngineReport, ContextFields, ScopeFields):
+    """The report on one model, with what it checked, assumed and skipped."""
+
+
+class FailureReport(TypedDict):
+    """A check that failed or did not finish."""
+
+    suite: str
+    name: str
+    rule: str
+    message: str
+    file: str | None
+    line: int | None
+    exit_code: int
+
+
+class OutcomeFields(TypedDict):
+    """Whether a run passes. Every command has these fields at the top level of its JSON."""
+
+    ok: bool
+    failures: list[FailureReport]
+    exit_code: int
+
+
+class ReportWithOutcome(Report, OutcomeFields):
+    """The report on one model, as `--json` prints it. The cache stores no outcome, since `--strict` changes it."""
+
+
+class _ErrorFields(OutcomeFields):
+    verdict: Literal["error"]
+    errors: list[DiagnosticReport]
+    error_count: int  # `errors` may list fewer
+
+
+class ErrorReport(_ErrorFields):
+    """A run that could not be carried out."""
+
+    file: str | None
+
+
+class UnsearchedReport(_ErrorFields):
+    """A specification whose models could not be searched."""
+
+    file: str
+    protocol: str
+    diagnostics: tuple[Diagnostic, ...]  # all errors, for the text; JSON leaves this key out
+
+
+#: What `check` has for each model of each file. `verdict` tells the two apart.
+ModelReport = Report | UnsearchedReport
+
+
+class ControlReport(TypedDict):
+    """The search without a flaw, within the same bounds."""
+
+    verdict: Verdict
+    distinct: int
+    seconds: float
+    violated: list[str]
+
+
+class FlawReport(PlaceFields):
+    """Whether one declared flaw is caught. The counts are those of the search with the flaw."""
+
+    name: str
+    doc: str | None
+    violates: list[str]
+    verdict: FlawDecision
+    model: str
+    steps: int | None  # of the longest of its counterexamples
+    distinct: int
+    seconds: float
+    stopped_by: str | None
+    errors: list[DiagnosticReport]
+    clean: ControlReport
+    changes_nothing: bool
+    trace: TraceReport | None
+
+
+class FlawFindings(ScopeFields):
+    """What the searches for the flaws of one specification found."""
+
+    file: str
+    protocol: str
+    flaws: list[FlawReport]
+    cached: bool
+
+
+@final
+class FlawsReport(FlawFindings, OutcomeFields):
+    """The report on the flaws of one specification."""
+
+
+@final
+class UnsearchedFlawsReport(_ErrorFields):
+    """A specification whose flaws could not be searched."""
+
+    file: str
+    protocol: str
+    flaws: list[FlawReport]  # empty
+
+
+#: What `flaws` has for each file. Only the second has the key `errors`.
+FlawGroup = FlawsReport | UnsearchedFlawsReport
