@@ -77,7 +77,7 @@ async def check(ls: Server, path: Path, kind: str, name: str) -> None:
     report = cast("Report | ErrorReport | None", answer)  # read from JSON
     if report is None:
         return
-    if violated_runs(report) or report["errors"]:
+    if report["verdict"] != "error" and (violated_runs(report) or report["errors"]):
         await show(ls, path, kind, name)
     else:
         summary = on_model(report, True) if kind == "model" else on_property(report, True, name)

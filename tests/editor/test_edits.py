@@ -132,6 +132,15 @@ def test_a_counterexample_opens_without_a_cache(tmp_path: Path, monkeypatch: pyt
     session(tmp_path, act, check="asked")
 
 
+def test_checking_a_model_of_an_invalid_text_says_so(tmp_path: Path) -> None:
+    async def act(editor: Editor) -> None:
+        uri = editor.open(tmp_path / "p.pspec", "protocol p\nvar a: bool = false\ninvariant i: gone\nmodel ci\n")
+        await editor.workspace_execute_command_async(lsp.ExecuteCommandParams("pyspec.check", [uri, "model", "ci"]))
+        assert editor.told == ["ci: has an error"]
+
+    session(tmp_path, act, check="asked")
+
+
 def test_names_in_broken_declarations_have_no_old_positions(tmp_path: Path) -> None:
     path, random, found = tmp_path / "lock.pspec", Random(3), 0
     for _ in range(25):
