@@ -15,7 +15,7 @@ import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -25,6 +25,9 @@ from pyspec.base.library import library
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.schema import ModelReport, Report
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
 
 #: The models of the specifications collected; None once one of them could not be read.
 MODELS = pytest.StashKey[set[str] | None]()
@@ -120,7 +123,7 @@ class SpecFile(pytest.File):
             yield Broken.from_parent(self, name="loads", wrong=wrong)
             return
         _met(self.config, (m.name for m in spec.models))
-        for model in _models(self.config, [m.name for m in spec.models]):
+        for model in _models(self.config, spec.models):
             yield ModelNode.from_parent(self, name=model or "(no model)", spec=spec, model=model)
         if spec.flaws:
             yield FlawNode.from_parent(self, name="flaw", spec=spec)
@@ -132,13 +135,17 @@ def _load(path: Path) -> Any:
     return load(str(path))
 
 
-def _models(config: pytest.Config, names: list[str]) -> list[str | None]:
+def _models(config: pytest.Config, models: Sequence[core.Model]) -> list[str | None]:
+    from pyspec.lang.core import find_default_model
+
+    names = [model.name for model in models]
     wanted = _wanted(config)
     if wanted == ["all"]:
         return list(names) or [None]
     if wanted:
         return [n for n in wanted if n in names]
-    return ["ci" if "ci" in names else names[0]] if names else [None]
+    default = find_default_model(models)
+    return [default.name if default else None]
 
 
 def _diagnostic(d: Any, spec: Path) -> str:

@@ -180,6 +180,9 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
     yield from list_unimported(instance.spec)
+    if instance.model.module is not None:
+        claim = f"settings other than those of model {instance.model.name}"
+        yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     yield from _list_unimported_faults(instance, budgets)
     for fault in ("crashes", "byzantine"):
@@ -204,7 +207,7 @@ def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[Skippe
 
 
 def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:
-    """The faults that a model of an imported protocol allows, and for which this search has no budget, not even 0.
+    """The faults that a model of an imported file allows, and for which this search has no budget, not even 0.
 
     A model of the importing file is the user's choice of faults. Without one, nobody chose to leave them out.
     """
@@ -219,9 +222,9 @@ def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iter
             allows = setting.kind == "budget" and fault in NEED_A_BUDGET and not is_zero
             is_set = bool({fault, setting.name} & given) or any(name.endswith(f".{setting.name}") for name in given)
             if allows and not is_set and not model.name.startswith("flaw "):
-                missing[f"{setting.name} of {model.name.rpartition(' of ')[2]}"] = None
+                missing[f"{setting.name} of {model.module or model.name.rpartition(' of ')[2]}"] = None
     for faults in missing:
-        reason = "an import leaves out models, and no budget is set here"
+        reason = "the models of an import do not apply, and no budget is set here"
         yield SkippedClaim(faults, reason, excused=instance.model.name != NO_MODEL)
 
 

@@ -119,3 +119,24 @@ def test_the_flaws_of_an_imported_protocol_are_listed(tmp_path: Path) -> None:
     result = flaws(write(tmp_path, "import base", {"base": base}), engine="python")
     (skipped,) = result.scope.skipped
     assert skipped.claim.endswith("flaw hasty of base") and skipped.excused and result.exit_code == 0
+
+
+SIZED = "module part\nconst N: int = 3\nvar x: 0..3 = 0\naction up:\n    when x < N\n    x += 1\nmodel ci: N = 1"
+
+
+@pytest.mark.parametrize("alias", ["", "p."])
+def test_the_default_model_is_not_a_modules_ci(tmp_path: Path, alias: str) -> None:
+    main = f"import part{' as p' if alias else ''}\ninvariant low: {alias}x < 2\nmodel mine: {alias}N = 3"
+    assert check(write(tmp_path, main, {"part": SIZED}), engine="python").exit_code == 1
+
+
+def test_a_file_without_a_model_is_told_that_it_gets_a_modules(tmp_path: Path) -> None:
+    result = check(write(tmp_path, "import part\ninvariant low: x < 2", {"part": SIZED}), engine="python")
+    assert result.ok
+    assert "skipped: settings other than those of model ci (it is a model of the module part)" in result.text
+
+
+def test_the_faults_of_a_modules_model_are_listed(tmp_path: Path) -> None:
+    part = "module part\nrole R:\n    on: bool = false\n    action go: on = true\nmodel faulty: R = 1  crashes <= 1"
+    result = check(write(tmp_path, "import part\ninvariant t: true\nmodel ci: R = 2", {"part": part}), engine="python")
+    assert result.ok and [item.claim for item in result.skipped] == ["crashes of part"]

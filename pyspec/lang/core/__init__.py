@@ -25,6 +25,7 @@ count.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from pyspec.base.nodes import tree_node
@@ -226,6 +227,13 @@ class Model:
     expects: tuple[Expect, ...] = ()
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    module: str | None = field(default=None, compare=False, repr=False, kw_only=True)  # that declares it, if imported
+
+
+def find_default_model(models: Collection[Model]) -> Model | None:
+    """The model called `ci`, else the first. Those of modules count only if the file has none of its own."""
+    candidates = [model for model in models if model.module is None] or models
+    return min(candidates, key=lambda model: model.name != "ci", default=None)
 
 
 @tree_node

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
@@ -221,8 +222,10 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
             out.attempt(partial(_add_model, d, out, known, models))
         elif isinstance(d, s.PropertyDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
-    # The first model is the default one, and that must not be a module's if the protocol has its own.
-    models = dict(sorted(models.items(), key=lambda named: named[1].span.file != linked.header.span.file))
+    for name, model in models.items():
+        if linked.origin is None and model.span.file != linked.header.span.file:
+            models[name] = replace(model, module=Path(model.span.file).stem)
+    models = dict(sorted(models.items(), key=lambda named: named[1].module is not None))  # the file's own come first
     flaws: list[c.Flaw] = []
     for d in linked.decls:
         if isinstance(d, s.FlawDecl):

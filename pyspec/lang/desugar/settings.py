@@ -237,7 +237,7 @@ def flaw_of(d: s.FlawDecl, names: Names, properties: list[str], models: dict[str
     if d.model is not None and d.model.name not in models:
         raise error("E0507", f"unknown model `{d.model.name}`", d.model.span, closest(d.model.name, models))
     model = d.model.name if d.model else None
-    base = models.get(model or "ci") or next(iter(models.values()), c.Model("", ()))
+    base = models[model] if model else c.find_default_model(models.values()) or c.Model("", ())
     settings, _ = settings_of(d.settings, names, _inherited_elements(base, names))
     _twice(settings)
     return c.Flaw(d.name, violated, d.doc, model, tuple(settings), span=d.span)

@@ -74,8 +74,7 @@ def choose_model(spec: core.Spec, model: core.Model | str | None) -> core.Model:
         return model
     named = {block.name: block for block in spec.models}
     if model is None:
-        first = spec.models[0] if spec.models else core.Model(NO_MODEL, ())
-        return named.get("ci", first)
+        return core.find_default_model(spec.models) or core.Model(NO_MODEL, ())
     if model not in named:
         close = difflib.get_close_matches(model, named, 1)
         known = ", ".join(named) or "none"
@@ -200,6 +199,8 @@ def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
         properties=tuple(map(make.node, spec.properties)),
         flaws=tuple(dataclasses.replace(flaw, overrides=()) for flaw in spec.flaws),
         models=(),
+        # A result lists the faults that only these models allow.
+        imported_models=(*spec.imported_models, *(model for model in spec.models if model.module is not None)),
         messages=tuple(map(make.node, spec.messages)),
         refines=tuple(_refines(make, refines) for refines in spec.refines),
     )
