@@ -157,3 +157,24 @@ model ci: Node = 2
 """
     mapping = '[model]\nNode = 2\n[[event]]\nname = "fill"\naction = "fill"\nafter = { cells = "cells" }\n'
     assert validate(tmp_path, mapping, [{"event": "fill", "cells": cells}], spec=spec).exit_code == exit_code
+
+
+def test_events_after_which_an_invariant_is_not_required_are_listed(tmp_path: Path) -> None:
+    rules = '[[event]]\nname = "look"\naction = "none"\n[[event]]\nname = "tick"\naction = "tick"\nobserve = "none"'
+    result = validate(tmp_path, f'[log]\nnode = "node"\n[after]\nlow = true\n{rules}', [TICK | {"event": "look"}, TICK])
+    assert result.ok and "low after tick" in [item.claim for item in result.skipped]
+
+
+@pytest.mark.parametrize(
+    ("declared", "logged"),
+    [
+        ("seq[0..3] = []", [None]),
+        ("(0..3, 0..3) = (0, 0)", [0, None]),
+        ("map[bool, 0..3] = {b: 0 for b in bool}", {"true": 0, "false": None}),
+    ],
+)
+def test_null_inside_a_collection_is_refused(tmp_path: Path, declared: str, logged: object) -> None:
+    spec = f"protocol p\nvar v: {declared}\naction stay: v = v\n"
+    mapping = '[[event]]\nname = "stay"\naction = "stay"\nafter = { v = "v" }'
+    result = validate(tmp_path, mapping, [{"event": "stay", "v": logged}], spec=spec)
+    assert result.exit_code == 2 and "only an option can be null" in result.text

@@ -53,6 +53,18 @@ def decoder(of: ty.Type, naming: Naming) -> Decode:
     return _option(of, naming) if isinstance(of, ty.Option) else decode
 
 
+def _decode_part(of: ty.Type, naming: Naming) -> Decode:
+    """Like `decoder`, for an element of a collection or a tuple, which cannot be absent."""
+    inner = decoder(of, naming)
+
+    def decode(value: Any) -> Value:
+        if (part := inner(value)) is ABSENT:
+            raise Undecodable(value, of, "inside a list or a map, only an option can be null")
+        return part
+
+    return decode
+
+
 def _option(of: ty.Option, naming: Naming) -> Decode:
     inner = _DECODERS[type(of.item)](of.item, naming)
     words = isinstance(of.item, ty.Sort | ty.Enum)
@@ -140,7 +152,7 @@ def _union(of: ty.Union, naming: Naming) -> Decode:
 
 def _many(make: Callable[..., Value]) -> Callable[..., Decode]:
     def build(of: ty.Set | ty.Bag | ty.Seq, naming: Naming) -> Decode:
-        inner = decoder(of.item, naming)
+        inner = _decode_part(of.item, naming)
 
         def decode(value: Any) -> Value:
             if not isinstance(value, list):
@@ -153,7 +165,8 @@ def _many(make: Callable[..., Value]) -> Callable[..., Decode]:
 
 
 def _map(of: ty.Map, naming: Naming) -> Decode:
-    key, item = decoder(of.key, naming), decoder(of.value, naming)
+    key = _decode_part(of.key, naming)
+    item = _decode_part(of.value, naming)
     keys = values_of(of.key) if cardinality(of.key) <= LISTABLE else None
 
     def decode(value: Any) -> Value:
@@ -174,7 +187,7 @@ def _map(of: ty.Map, naming: Naming) -> Decode:
 
 
 def _tuple(of: ty.Tuple, naming: Naming) -> Decode:
-    inner = [decoder(part, naming) for part in of.items]
+    inner = [_decode_part(part, naming) for part in of.items]
 
     def decode(value: Any) -> Value:
         if not isinstance(value, list) or len(value) != len(inner):

@@ -151,6 +151,14 @@ def _list_unlogged_states(name: str, typed: TypedMapping, used: Sequence[UsedRul
     if places:
         claim = f"{_original(typed.known.spec, name)} {' and '.join(places)}"
         yield SkippedClaim(claim, "it is evaluated only at events", excused=True)
+    unnamed = [
+        rule.rule.names[0]
+        for way, rule, absent in ways
+        if way.steps and name not in _find_required((*way.before, *way.after), rule, absent)
+    ]
+    if unnamed:
+        claim = f"{_original(typed.known.spec, name)} after {_shorten(unnamed)}"
+        yield SkippedClaim(claim, "the mapping does not require it there", excused=True)
 
 
 def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set[int]) -> set[str]:
