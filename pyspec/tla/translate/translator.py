@@ -15,7 +15,7 @@ from pathlib import Path
 from pyspec.base.origin import Coverage
 from pyspec.base.source import Span
 from pyspec.tla.config import Config, ModelValue
-from pyspec.tla.syntax.modules import Modules
+from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.translate import function_rules, logic_rules, set_rules
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.comparisons import mismatches
@@ -28,7 +28,7 @@ from pyspec.tla.translate.parameters import coverage, keep_defined_quorums, para
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import INT, set_of
 from pyspec.tla.translate.resolve import Resolver
-from pyspec.tla.translate.result import Bounds, Origin, Translation
+from pyspec.tla.translate.result import Bounds, Omission, Origin, Translation
 from pyspec.tla.translate.scopes import Scopes, configured_words
 from pyspec.tla.translate.specification import Specification
 from pyspec.tla.translate.terms import Parameter, Term, Unsupported, meaning, walk
@@ -88,6 +88,13 @@ class Translator:
         about = [*printable, *([""] if root.comment else []), *root.comment]
         return group(Comment(about), f"protocol {identifier(root.name)}")
 
+    def _list_printing(self) -> list[Omission]:
+        """The uses of Print and PrintT. TLC evaluates what they print, which may fail; the translation drops it."""
+        definitions = (operator.definition for operator in self.behaviour.resolver.used)
+        names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
+        printers = sorted(names & {"Print", "PrintT"})
+        return [Omission(f"what {name} prints", "it is not evaluated", self.span) for name in printers]
+
     def write(self, bounds: Bounds) -> Translation:
         """The specification with these ranges and capacities."""
         with _deep_recursion(self.span):
@@ -98,7 +105,7 @@ class Translator:
         names |= made.origins
         defined = frozenset(self.behaviour.resolver.scopes.root.names)
         limits = tuple(made.limits)
-        unapplied = tuple(dict.fromkeys(self.behaviour.unapplied))
+        unapplied = tuple(dict.fromkeys((*self.behaviour.unapplied, *self._list_printing())))
         return Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
