@@ -11,7 +11,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.check.claims import claims_of
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import BudgetedPropertyReport, ExpectationReport, PropertyReport, Report
-from pyspec.run.search.runner import Request, load, run
+from pyspec.run.search.runner import Request, load, run, without_checkpoint
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -35,7 +35,7 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
     else:
         report = run(shared, progress, spec)
     for name in apart:
-        part = run(replace(request, only=(name,), max_seconds=budgets[name]), progress, spec)
+        part = run(replace(without_checkpoint(request), only=(name,), max_seconds=budgets[name]), progress, spec)
         report = _with_part(report, part, name)
     return {**report, "properties": _in_order(report, spec)}
 

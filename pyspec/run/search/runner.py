@@ -368,7 +368,11 @@ def execute_on(
     expected = {expect.name for expect in expects if expect.kind == "violated"}
     if only_expected(result, expected):
         asserts = has_assertions(instance)
-        return finish_after_expected(result, expected, partial(again, whole=asserts), request.max_states, asserts)
+        result = finish_after_expected(result, expected, partial(again, whole=asserts), request.max_states, asserts)
+        if checkpoint_folder(request) and any(prop.verdict == "incomplete" for prop in result.properties):
+            note = "the search beyond the expected violation was not saved; add --keep-going to save it"
+            return replace(result, notes=(*result.notes, note))
+        return result
     return result if checkpoint_folder(request) else go_on(instance, result, again, request.max_states)
 
 
