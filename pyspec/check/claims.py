@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
@@ -51,7 +52,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
         if prop.verdict not in ("holds", "violated"):
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
         if prop.stranded:
-            states = f"{prop.name} in {prop.stranded:,} state{'s' * (prop.stranded != 1)}"
+            states = f"{prop.name} in {plural(prop.stranded, 'state')}"
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
         checked.append(CheckedClaim(EVALUATION, evidence, extent))
@@ -94,7 +95,7 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     """How much of the model a search saw. It is exhaustive only if no reachable state can have been missed."""
     seen = max(result.distinct, result.beyond)
-    states = f"{seen:,} state{'s' * (seen != 1)}"
+    states = plural(seen, "state")
     if any(prop.evidence == "sampled" for prop in result.properties):
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]
@@ -179,6 +180,9 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
     yield from list_unimported(instance.spec)
+    if instance.model.module is not None:
+        claim = f"settings other than those of model {instance.model.name}"
+        yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     yield from _list_unimported_faults(instance, budgets)
     for fault in ("crashes", "byzantine"):
@@ -203,7 +207,7 @@ def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[Skippe
 
 
 def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:
-    """The faults that a model of an imported protocol allows, and for which this search has no budget, not even 0.
+    """The faults that a model of an imported file allows, and for which this search has no budget, not even 0.
 
     A model of the importing file is the user's choice of faults. Without one, nobody chose to leave them out.
     """
@@ -218,9 +222,9 @@ def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iter
             allows = setting.kind == "budget" and fault in NEED_A_BUDGET and not is_zero
             is_set = bool({fault, setting.name} & given) or any(name.endswith(f".{setting.name}") for name in given)
             if allows and not is_set and not model.name.startswith("flaw "):
-                missing[f"{setting.name} of {model.name.rpartition(' of ')[2]}"] = None
+                missing[f"{setting.name} of {model.module or model.name.rpartition(' of ')[2]}"] = None
     for faults in missing:
-        reason = "an import leaves out models, and no budget is set here"
+        reason = "the models of an import do not apply, and no budget is set here"
         yield SkippedClaim(faults, reason, excused=instance.model.name != NO_MODEL)
 
 

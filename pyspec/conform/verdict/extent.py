@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.conform.log.lines import LineTally
 from pyspec.conform.log.mapping import LogForm
 from pyspec.conform.rules.typed import Condition, TypedMapping, TypedRule
@@ -151,6 +152,14 @@ def _list_unlogged_states(name: str, typed: TypedMapping, used: Sequence[UsedRul
     if places:
         claim = f"{_original(typed.known.spec, name)} {' and '.join(places)}"
         yield SkippedClaim(claim, "it is evaluated only at events", excused=True)
+    unnamed = [
+        rule.rule.names[0]
+        for way, rule, absent in ways
+        if way.steps and name not in _find_required((*way.before, *way.after), rule, absent)
+    ]
+    if unnamed:
+        claim = f"{_original(typed.known.spec, name)} after {_shorten(unnamed)}"
+        yield SkippedClaim(claim, "the mapping does not require it there", excused=True)
 
 
 def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set[int]) -> set[str]:
@@ -159,11 +168,7 @@ def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set
 
 
 def _explained(events: int) -> CheckedClaim:
-    return CheckedClaim("the trace is a behaviour", "sampled", _count(events, "event"))
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'s' * (number != 1)}"
+    return CheckedClaim("the trace is a behaviour", "sampled", plural(events, "event"))
 
 
 def _original(spec: core.Spec, name: str) -> str:
@@ -244,7 +249,7 @@ def _list_assignments(used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:
 def _list_lines(tally: LineTally, form: LogForm) -> Iterator[SkippedClaim]:
     if tally.ignored:
         yield SkippedClaim(
-            f"{_count(tally.ignored.total(), 'line')} of {_shorten(tally.ignored)}", "[log] ignore", True
+            f"{plural(tally.ignored.total(), 'line')} of {_shorten(tally.ignored)}", "[log] ignore", True
         )
     yield from _of_files(tally.unselected, "[log] only", excused=True)
     yield from _of_files(tally.blank, "they have no field of [state]", excused=True)
@@ -258,4 +263,4 @@ def _list_lines(tally: LineTally, form: LogForm) -> Iterator[SkippedClaim]:
 
 def _of_files(lines: Counter[str], reason: str, *, excused: bool) -> Iterator[SkippedClaim]:
     if lines:
-        yield SkippedClaim(f"{_count(lines.total(), 'line')} of {_shorten(lines)}", reason, excused)
+        yield SkippedClaim(f"{plural(lines.total(), 'line')} of {_shorten(lines)}", reason, excused)
