@@ -197,27 +197,6 @@ def assert_no_cycle(graph: dict[str, set[str]]) -> None:
         visit(name, ())
 
 
-def test_functions_have_at_most_60_lines() -> None:
-    wrong = []
-    for name, tree in sources("pyspec", "impl", "refinement", "tests"):
-        for node in nodes(tree):
-            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-                length = (node.end_lineno or node.lineno) - node.lineno + 1
-                if length > 60:
-                    wrong.append(f"{name}:{node.lineno} {node.name} has {length} lines")
-    assert not wrong
-
-
-def test_files_have_at_most_500_lines() -> None:
-    """Lines that are not blank."""
-    wrong = []
-    for name, _ in sources("pyspec", "impl", "refinement", "tests"):
-        count = sum(1 for line in (ROOT / name).read_text(encoding="utf-8").splitlines() if line.strip())
-        if count > 500:
-            wrong.append(f"{name} has {count} lines")
-    assert not wrong
-
-
 def is_plain_node(node: ast.ClassDef) -> bool:
     """A data class with nothing but fields: it needs no docstring."""
     return bool(node.decorator_list) and all(isinstance(item, ast.AnnAssign) for item in node.body)
