@@ -63,7 +63,8 @@ def compare(
         return _not_compared("the versions share no variable")
     try:
         with time_limit(max_seconds):
-            before, after = _Version("old", old, projection), _Version("new", new, projection)
+            before = _Version("old", old, projection)
+            after = _Version("new", new, projection)
     except OutOfTime:
         return _not_compared(_OUT_OF_TIME)
     except EvaluationError as problem:
@@ -126,7 +127,8 @@ class _Version:
         self.limited = False
         self.is_torn = False  # whether a time limit interrupted it, perhaps in the middle of adding a state
         self.error: EvaluationError | None = None
-        self._machine, self._projection = Machine(instance, only=()), projection
+        self._machine = Machine(instance, only=())
+        self._projection = projection
         self._states: list[State] = []
         self._labels: list[Hashable] = []
         self._numbers: dict[State, int] = {}
@@ -192,8 +194,11 @@ class _Version:
 
     def _steps(self, number: int) -> Iterator[tuple[Runner, Args, State]]:
         """The steps from a state. An evaluation error ends one action, and marks the state as cut off."""
-        machine, state = self._machine, self._states[number]
-        for runner in machine.runners if self._within_limits(number) else ():
+        machine = self._machine
+        state = self._states[number]
+        if not self._within_limits(number):
+            return
+        for runner in machine.runners:
             try:
                 for args in machine.arguments(runner, state):
                     yield from ((runner, args, after) for after in machine.runs(runner, state, args))

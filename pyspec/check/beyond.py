@@ -20,7 +20,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, names_of_harm, weight
 
 #: The second search may visit GROWTH times as many states as the first, at least LEAST, and twice a pinned count.
-GROWTH, LEAST = 5, 50_000
+GROWTH = 5
+LEAST = 50_000
 #: The most states beyond an expected violation, where a model need not be finite. --keep-going has no such limit.
 BEYOND_EXPECTED = 2_000_000
 #: The kinds of properties that can be decided without the whole state graph.

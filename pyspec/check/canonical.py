@@ -1,4 +1,9 @@
-"""The visited set: keyed by state, by view, or by orbit under permutations of the symmetric sorts."""
+"""The visited set: keyed by state, by view, or by orbit under permutations of the symmetric sorts.
+
+One state of an orbit stands for all: the sorts are symmetric, so the others have the same future up to names
+(`pyspec.model.instances.symmetry`). The search keeps the state that it met first, not a representative, so its traces
+are real runs. Using only some of the symmetric sorts merges fewer states and is as sound.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +52,7 @@ def affordable_sorts(instance: Instance) -> tuple[str, ...]:
     chosen: list[str] = []
     total = 1
     sizes = {name: len(instance.sort(name).elements or ()) for name in instance.symmetric}
+    # Smallest first, so that as many sorts as possible fit.
     for name in sorted(sizes, key=lambda name: sizes[name]):
         total *= math.factorial(sizes[name])
         if total <= MOST:

@@ -31,7 +31,8 @@ def equivalent(original: Instance, mutants: Sequence[Instance], max_states: int)
     initial = machine.initial()
     comparisons = [_Comparison(machine, mutant) for mutant in mutants]
     alike = [one for one in comparisons if one.starts_in(initial)]
-    seen, queue = set(initial), deque(initial)
+    seen = set(initial)
+    queue = deque(initial)
     while queue and alike and len(seen) <= max_states:
         state = queue.popleft()
         steps = list(_steps(machine, machine.runners, state)) if machine.within_limits(state) else None
@@ -46,7 +47,8 @@ class _Comparison:
     """Compares one mutant with the original. Only the actions that the mutation affects are run."""
 
     def __init__(self, original: Machine, mutant: Instance) -> None:
-        self._original, self._machine = original, Machine(mutant, only=())
+        self._original = original
+        self._machine = Machine(mutant, only=())
         self._changed = changed_actions(original.instance.spec, mutant.spec)
         self._runners = [runner for runner in self._machine.runners if runner.name in self._changed]
         self._fair = _names_actions(mutant.spec)

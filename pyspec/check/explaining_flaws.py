@@ -27,7 +27,8 @@ def explaining_flaws(path: Path, trace: Trace, constants: Mapping[str, str]) -> 
     This is only a hint, because two bugs can look alike in one run. Raises SpecError if the files cannot be read.
     """
     assert trace.failing is not None and trace.instance is not None
-    file, name = parse(link.read(path)), trace.failing.name
+    file = parse(link.read(path))
+    name = trace.failing.name
     for claim in file.decls:
         if isinstance(claim, s.RefinesDecl) and name == f"refines_{claim.other.rpartition('.')[2]}":
             for flaw in load_spec(find_protocol(claim, path)).flaws:

@@ -19,8 +19,8 @@ class Fair:
     def __init__(self, spec: core.Spec) -> None:
         self.declared = fairness_of(spec)
         self._members: dict[str, list[tuple[int, Member]]] = {}
-        for number, one in enumerate(self.declared):
-            for member in one.members:
+        for number, condition in enumerate(self.declared):
+            for member in condition.members:
                 self._members.setdefault(member.action, []).append((number, member))
 
     def labels(self, action: core.Action, args: Args) -> tuple[tuple[Label, bool], ...]:
@@ -29,8 +29,8 @@ class Fair:
         if members is None:
             return ()
         scope = Scope(locals=dict(zip((p.name for p in action.params), args, strict=True)))
-        found = [((number, tuple(evaluate(v, scope) for v in member.values)), number) for number, member in members]
-        return tuple((label, self.declared[number].strong) for label, number in found)
+        numbered = [((number, tuple(evaluate(v, scope) for v in member.values)), number) for number, member in members]
+        return tuple((label, self.declared[number].strong) for label, number in numbered)
 
     def applies(self, label: Label, machine: Machine, state: State) -> bool:
         """Whether steps with this label count as enabled in a state: not if only a Byzantine node enables them."""
@@ -41,5 +41,5 @@ class Fair:
     def text(self, label: Label) -> str:
         """Describe a fairness label for the user."""
         number, values = label
-        one = self.declared[number]
-        return f"{one.text or one.members[0].action} ({', '.join(map(show, values))})"
+        condition = self.declared[number]
+        return f"{condition.text or condition.members[0].action} ({', '.join(map(show, values))})"

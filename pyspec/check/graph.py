@@ -1,4 +1,9 @@
-"""Builds the full state graph of an instance with the interpreter, for liveness checking."""
+"""Builds the full state graph of an instance with the interpreter, for liveness checking.
+
+The graph has every state within the limits, without symmetry or a view, and an edge for each step that changes the
+state, labelled with the fairness conditions that it counts for. `liveness.py` and `ltl_product.py` search it for fair
+cycles.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,8 @@ class Undefined(Exception):
 
     def __init__(self, problem: EvaluationError, trace: Trace) -> None:
         super().__init__(str(problem))
-        self.problem, self.trace = problem, trace
+        self.problem = problem
+        self.trace = trace
 
 
 class Explored:
@@ -71,12 +77,15 @@ class Explored:
         met: set[Label] = set()
         makers: dict[int, set[str]] = {}
         for runner, args, after in self.machine.successors(state):
+            # Every state may stutter anyway, and such a step neither enables nor satisfies a fairness condition.
             if after == state:
                 continue
             fair = self._fair.labels(runner.action, args)
             met.update(label for label, _ in fair)
             labels = [self._label(label, strong) for label, strong in fair]
             if after not in self._number and not self.machine.within_limits(after):
+                # The action is still enabled here. Forgetting that would make a run that stays within the limit look
+                # fair, and give a counterexample that the protocol does not have.
                 blocked += labels
                 self.graph.at_limit.add(source)
                 self._beyond.append((source, after))
@@ -107,6 +116,7 @@ class Explored:
         if trace is not None:
             return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
         result = PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
+        # A limit may have cut off every fair run, and then the absence of a counterexample says nothing.
         return self._within_limit(prop, result) if self.graph.at_limit else result
 
     def _within_limit(self, prop: core.Property, result: PropertyResult) -> PropertyResult:
@@ -142,8 +152,8 @@ class Explored:
         products = self._products(lambda atom: self._row(kinds[atom], partial(machine.holds, f"atom{atom}")))
 
         def find(case: Case) -> tuple[list[State], int] | None:
-            found = products.lasso(case)
-            return None if found is None else ([self.states[number] for number in found.states], found.loop)
+            lasso = products.lasso(case)
+            return None if lasso is None else ([self.states[number] for number in lasso.states], lasso.loop)
 
         result = problem.decide(self.machine, find, evidence, products if self.graph.at_limit else None)
         return with_overlaps(result, prop, lambda _: self._alike)
@@ -154,7 +164,8 @@ class Explored:
             before = self._everywhere(holds)
         else:
             steps = [(source, self.states[target]) for source, target in self.steps]
-            steps += self._beyond if kind == "enabled" else []
+            if kind == "enabled":  # an action is enabled even if its step leaves the limits
+                steps += self._beyond
             values = [self._on_step(holds, *step) for step in steps]
             if kind == "step":
                 return values + [False] * len(self.states)
@@ -172,17 +183,17 @@ class Explored:
         """A lasso that violates a liveness property of any kind but "temporal", or None."""
         for values in itertools.product(*(values_of(kind) for _, kind in prop.params)):
             if prop.kind in core.OF_STEPS:
-                found = never_ending(self.graph, self._breaking(prop, values))
-                if found is not None:
-                    return self._trace(prop, found, values)
+                lasso = never_ending(self.graph, self._breaking(prop, values))
+                if lasso is not None:
+                    return self._trace(prop, lasso, values)
                 continue
             first = self._everywhere(lambda s, values=values: self.machine.holds(prop.name, s, None, values))  # type: ignore[misc]
             second = None
             if prop.second is not None:
                 second = self._everywhere(lambda s, values=values: self.machine.second(prop.name, s, values))  # type: ignore[misc]
-            found = counterexample(self.graph, prop.kind, first, second)
-            if found is not None:
-                return self._trace(prop, found, values)
+            lasso = counterexample(self.graph, prop.kind, first, second)
+            if lasso is not None:
+                return self._trace(prop, lasso, values)
         return None
 
     def _breaking(self, prop: core.Property, values: tuple[Value, ...]) -> set[tuple[int, int]]:
@@ -192,13 +203,13 @@ class Explored:
 
     def _everywhere(self, formula: Callable[[State], bool]) -> list[bool]:
         """A formula in every state. Raises Undefined."""
-        found = []
+        truths = []
         for number, state in enumerate(self.states):
             try:
-                found.append(formula(state))
+                truths.append(formula(state))
             except EvaluationError as problem:
                 raise Undefined(problem, self._to(number)) from None
-        return found
+        return truths
 
     def _to(self, number: int) -> Trace:
         """A shortest trace to a state."""
@@ -207,14 +218,14 @@ class Explored:
         steps += [self._step(before, after) for before, after in itertools.pairwise(path)]
         return Trace(tuple(steps), None, None, self.machine.instance)
 
-    def _trace(self, prop: core.Property, found: Lasso, values: tuple[Value, ...]) -> Trace:
-        steps = [Step(None, (), self.states[found.states[0]])]
-        for before, after in zip(found.states, found.states[1:], strict=False):
+    def _trace(self, prop: core.Property, lasso: Lasso, values: tuple[Value, ...]) -> Trace:
+        steps = [Step(None, (), self.states[lasso.states[0]])]
+        for before, after in zip(lasso.states, lasso.states[1:], strict=False):
             steps.append(self._step(before, after))
-        if len(found.states) - found.loop > 1:
-            steps.append(self._step(found.states[-1], found.states[found.loop]))
+        if len(lasso.states) - lasso.loop > 1:
+            steps.append(self._step(lasso.states[-1], lasso.states[lasso.loop]))
         bindings = tuple(zip((name for name, _ in prop.params), values, strict=True))
-        return Trace(tuple(steps), found.loop, Failing(prop.name, bindings), self.machine.instance)
+        return Trace(tuple(steps), lasso.loop, Failing(prop.name, bindings), self.machine.instance)
 
     def _step(self, before: int, after: int) -> Step:
         name, args = self.steps[(before, after)]

@@ -1,4 +1,7 @@
-"""Suggests how to bound a model in which a counter, collection or network grows without limit."""
+"""Suggests how to bound a model in which a counter, collection or network grows without limit.
+
+Everything here is a guess that ends in a hint or a warning. No verdict depends on it.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +24,10 @@ from pyspec.model.traces.trace import Trace
 
 _FULL = re.compile(r"([\w.]+) would hold \d+ elements, its capacity is (\d+)")
 _OVER = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+), the range of ([\w.]+)")
-_FEW = 3
+_FEW = 3  # the bound that a hint suggests
 _MANY = 100  # a value that reaches this on a random walk is taken to be unbounded
-_TRIES = 3_000
-_SECONDS = 1.0
+_TRIES = 3_000  # attempts at a step in that walk
+_SECONDS = 1.0  # and its time limit, so that a warning does not delay the search
 
 
 def bounded(error: Diagnostic, trace: Trace | None) -> Diagnostic:
@@ -43,11 +46,11 @@ def bounded(error: Diagnostic, trace: Trace | None) -> Diagnostic:
     return replace(error, hint=hint + room)
 
 
-def _again(trace: Trace, instance: Instance, *kinds: str) -> core.Action | None:
+def _find_repeated_action(trace: Trace, instance: Instance, *kinds: str) -> core.Action | None:
     """The most frequent action of these kinds in the trace, if it occurs more than once."""
     actions = [instance.action(step.action) for step in trace.steps if step.action is not None]
     times = Counter(action.name for action in actions if action is not None and action.kind in kinds)
-    name, most = max(times.items(), key=lambda one: one[1], default=("", 0))
+    name, most = max(times.items(), key=lambda counted: counted[1], default=("", 0))
     return instance.action(name) if most > 1 else None
 
 
@@ -73,10 +76,10 @@ def _of_counter(place: str, high: int, trace: Trace, instance: Instance) -> str 
 
 def _of_network(trace: Trace, instance: Instance) -> str | None:
     """The hint for a full network: limit how often the most frequent action may run."""
-    source = _again(trace, instance, "action") or _again(trace, instance, "handler")
+    source = _find_repeated_action(trace, instance, "action") or _find_repeated_action(trace, instance, "handler")
     if source is None:
         return None
-    name = _unused(instance, source, ("sent", "times", "rounds", "sent_so_far"))
+    name = _pick_unused_name(instance, source, ("sent", "times", "rounds", "sent_so_far"))
     where = (
         f"`{name}: 0..{_FEW} = 0` in `role {source.role}`" if source.role else f"`var {name}: 0..{_FEW} = 0` above it"
     )
@@ -88,44 +91,48 @@ def _of_network(trace: Trace, instance: Instance) -> str | None:
 
 def endless(instance: Instance) -> list[str]:
     """Warnings for unbounded integers that grow on a random walk, and so may keep a search from finishing."""
-    names = [var.name for var in instance.spec.vars if _wide(var.type)]
+    names = [var.name for var in instance.spec.vars if _is_wide(var.type)]
     if not names or instance.limits:
         return []
     try:
-        state, steps = _walked(Machine(instance))
+        state, steps = _walk_randomly(Machine(instance))
     except (EvaluationError, SpecError):
         return []
-    found = []
+    warnings = []
     for name in names:
         value = state.values()[name]
         most = max(
-            (one for one in (value.values() if isinstance(value, Map) else [value]) if isinstance(one, int)), default=0
+            (number for number in (value.values() if isinstance(value, Map) else [value]) if isinstance(number, int)),
+            default=0,
         )
         own = _own(name, instance, "{} < 10")
         if own and most >= _MANY:
-            found.append(
+            warnings.append(
                 f"{name} is {most:,} after {steps:,} random steps: if it is unbounded, the search never ends; "
                 f"write `limit {own}` in the model"
             )
-    return found
+    return warnings
 
 
-def _wide(of: ty.Type) -> bool:
+def _is_wide(of: ty.Type) -> bool:
     """Whether a variable, or a role's field, is an integer with the default 32-bit range."""
     of = of.value if isinstance(of, ty.Map) else of
     return isinstance(of, ty.Int) or (isinstance(of, ty.Range) and bound(of.hi) - bound(of.lo) >= 2**31)
 
 
-def _walked(machine: Machine) -> tuple[State, int]:
+def _walk_randomly(machine: Machine) -> tuple[State, int]:
     """Take a random walk, and return its last state and its length."""
-    choose, state, steps = random.Random(0), machine.initial()[0], 0
+    choose = random.Random(0)
+    state = machine.initial()[0]
+    steps = 0
     until = time.perf_counter() + _SECONDS
     for _ in range(_TRIES):
         runner = choose.choice(machine.runners)
         arguments = machine.arguments(runner, state)
         runs = machine.runs(runner, state, choose.choice(arguments)) if arguments else []
         if runs:
-            state, steps = choose.choice(runs), steps + 1
+            state = choose.choice(runs)
+            steps = steps + 1
         if time.perf_counter() > until:
             break
     return state, steps
@@ -139,12 +146,12 @@ def _head(action: core.Action) -> str:
 
 def _own(place: str, instance: Instance, condition: str) -> str | None:
     """The text of a condition on a variable, or on a field of every node. None for other locations."""
-    var = next((one for one in instance.spec.vars if one.name == place), None)
+    var = next((declared for declared in instance.spec.vars if declared.name == place), None)
     if var is None:
         return None
     role, _, field = place.rpartition(".")
     if var.kind == "field" and isinstance(var.type, ty.Map):
-        node = _unused(instance, None, ("s", "p", "node", "each_node"))
+        node = _pick_unused_name(instance, None, ("s", "p", "node", "each_node"))
         return f"all {node} in {role}: {condition.format(f'{node}.{field}')}"
     return None if isinstance(var.type, ty.Map) else condition.format(place)
 
@@ -155,11 +162,12 @@ def _inside(place: str, action: core.Action) -> str:
     return field if role and role == action.role else place
 
 
-def _unused(instance: Instance, action: core.Action | None, names: tuple[str, ...]) -> str:
+def _pick_unused_name(instance: Instance, action: core.Action | None, names: tuple[str, ...]) -> str:
     """The first of these names that the specification does not use."""
     spec = instance.spec
     declared = [*(v.name for v in spec.vars), *(c.name for c in spec.consts), *(f.name for f in spec.functions)]
     taken = {name.rpartition(".")[2] for name in declared} | set(spec.types)
     taken |= {member for kind in spec.types.values() if isinstance(kind, ty.Enum) for member in kind.members}
-    taken |= {param.name for param in action.params} if action is not None else set()
+    if action is not None:
+        taken |= {param.name for param in action.params}
     return next((name for name in names if name not in taken), names[-1])

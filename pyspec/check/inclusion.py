@@ -65,7 +65,9 @@ _Pair = tuple[int, _Subset]
 
 class _Search:
     def __init__(self, graph: LabelledGraph, other: LabelledGraph, budget: Budget) -> None:
-        self.graph, self.other, self.budget = graph, other, budget
+        self.graph = graph
+        self.other = other
+        self.budget = budget
         self.uncertain: tuple[int, ...] | None = None
         self._parents: dict[_Pair, _Pair | None] = {}
         self._seen_of_other: set[int] = set()

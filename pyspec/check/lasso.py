@@ -1,4 +1,8 @@
-"""Confirms a lasso by replaying it in the interpreter: it must be fair and violate the property."""
+"""Confirms a lasso by replaying it in the interpreter: it must be fair and violate the property.
+
+It uses only the definitions of fairness and of the property on one run, and no search for cycles. So a mistake in such
+a search ends as a disagreement of engines, and not as a false counterexample.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,8 @@ def confirmed(
     """
     states = list(states)
     while prop.kind == "temporal" and loop and states[loop - 1] == states[-1]:  # the same run, with a shorter prefix
-        states, loop = states[:-1], loop - 1
+        states = states[:-1]
+        loop = loop - 1
     steps = list(replay(machine, states).steps)
     around = states[loop:]
     if len(around) > 1:
@@ -49,7 +54,8 @@ def _violates(
     machine: Machine, prop: core.Property, values: tuple[Value, ...], states: Sequence[State], loop: int
 ) -> bool:
     if prop.kind == "temporal":
-        run, bound = Run(machine, states, loop), dict(zip((name for name, _ in prop.params), values, strict=True))
+        run = Run(machine, states, loop)
+        bound = dict(zip((name for name, _ in prop.params), values, strict=True))
         return not run.values(prop.body, bound)[0] and (prop.second is None or run.values(prop.second, {})[0])
     if prop.kind in core.OF_STEPS:
         around = [*states[loop:], states[loop]]
@@ -62,6 +68,7 @@ def _violates(
     if prop.kind == "eventually_always":
         return not all(first[loop:])
     second = [machine.second(prop.name, state, values) for state in states]
+    # From a state in the loop, the states of the loop before it come again, so they count as later ones.
     return any(first[i] and not any(second[i:]) and not any(second[loop:]) for i in range(len(states)))
 
 

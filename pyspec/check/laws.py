@@ -20,7 +20,9 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult
 from pyspec.model.traces.trace import Failing, Trace
 
-FEW, MANY, SAMPLE = 4_000, 100_000, 1_000  # numbers of cases: always exhaustive; exhaustive unless slow; sampled
+FEW = 4_000  # up to this many cases, all are tried at once
+MANY = 100_000  # up to this many, all are tried unless the sample shows that this takes too long
+SAMPLE = 1_000  # the cases of a sample; the evidence of the result then says "sampled"
 SECONDS = 60.0  # the time limit for an exhaustive test; a case usually takes about 10 microseconds
 Row = tuple[Value, ...]
 
@@ -42,8 +44,10 @@ def decide(instance: Instance, only: tuple[str, ...] | None, machine: Machine | 
 def _decide(law: core.Property, machine: Machine, instance: Instance) -> PropertyResult:
     types = [kind for _, kind in law.params]
     counts = [cardinality(kind) for kind in types]
+    # An empty type leaves no case, however large the others are.
     total = 0 if 0 in counts else math.prod(counts)
-    wrong, whole = None, total <= FEW
+    wrong = None
+    whole = total <= FEW
     if not whole:
         began = time.process_time()
         wrong = _counterexample(law, _sample(types), machine)
@@ -72,6 +76,7 @@ def _holds(law: core.Property, row: Row, machine: Machine) -> bool:
 
 
 def _sample(types: list[ty.Type]) -> Iterable[Row]:
+    # A fixed seed, so that a law gets the same sample in every run.
     chance = random.Random(0)
     return (tuple(draw(of, chance) for of in types) for _ in range(SAMPLE))
 

@@ -84,7 +84,8 @@ def counterexample(
     count = len(graph.edges)
     starts: Iterable[int]
     if shape == "eventually_always":
-        inside, starts = [True] * count, range(count)
+        inside = [True] * count
+        starts = range(count)
         return _search(graph, inside, starts, Again(states=frozenset(s for s in range(count) if not first[s])))
     inside = [not goal[s] for s in range(count)]
     if shape == "eventually":

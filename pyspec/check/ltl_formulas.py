@@ -2,16 +2,21 @@
 
 There is no next-time operator. The constructors simplify, so that fairness in any usual spelling is recognized as an
 acceptance condition and stays out of the automaton (ltl_tableau.py).
+
+Every rewriting here is an equivalence on infinite runs, so it changes the cost of a verdict and never the verdict.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 #: A conjunction is split into at most this many cases; further disjunctions in it are left to the automaton.
 MOST_CASES = 64
+
+Connective = Literal["and", "or"]
+Operator = Literal["atom", "not atom", "until", "release"] | Connective
 
 
 class TooLarge(Exception):
@@ -19,16 +24,17 @@ class TooLarge(Exception):
 
 
 class Formula(NamedTuple):
-    """`op` is "atom" or "not atom" (with the number `atom`), "and", "or", "until" or "release"."""
+    """An operator with its operands; a literal has the number of its `atom` instead."""
 
-    op: str
+    op: Operator
     args: tuple[Formula, ...] = ()
     atom: int = -1
 
 
+#: The empty conjunction and the empty disjunction.
 TRUE: Final = Formula("and")
 FALSE: Final = Formula("or")
-_DUAL: Final = {
+_DUAL: Final[dict[Operator, Operator]] = {
     "atom": "not atom", "not atom": "atom", "and": "or", "or": "and", "until": "release", "release": "until",
 }  # fmt: skip
 
@@ -48,23 +54,24 @@ def is_safety(f: Formula) -> bool:
     return f.op != "until" and all(map(is_safety, f.args))
 
 
-def flattened(op: str, f: Formula) -> tuple[Formula, ...]:
+def flattened(op: Connective, f: Formula) -> tuple[Formula, ...]:
     """The conjuncts ("and") or disjuncts ("or") of a formula."""
     return f.args if f.op == op else (f,)
 
 
-def joined(op: str, parts: Iterable[Formula]) -> Formula:
+def joined(op: Connective, parts: Iterable[Formula]) -> Formula:
     """A conjunction ("and") or disjunction ("or"). Parts after one that decides it are not read."""
-    found: dict[Formula, None] = {}
+    operands: dict[Formula, None] = {}
     for part in parts:
         if part == Formula(_DUAL[op]):
             return part
-        found.update(dict.fromkeys(flattened(op, part)))
-    return next(iter(found)) if len(found) == 1 else Formula(op, tuple(found))
+        operands.update(dict.fromkeys(flattened(op, part)))
+    return next(iter(operands)) if len(operands) == 1 else Formula(op, tuple(operands))
 
 
 def until(left: Formula, right: Formula) -> Formula:
     """`left until right`."""
+    # A constant is reached now or never, and with a false left side `right` has to hold now.
     if right in (TRUE, FALSE) or left == FALSE:
         return right
     return eventually(right) if left == TRUE else Formula("until", (left, right))
@@ -77,14 +84,18 @@ def always(f: Formula) -> Formula:
 
 def eventually(f: Formula) -> Formula:
     """`eventually f`."""
+    # `eventually` twice is `eventually` once, and a formula that no prefix affects is as true now as later.
     if f in (TRUE, FALSE) or _of_eventually(f) is not None or _ignores_prefix(f):
         return f
+    # `eventually` distributes over `or`. The plain disjuncts stay together, so that they can become one condition.
     if f.op == "or" and not is_plain(f):
         plain = joined("or", filter(is_plain, f.args))
         return joined("or", map(eventually, (plain, *(part for part in f.args if not is_plain(part)))))
+    # Such conjuncts have the same value at every position, so they move out.
     if f.op == "and" and any(map(_ignores_prefix, f.args)):
         rest = joined("and", (part for part in f.args if not _ignores_prefix(part)))
         return joined("and", (*filter(_ignores_prefix, f.args), eventually(rest)))
+    # If each conjunct holds from some position on, all hold from the last of those positions on.
     if f.op == "and" and all(_of_always(part) is not None for part in f.args):
         return joined("and", map(eventually, f.args))
     return Formula("until", (TRUE, f))
@@ -109,11 +120,11 @@ def truth(f: Formula, row: Callable[[int], int], every: int) -> int:
     """A plain formula at many positions at once. `row` gives the bits of an atom, and `every` has all bits set."""
     if f.op in ("atom", "not atom"):
         return row(f.atom) if f.op == "atom" else every ^ row(f.atom)
-    found = every if f.op == "and" else 0
+    result = every if f.op == "and" else 0
     for part in f.args:
         bits = truth(part, row, every)
-        found = found & bits if f.op == "and" else found | bits
-    return found
+        result = result & bits if f.op == "and" else result | bits
+    return result
 
 
 # ---------------------------------------------------------------------------------------------------------- cases
@@ -144,24 +155,26 @@ def cases(f: Formula) -> list[Case]:
         return []
     if is_plain(f):
         return [Case((), f)]
-    if (pair := _pair(f)) is not None:
+    if (pair := _match_pair(f)) is not None:
         return [Case((pair,))]
     if f.op == "or":
         return [case for part in f.args for case in cases(part)]
     if f.op != "and":
         return [Case((), f)]
-    found = [Case()]
+    combined = [Case()]
     for part in f.args:
         more = cases(part)
-        if len(found) > 1 and len(more) > 1 and len(found) * len(more) > MOST_CASES:
+        # The part stays whole instead of being split, which means the same.
+        if len(combined) > 1 and len(more) > 1 and len(combined) * len(more) > MOST_CASES:
             more = [Case((), part)]
-        found = [Case(a.pairs + b.pairs, joined("and", (a.rest, b.rest))) for a in found for b in more]
-    return found
+        combined = [Case(a.pairs + b.pairs, joined("and", (a.rest, b.rest))) for a in combined for b in more]
+    return combined
 
 
-def _pair(f: Formula) -> Pair | None:
+def _match_pair(f: Formula) -> Pair | None:
     """The condition for a disjunction of any number of `always eventually p` and at most one `eventually always p`."""
-    requests, responses = [], []
+    requests = []
+    responses = []
     for part in flattened("or", f):
         if (again := _of_eventually(_of_always(part))) is not None and is_plain(again):
             responses.append(again)
@@ -169,4 +182,6 @@ def _pair(f: Formula) -> Pair | None:
             requests.append(negation(stays))
         else:
             return None
+    # `always eventually` distributes over `or`, so responses merge. `eventually always` does not, so there is at most
+    # one request; with none it is TRUE, and the response is always owed.
     return Pair(joined("and", requests), joined("or", responses)) if len(requests) <= 1 else None

@@ -17,6 +17,7 @@ from pyspec.check.liveness import Graph, Lasso, components, cycle_through, fair_
 from pyspec.check.ltl_formulas import Case, Formula, TooLarge, truth
 from pyspec.check.ltl_tableau import START, Tableau
 
+#: Bounds the memory of the product in Python. Beyond it the search raises TooLarge, and the property is not decided.
 MOST_NODES = 5_000_000
 Edge = tuple[int, int]
 
@@ -34,7 +35,9 @@ class Product:
         def values(f: Formula) -> bytes:
             return truth(f, row, every).to_bytes(len(positions))
 
-        self.base, self.positions, self.tableau = graph, positions, Tableau(case.rest)
+        self.base = graph
+        self.positions = positions
+        self.tableau = Tableau(case.rest)
         self.plain = [values(f) for f in self.tableau.plain]
         self.pairs = [(values(request), values(response)) for request, response in case.pairs]
         self.may_stop = values(case.may_stop())
@@ -149,14 +152,16 @@ class Product:
 
     def _required(self, part: set[int]) -> list[Edge]:
         """Edges that a cycle must take to be accepted; at least one."""
-        inner, untils = self._inner(part), self.tableau.untils
+        inner = self._inner(part)
+        untils = self.tableau.untils
         found = [next((edge for edge, at in inner.items() if response[at]), None) for _, response in self.pairs]
         for bit in (1 << n for n in range(untils.bit_length()) if untils >> n & 1):
             found.append(next(edge for edge in inner if not self.nodes[edge[0]][1] & bit))
         return [edge for edge in found if edge is not None] or [next(iter(inner))]
 
     def _lasso(self, cycle: list[int]) -> Lasso:
-        prefix, node = [], self.parents[cycle[0]]
+        prefix = []
+        node = self.parents[cycle[0]]
         while node is not None:
             prefix.append(node)
             node = self.parents[node]

@@ -40,7 +40,8 @@ class _Node:
         if self.op == "plain":
             return ([0], True) if letter else ([], False)
         steps = [part.step(letter) for part in self.parts]
-        choices, forever = [choice for choice, _ in steps], [holds for _, holds in steps]
+        choices = [choice for choice, _ in steps]
+        forever = [holds for _, holds in steps]
         if self.op == "and":
             return _both(choices), all(forever)
         if self.op == "or":

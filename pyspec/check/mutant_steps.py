@@ -16,7 +16,9 @@ from pyspec.lang.desugar.completes import Completion
 
 #: Desugaring names such a function `taken ACTION(PARAMETERS)`. Its last parameters are the next values of the
 #: variables, and the one that stands for a handler's node ends with `_RECEIVER`.
-_TAKEN, _NEXT, _RECEIVER = "taken ", "..next", "..0"
+_TAKEN = "taken "
+_NEXT = "..next"
+_RECEIVER = "..0"
 
 
 def with_own_steps(original: c.Spec, mutant: c.Spec) -> c.Spec:

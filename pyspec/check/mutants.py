@@ -23,7 +23,8 @@ Variant = tuple[str, Span, Any]
 
 _FLIPS = {"lt": "le", "le": "lt", "gt": "ge", "ge": "gt", "eq": "ne", "ne": "eq"}
 _SIGNS = {"lt": "<", "le": "<=", "gt": ">", "ge": ">=", "eq": "==", "ne": "!="}
-_INT, _BOOL = t.Int(), t.Bool()
+_INT = t.Int()
+_BOOL = t.Bool()
 
 
 @dataclasses.dataclass(frozen=True)

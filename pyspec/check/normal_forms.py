@@ -287,7 +287,8 @@ def _members_in(of: ty.Type) -> tuple[Hashable, ...]:
     if isinstance(of, ty.Enum):
         return of.members
     names = [case.name for case in of.cases] if isinstance(of, ty.Union) else []
-    names += [name for name, _ in of.fields] if isinstance(of, ty.Record) else []
+    if isinstance(of, ty.Record):
+        names += [name for name, _ in of.fields]
     return (*names, *(member for part in type_parts(of) for member in _members_in(part)))
 
 

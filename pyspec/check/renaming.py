@@ -47,9 +47,12 @@ class Failure(NamedTuple):
 
 def rename(machine: Machine, states: Sequence[State], sorts: Sequence[str]) -> Iterator[list[State]]:
     """Yields a run, and then its images under permutations of the sorts, which are runs too."""
+    if not states:  # an error before the first state: there is nothing to rename
+        yield []
+        return
     columns = [
         [Atom(name, index, element) for index, element in enumerate(machine.instance.sort(name).elements or ())]
-        for name in (sorts if states else ())
+        for name in sorts
     ]
     orders = (itertools.islice(itertools.permutations(atoms), MOST_RENAMINGS) for atoms in columns)
     for images in itertools.islice(itertools.product(*orders), MOST_RENAMINGS):

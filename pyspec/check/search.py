@@ -4,6 +4,10 @@ States are counted as in TLC: `generated` counts every run of every action and e
 states within the limits. The search ends with the level in which a violation is found. For a bad state at level d,
 level d is not expanded. For a bad step or a deadlock, all of level d is expanded, and the states of level d + 1 are
 counted and checked.
+
+Invariant: when a level is expanded, every state at a smaller distance from the initial states has been checked and
+expanded, up to symmetry and the view. So a counterexample is a shortest one, and "holds" is said only when no state is
+left. Finishing the level makes the counts independent of the order within it, so that engines can be compared.
 """
 
 from __future__ import annotations
@@ -11,7 +15,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.base.deadline import seconds_left
 from pyspec.base.diagnostics import Diagnostic
@@ -37,6 +41,7 @@ from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_stat
 
 #: Kinds of properties whose verdict a search of states and steps gives; liveness is decided on the whole graph.
 SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "deadlock_free")
+#: After this many expanded states the time limit is tested, even if none of them had a new successor.
 PROGRESS_EVERY = 1000
 
 
@@ -58,7 +63,7 @@ class Budget:
     max_seconds: float | None = None
     began: float = field(default_factory=time.monotonic)
 
-    def spent(self, distinct: int) -> str | None:
+    def spent(self, distinct: int) -> Literal["states", "time"] | None:
         """The limit that was reached, "states" or "time"; None if neither."""
         if self.max_states is not None and distinct >= self.max_states:
             return "states"
@@ -84,12 +89,17 @@ class Search:
     """One run of the search."""
 
     def __init__(self, instance: Instance, options: SearchOptions = USUAL) -> None:
-        self.instance, self.only, self.keep_going = instance, options.only, options.keep_going
-        self.progress, only = options.progress, options.only
-        self.whole, self.partial = options.whole or only is None, False
+        self.instance = instance
+        self.only = options.only
+        self.keep_going = options.keep_going
+        self.progress = options.progress
+        only = options.only
+        self.whole = options.whole or only is None
+        self.partial = False
         self.budget = Budget(options.max_states, options.max_seconds)
         wanted = [p for p in instance.spec.properties if only is None or p.name in only]
         self.lively = any(p.kind in LIVENESS for p in wanted)
+        # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
         symmetry = options.symmetry and not self.lively
         self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
         self.canonical = Canonical(self.machine, symmetry)
@@ -98,6 +108,7 @@ class Search:
         self.starts = [p for p in wanted if p.kind == "initially"]
         self.goals = [p for p in wanted if p.kind == "reachable"]
         self.deadlock = next((p for p in wanted if p.kind == "deadlock_free"), None)
+        # From all properties: selecting `deadlock free` alone must not take away its excuses.
         self.terminal = [p for p in instance.spec.properties if p.kind == "terminal"]
         self.wanted = wanted
         self.links: dict[State, Link] = {}
@@ -106,10 +117,10 @@ class Search:
         self.earlier: set[str] = set()  # the properties that were decided before this level
         self.error: Finding | None = None
         self.fired = {action.name: 0 for action in instance.spec.actions}
-        self.untested = [one for p in (*self.invariants, *self.steps) for one in antecedents(p)]
+        self.untested = [antecedent for p in (*self.invariants, *self.steps) for antecedent in antecedents(p)]
         self.functions = {function.name: function for function in instance.spec.functions}
         self.distinct = self.generated = self.depth = 0
-        self.stopped: str | None = None
+        self.stopped: Literal["states", "time", "interrupt"] | None = None
 
     # ---------------------------------------------------------------------------------------------- levels
 
@@ -127,7 +138,8 @@ class Search:
                 if following:
                     self.depth += 1
                 self.earlier = set(self.found)
-                if self._bad() or self._decided():
+                if self._bad() or self._is_all_decided():
+                    # These states are counted already, and may violate other properties.
                     self._check(following)
                     self.partial = bool(following) and not self._bad()
                     break
@@ -140,7 +152,7 @@ class Search:
         goals = {goal.name for goal in self.goals}
         return self.error is not None or (not self.keep_going and any(name not in goals for name in self.found))
 
-    def _decided(self) -> bool:
+    def _is_all_decided(self) -> bool:
         """Whether every requested property is decided."""
         asked = (prop for prop in self.wanted if prop.kind in (*SEARCHED, *LIVENESS))
         return not self.whole and all(prop.name in self.found for prop in asked)
@@ -151,6 +163,7 @@ class Search:
             for state in self.machine.initial():
                 self.generated += 1
                 self._visit(state, Link(None, None, (), 0), level)
+                # Also for a state that was known: a view may merge initial states that differ in this.
                 self._check_initial(state)
         except EvaluationError as problem:
             self.error = Finding(None, error=problem)
@@ -164,7 +177,7 @@ class Search:
         known = self.canonical.known(state)
         if self.stopped is not None or state in self.outside or (known and self.instance.view is None):
             return
-        if not self._within(state):  # with a view, equivalent states may differ in this
+        if not self._is_within_limits(state):  # with a view, equivalent states may differ in this
             self.outside.add(state)
             self.links.setdefault(state, link)
             self._check_state(state)
@@ -177,16 +190,16 @@ class Search:
         level.append(state)
         self.stopped = self.stopped or self.budget.spent(self.distinct)
 
-    def _within(self, state: State) -> bool:
+    def _is_within_limits(self, state: State) -> bool:
         try:
             return self.machine.within_limits(state)
         except EvaluationError as problem:
-            self._failed(Finding(state, error=problem))
+            self._record_error(Finding(state, error=problem))
             return False
 
     # ---------------------------------------------------------------------------------------------- checks
 
-    def _failed(self, finding: Finding) -> None:
+    def _record_error(self, finding: Finding) -> None:
         self.error = self.error or finding
 
     def _check(self, level: Iterable[State]) -> None:
@@ -198,7 +211,7 @@ class Search:
             self._check_property(prop, False, Finding(state))
         for goal in self.goals:
             self._check_property(goal, True, Finding(state))
-        self._test(state, None)
+        self._test_antecedents(state, None)
 
     def _check_property(self, prop: core.Property, decisive: bool, finding: Finding) -> None:
         """Evaluate an undecided property, and record the finding if its value is `decisive`."""
@@ -210,7 +223,7 @@ class Search:
             if self.machine.holds(prop.name, finding.state, finding.after) == decisive:
                 self.found.setdefault(prop.name, finding)
         except EvaluationError as problem:
-            self._failed(Finding(finding.state, finding.runner, finding.args, finding.after, problem))
+            self._record_error(Finding(finding.state, finding.runner, finding.args, finding.after, problem))
 
     def _check_initial(self, state: State) -> None:
         """Check each `initially`, and the initial-state condition of each refinement."""
@@ -221,14 +234,18 @@ class Search:
                 if prop.kind == "refines" and not self.machine.second(prop.name, state):
                     self.found.setdefault(prop.name, Finding(state))
         except EvaluationError as problem:
-            self._failed(Finding(state, None, (), None, problem))
+            self._record_error(Finding(state, None, (), None, problem))
 
-    def _test(self, state: State, after: State | None) -> None:
+    def _test_antecedents(self, state: State, after: State | None) -> None:
         """Mark as non-vacuous the implications whose left sides are true here."""
         kind = "invariant" if after is None else "step"
-        if any(one.prop.kind == kind for one in self.untested):
+        if any(antecedent.prop.kind == kind for antecedent in self.untested):
             scope = Scope(state.values(), None if after is None else after.values(), self.functions)
-            self.untested = [one for one in self.untested if one.prop.kind != kind or not _true(one, scope)]
+            self.untested = [
+                antecedent
+                for antecedent in self.untested
+                if antecedent.prop.kind != kind or not _is_true(antecedent, scope)
+            ]
 
     # ------------------------------------------------------------------------------------------- expansion
 
@@ -254,17 +271,18 @@ class Search:
                     runs += 1
                     self._step(runner, args, state, after, following)
         except EvaluationError as problem:
-            self._failed(Finding(state, runner, args, error=problem))
+            self._record_error(Finding(state, runner, args, error=problem))
             return runs or 1  # a state in which an action failed is not a deadlock
         return runs
 
     def _step(self, runner: Runner, args: Args, state: State, after: State, following: list[State]) -> None:
         self.generated += 1
         self.fired[runner.name] += 1
+        # On every step, since one that leads to a known state may violate them too.
         for prop in self.steps:
             self._check_property(prop, False, Finding(state, runner, args, after))
         if self.steps:
-            self._test(state, after)
+            self._test_antecedents(state, after)
         before = self.links[state]
         self._visit(after, Link(state, runner, args, before.level + 1), following)
 
@@ -272,7 +290,7 @@ class Search:
         try:
             return any(self.machine.holds(prop.name, state) for prop in self.terminal)
         except EvaluationError as problem:
-            self._failed(Finding(state, error=problem))
+            self._record_error(Finding(state, error=problem))
             return True
 
     def _report_progress(self, queue: int) -> None:
@@ -282,7 +300,7 @@ class Search:
             self.progress(self.distinct, self.generated, self.depth, queue)
 
 
-def _true(antecedent: Antecedent, scope: Scope) -> bool:
+def _is_true(antecedent: Antecedent, scope: Scope) -> bool:
     try:
         return evaluate(antecedent.tested, scope) is True
     except EvaluationError:
@@ -303,6 +321,8 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
     search = Search(instance, options)
     search.run()
     result = _Report(search).result()
+    # Whether a quantifier fails can depend on the order of the elements, so an error under symmetry is reported only
+    # with a run that shows it.
     if search.canonical.sorts and search.error is not None:
         return _confirm_error(search, search.error, result) or _repeat_without_symmetry(instance, options, result)
     if not search.lively:
@@ -341,9 +361,11 @@ def _repeat_without_symmetry(instance: Instance, options: SearchOptions, first: 
 
 class _Report:
     def __init__(self, search: Search) -> None:
-        self.search, self.machine = search, search.machine
+        self.search = search
+        self.machine = search.machine
         self.explored: Explored | None = None
         self.undefined: Undefined | None = None
+        # No initial state counts as incomplete: every invariant would hold of nothing.
         early = search._bad() or search.partial or search.generated == 0
         self.complete = search.stopped is None and not early
 
@@ -357,7 +379,9 @@ class _Report:
             protocol=spec.name,
             model=search.instance.model.name,
             engine="python",
-            verdict=overall([one.verdict for one in properties], failure is not None, search.stopped is not None),
+            verdict=overall(
+                [decided.verdict for decided in properties], failure is not None, search.stopped is not None
+            ),
             distinct=search.distinct,
             generated=search.generated,
             depth=search.depth,
@@ -397,8 +421,8 @@ class _Report:
         try:
             self.explored = self.explored or Explored(self.machine)
             return self.explored.verdict(prop, exhaustive(limited=bool(self.search.outside), viewed=False))
-        except Undefined as found:
-            self.undefined = found
+        except Undefined as undefined:
+            self.undefined = undefined
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
 
     def _trace(self, finding: Finding, prop: core.Property | None) -> Trace | None:

@@ -1,4 +1,9 @@
-"""Shortening a counterexample that a random walk found, by delta debugging over its steps."""
+"""Shortening a counterexample that a random walk found, by delta debugging over its steps.
+
+Blocks of steps are left out, of half the trace first and then of half that size, down to single steps. Invariant:
+`steps` is a run of the model that violates the property, because a candidate is accepted only after the interpreter has
+taken its steps. The budgets therefore affect only how short the result is.
+"""
 
 from __future__ import annotations
 
@@ -19,21 +24,25 @@ MOST_STATES = 8  #: the outcomes to follow when an action is nondeterministic
 def shortened(machine: Machine, trace: Trace) -> Trace:
     """Remove unneeded steps from a trace so that it still violates the same property. The result may not be minimal."""
     assert trace.failing is not None
-    steps, left = trace.steps, MOST_STEPS
+    steps = trace.steps
+    left = MOST_STEPS
     size = max(1, len(steps) // 2)
     while left > len(steps):
-        at, before = 1, len(steps)
+        at = 1
+        before = len(steps)
         while at < len(steps) and left > 0:
             left -= len(steps) - at
-            found = _violating(machine, trace.failing.name, steps[:at], steps[at + size :])
-            steps, at = (found, at) if found else (steps, at + size)
+            shorter = _replay_to_violation(machine, trace.failing.name, steps[:at], steps[at + size :])
+            steps, at = (shorter, at) if shorter else (steps, at + size)
         if size == 1 and len(steps) == before:
             break
         size = max(1, size // 2)
     return replace(trace, steps=steps)
 
 
-def _violating(machine: Machine, name: str, start: tuple[Step, ...], rest: Sequence[Step]) -> tuple[Step, ...]:
+def _replay_to_violation(
+    machine: Machine, name: str, start: tuple[Step, ...], rest: Sequence[Step]
+) -> tuple[Step, ...]:
     """Continue `start` with those steps of `rest` that are still enabled. Returns the run up to a violation, or ()."""
     runs = {start[-1].state: start}
     try:
@@ -45,6 +54,7 @@ def _violating(machine: Machine, name: str, start: tuple[Step, ...], rest: Seque
                     reached[after] = (*run, replace(step, state=after))
                     if violates(machine, name, [state, after]):
                         return reached[after]
+            # A step that is no longer enabled is left out as well.
             runs = reached or runs
     except EvaluationError:
         return ()
@@ -52,7 +62,7 @@ def _violating(machine: Machine, name: str, start: tuple[Step, ...], rest: Seque
 
 
 def _successors(machine: Machine, state: State, step: Step) -> Iterator[State]:
-    runner = next(one for one in machine.runners if one.name == step.action)
+    runner = next(candidate for candidate in machine.runners if candidate.name == step.action)
     args = tuple(value for _, value in step.args)
     if machine.within_limits(state) and args in machine.each_arguments(runner, state):
         yield from machine.each_run(runner, state, args)

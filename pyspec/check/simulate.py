@@ -1,4 +1,9 @@
-"""Random walks through a model. They can find bugs but prove nothing. The same seed gives the same walks."""
+"""Random walks through a model. They can find bugs but prove nothing. The same seed gives the same walks.
+
+A walk starts in a random initial state and takes random enabled steps, checking each state and step. Every walk is a
+run of the model, so a violation or a reached goal is definite. Nothing follows from finding none, and the verdict of
+such a property is `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +52,7 @@ class Walks:
             self.seen.add(state)
             self.depth = max(self.depth, len(steps) - 1)
             try:
+                # The check comes first: as in the search, a state beyond a limit is checked and not expanded.
                 if self._check_last(steps) or len(steps) > longest or not self._inside(state):
                     return
                 chosen = self._choose(state, steps)
@@ -67,7 +73,8 @@ class Walks:
 
         Raises EngineDisagreement if it does not.
         """
-        steps, last = list(trace.steps), trace.states()[-1]
+        steps = list(trace.steps)
+        last = trace.states()[-1]
         if prop is None:
             self._confirm_error(trace)
         elif is_deadlock(self.machine, last) if prop.kind == "deadlock_free" else self._decides(prop, steps):
@@ -76,7 +83,8 @@ class Walks:
             raise EngineDisagreement(f"{prop.name} is not decided in {last!r}")
 
     def _confirm_error(self, trace: Trace) -> None:
-        last, shown = trace.states()[-1], trace
+        last = trace.states()[-1]
+        shown = trace
         try:
             for prop in self.machine.instance.spec.properties:
                 self._decides(prop, list(trace.steps))
@@ -97,13 +105,13 @@ class Walks:
         self.chance.shuffle(runners)
         for runner in runners:
             try:
-                found = self._all_runs(runner, state)
+                choices = self._all_runs(runner, state)
             except EvaluationError as problem:
                 trace = Trace(tuple(steps), instance=self.machine.instance)
                 self._failed(problem, trace.followed_by(runner.name, ()))
                 return None
-            if found:
-                return self.chance.choice(found)
+            if choices:
+                return self.chance.choice(choices)
         return None
 
     def _all_runs(self, runner: Runner, state: State) -> list[Choice]:
@@ -150,7 +158,8 @@ class Walks:
 
     def _failed(self, problem: EvaluationError, trace: Trace) -> None:
         if self.error is None:
-            self.error, self.error_trace = problem, trace
+            self.error = problem
+            self.error_trace = trace
 
 
 def simulate(
@@ -190,8 +199,8 @@ def result_of(
     failure = None if walks.error is None else diagnostic_of(walks.error)
     if failure is None and runs == 0 and stopped is None:
         failure = no_initial_state(instance.spec)
-    violated = failure is not None or any(one.verdict == "violated" for one in properties)
-    undecided = stopped is not None or any(one.verdict != "holds" for one in properties)
+    violated = failure is not None or any(decided.verdict == "violated" for decided in properties)
+    undecided = stopped is not None or any(decided.verdict != "holds" for decided in properties)
     return CheckResult(
         protocol=instance.spec.name,
         model=instance.model.name,

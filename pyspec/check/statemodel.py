@@ -71,9 +71,11 @@ class StateModel:
         asker: Asker | None = None,
         assessor: Assessor | None = None,
     ) -> None:
-        self.instance, self.asker = instance, asker
+        self.instance = instance
+        self.asker = asker
         self.machine = Machine(instance)
-        self._native, self._assessor = native, assessor
+        self._native = native
+        self._assessor = assessor
         self._runners = {runner.name: runner for runner in self.machine.runners}
 
     def __repr__(self) -> str:
@@ -213,7 +215,8 @@ class StateModel:
         runners = [self._runners[named.name] for named in find_actions(self.instance.spec.actions, name)]
         if not runners:
             raise KeyError(_unknown("action", name, self._runners))
-        calls, mismatches = [], []
+        calls = []
+        mismatches = []
         for runner in runners:
             try:
                 calls.append((runner, self._arguments(runner, args if isinstance(action, str) else dict(action.args))))

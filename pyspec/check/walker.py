@@ -47,7 +47,8 @@ class Walk:
 
     def __init__(self, instance: Instance, search: Search, asker: Asker | None = None) -> None:
         self.machine = Machine(instance)
-        self._search, self._asker = search, asker
+        self._search = search
+        self._asker = asker
         self._starts = self.machine.initial()
         self.steps: list[Step] = [Step(None, (), self._starts[0])]
         self.loop_start: int | None = None
@@ -58,7 +59,8 @@ class Walk:
     def copy(self, search: Search) -> Walk:
         """A copy of this path and position that shares the machine."""
         made = copy.copy(self)
-        made.steps, made._search = [*self.steps], search
+        made.steps = [*self.steps]
+        made._search = search
         return made
 
     @property
@@ -203,7 +205,8 @@ class Walk:
         """Restart in an initial state (counted from 1)."""
         if not 1 <= number <= len(self._starts):
             raise WalkError(f"there are {len(self._starts)} initial states, counted from 1")
-        self.steps, self.at = [Step(None, (), self._starts[number - 1])], 0
+        self.steps = [Step(None, (), self._starts[number - 1])]
+        self.at = 0
         self.loop_start = self.failing = None
 
     def go_to(self, number: int) -> None:
@@ -225,8 +228,10 @@ class Walk:
     def follow(self, trace: Trace) -> None:
         """Replace the path with a trace of this model, and move to its start."""
         steps = [step for step in trace.steps if step.state is not None]
-        self.steps, self.at = [self._own(step) for step in steps], 0
-        self.loop_start, self.failing = trace.loop_start, trace.failing
+        self.steps = [self._own(step) for step in steps]
+        self.at = 0
+        self.loop_start = trace.loop_start
+        self.failing = trace.failing
 
     def search(self, name: str) -> PropertyResult:
         """Search for a goal's witness, or a property's counterexample; if there is one, it becomes the path.
@@ -257,7 +262,9 @@ class Walk:
             assert found is not None
             return found
         ahead = [self._own(step) for step in found.trace.steps[1:]]
-        self.steps, self.loop_start, self.failing = [*self.steps[: self.at + 1], *ahead], None, None
+        self.steps = [*self.steps[: self.at + 1], *ahead]
+        self.loop_start = None
+        self.failing = None
         return found
 
     # ------------------------------------------------------------------------------------------ details

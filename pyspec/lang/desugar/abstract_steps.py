@@ -51,7 +51,8 @@ class Rewrite:
 
     def fresh(self, name: str) -> str:
         """A fresh, prefixed name for a local of the abstract protocol."""
-        full, number = f"{self.alias}_{name}", 1
+        full = f"{self.alias}_{name}"
+        number = 1
         while full in self._used:
             number += 1
             full = f"{self.alias}_{name}_{number}"
@@ -61,9 +62,9 @@ class Rewrite:
     def expr(self, e: c.Expr, state: State, known: Locals) -> c.Expr:
         """Rewrite an expression in which the `known` local names are bound."""
         inside = {name for node in descendants(e) for name in bound_names(node).values()}
-        found = self._walk(e, state, {**known, **{name: self.fresh(name) for name in sorted(inside)}})
-        assert isinstance(found, c.Expr)
-        return found
+        renamed = self._walk(e, state, {**known, **{name: self.fresh(name) for name in sorted(inside)}})
+        assert isinstance(renamed, c.Expr)
+        return renamed
 
     def _walk(self, node: object, state: State, known: Locals) -> object:
         if isinstance(node, tuple):
@@ -95,6 +96,7 @@ class Rewrite:
     def _unfold(self, call: c.Call, state: State, known: Locals) -> c.Expr:
         function = self.unfolder.functions[call.name]
         args: list[Any] = [self._walk(a, state, known) for a in call.args]
+        # Inlining would not end, so the call goes to a copy that takes the mapped values.
         if call.name in self.unfolder.recursive:
             return self.unfolder.with_values(dataclasses.replace(call, args=tuple(args)), state)
         params = {name: self.fresh(name) for name, _ in function.params}
@@ -109,7 +111,10 @@ class Steps:
     """Abstract actions as predicates over the abstract variables before (`old`) and after (`new`)."""
 
     def __init__(self, rewrite: Rewrite, old: dict[str, c.Expr], new: dict[str, c.Local], loops: Completion) -> None:
-        self.rewrite, self.old, self.new, self.loops = rewrite, old, new, loops
+        self.rewrite = rewrite
+        self.old = old
+        self.new = new
+        self.loops = loops
 
     def action(self, action: c.Action, stored: c.Expr) -> c.Expr:
         """Whether the action makes the step, and `stored` holds."""
@@ -120,20 +125,22 @@ class Steps:
             domain = self.rewrite.expr(p.domain, self.old, known)
             known[p.name] = self.rewrite.fresh(p.name)
             domains.append((known[p.name], domain))
+        # `_block` follows each path, which a loop does not allow. `Completion` makes a fold of it.
         if any(isinstance(node, c.For) for node in descendants(action.body)):
             known |= {local.name: local.name for local in self.new.values()}
-            found = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
+            predicate = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
         else:
-            found = self._block(action.body, self.old, known)
-        found = conj((found, stored), found.span)
+            predicate = self._block(action.body, self.old, known)
+        predicate = conj((predicate, stored), predicate.span)
         for name, domain in reversed(domains):
-            found = c.Quant(BOOL, "exists", name, domain, found, span=action.span)
-        return found
+            predicate = c.Quant(BOOL, "exists", name, domain, predicate, span=action.span)
+        return predicate
 
     def _block(self, stmts: c.Block, state: State, known: Locals) -> c.Expr:
         if not stmts:
             return self._arrived(state)
-        first, rest = stmts[0], stmts[1:]
+        first = stmts[0]
+        rest = stmts[1:]
         if isinstance(first, c.When):
             cond = self.rewrite.expr(first.cond, state, known)
             return conj((cond, self._block(rest, state, known)), first.span)
@@ -151,6 +158,7 @@ class Steps:
             return c.IfExpr(BOOL, cond, then, other, span=first.span)
         if isinstance(first, c.Assign):
             return self._block(rest, {**state, first.var: self._assigned(first, state, known)}, known)
+        # An assertion is a claim of the abstract protocol, and does not restrict its steps.
         assert isinstance(first, c.Assert)
         return self._block(rest, state, known)
 
@@ -172,6 +180,7 @@ class Steps:
         return _put(state[stmt.var], path, self.rewrite.expr(stmt.value, state, known), stmt.span)
 
     def _arrived(self, state: State) -> c.Expr:
+        # Every variable is compared, so that one which the action does not assign must be unchanged.
         return conj(tuple(op("eq", BOOL, state[n].span, new, state[n]) for n, new in self.new.items()), NOWHERE)
 
 
@@ -179,7 +188,8 @@ def _put(whole: c.Expr, path: tuple[c.IndexStep | c.FieldStep, ...], value: c.Ex
     """`whole` with the cell at `path` replaced."""
     if not path:
         return value
-    first, rest = path[0], path[1:]
+    first = path[0]
+    rest = path[1:]
     if isinstance(first, c.FieldStep):
         assert isinstance(whole.type, t.Record)
         kind = value_type(dict(whole.type.fields)[first.name])

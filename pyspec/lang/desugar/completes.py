@@ -18,11 +18,12 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
-from pyspec.lang.core.walk import descendants, variables_read_by_table
+from pyspec.lang.core.walk import descendants, locals_in, variables_read_by_table, variables_written
 
 Values = Mapping[str, c.Expr]
 Types = Mapping[str, t.Type]  # of the state variables; public in 0.2.0
-TRUE, FALSE = c.Lit(BOOL, True), c.Lit(BOOL, False)
+TRUE = c.Lit(BOOL, True)
+FALSE = c.Lit(BOOL, False)
 
 
 @dataclass(frozen=True)
@@ -66,11 +67,12 @@ class Completion:
     """Translates blocks to conditions. `types` are those of the state variables."""
 
     def __init__(self, unfolder: Unfolder, types: Mapping[str, t.Type]) -> None:
-        self.unfolder, self.types = unfolder, types
+        self.unfolder = unfolder
+        self.types = types
 
     def completes(self, stmts: c.Block) -> c.Expr:
         """The condition under which some run of the statements reaches their end."""
-        return self._block(self._relevant(stmts, set()), {}, REACHES_END)
+        return self._block(self._slice_block(stmts, set()), {}, REACHES_END)
 
     def changes(self, stmts: c.Block, span: Span) -> c.Expr:
         """The condition under which some run reaches the end with a changed state."""
@@ -81,7 +83,7 @@ class Completion:
             tests = [c.Op(BOOL, "ne", (values[v], self._value(v, {}, span)), span=span) for v in changed]
             return FALSE if not tests else tests[0] if len(tests) == 1 else c.Op(BOOL, "or", tuple(tests), span=span)
 
-        return self._block(self._relevant(stmts, set(written)), {}, Goal(differs, FALSE, frozenset(written)))
+        return self._block(self._slice_block(stmts, set(written)), {}, Goal(differs, FALSE, frozenset(written)))
 
     def leads_to(self, stmts: c.Block, after: Values, span: Span) -> c.Expr:
         """The condition under which some run reaches the end with the variables equal to `after`."""
@@ -90,36 +92,40 @@ class Completion:
             tests = [c.Op(BOOL, "eq", (new, self._value(v, values, span)), span=span) for v, new in after.items()]
             return TRUE if not tests else tests[0] if len(tests) == 1 else c.Op(BOOL, "and", tuple(tests), span=span)
 
-        return self._block(self._relevant(stmts, set(after)), {}, Goal(arrived, FALSE, frozenset(after)))
+        return self._block(self._slice_block(stmts, set(after)), {}, Goal(arrived, FALSE, frozenset(after)))
 
     # ------------------------------------------------------------------------------------------------- slicing
 
-    def _relevant(self, stmts: c.Block, needed: set[str]) -> c.Block:
+    def _slice_block(self, stmts: c.Block, needed: set[str]) -> c.Block:
         """The statements that a guard, a choice or a `needed` name depends on. Adds what they read to `needed`."""
-        kept = [found for stmt in reversed(stmts) if (found := self._slice(stmt, needed)) is not None]
+        # Backwards, so that `needed` has what the later statements read. It never shrinks: an assignment may change
+        # only one cell, or stand in a branch, and then the earlier value still matters.
+        kept = [part for stmt in reversed(stmts) if (part := self._slice(stmt, needed)) is not None]
         return tuple(reversed(kept))
 
     def _slice(self, stmt: c.Stmt, needed: set[str]) -> c.Stmt | None:
         if isinstance(stmt, c.If):
-            stmt = replace(stmt, then=self._relevant(stmt.then, needed), other=self._relevant(stmt.other, needed))
+            stmt = replace(stmt, then=self._slice_block(stmt.then, needed), other=self._slice_block(stmt.other, needed))
             keep = bool(stmt.then or stmt.other)
         elif isinstance(stmt, c.Either):
-            stmt = replace(stmt, branches=tuple(self._relevant(branch, needed) for branch in stmt.branches))
+            stmt = replace(stmt, branches=tuple(self._slice_block(branch, needed) for branch in stmt.branches))
             keep = any(stmt.branches)
         elif isinstance(stmt, c.For):
-            body, before = stmt.body, -1
+            body = stmt.body
+            before = -1
             while len(needed) > before:  # a later iteration reads what an earlier one assigns
-                before, body = len(needed), self._relevant(stmt.body, needed)
-            stmt, keep = replace(stmt, body=body), bool(body)
+                before = len(needed)
+                body = self._slice_block(stmt.body, needed)
+            stmt = replace(stmt, body=body)
+            keep = bool(body)
         elif isinstance(stmt, c.Assign | c.Let):
             keep = (stmt.var if isinstance(stmt, c.Assign) else stmt.name) in needed
         else:
+            # Guards and choices decide whether a run ends. A failed assertion is an error and disables nothing.
             keep = not isinstance(stmt, c.Assert)
         if not keep:
             return None
-        needed |= variables_read_by_table(stmt, self.unfolder.reading) | {
-            n.name for n in descendants(stmt) if isinstance(n, c.Local)
-        }
+        needed |= variables_read_by_table(stmt, self.unfolder.reading) | locals_in(stmt)
         return stmt
 
     # ---------------------------------------------------------------------------------------------- statements
@@ -129,17 +135,17 @@ class Completion:
             return goal.end(values)
         return STATEMENTS[type(stmts[0])](self, stmts[0], stmts[1:], values, goal)
 
-    def _now(self, e: c.Expr, values: Values) -> c.Expr:
+    def _substitute(self, e: c.Expr, values: Values) -> c.Expr:
         return self.unfolder.expr(e, values)
 
     def _value(self, var: str, values: Values, span: Span) -> c.Expr:
         return values.get(var) or c.StateVar(value_type(self.types[var]), var, span=span)
 
     def _when(self, stmt: c.When, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
-        return goal.guard(self._now(stmt.cond, values), self._block(rest, values, goal), stmt.span)
+        return goal.guard(self._substitute(stmt.cond, values), self._block(rest, values, goal), stmt.span)
 
     def _let(self, stmt: c.Let, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
-        return _named(stmt.name, self._now(stmt.value, values), self._block(rest, values, goal), stmt.span)
+        return _bind(stmt.name, self._substitute(stmt.value, values), self._block(rest, values, goal), stmt.span)
 
     def _assert(self, stmt: c.Assert, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         return self._block(rest, values, goal)
@@ -147,32 +153,35 @@ class Completion:
     def _any(self, stmt: c.Any, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         body = self._block(rest, values, goal)
         if stmt.cond is not None:
-            body = goal.guard(self._now(stmt.cond, values), body, stmt.span)
-        return goal.some(stmt.var, self._now(stmt.domain, values), body, stmt.span)
+            body = goal.guard(self._substitute(stmt.cond, values), body, stmt.span)
+        return goal.some(stmt.var, self._substitute(stmt.domain, values), body, stmt.span)
 
     def _assign(self, stmt: c.Assign, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         old = self._value(stmt.var, values, stmt.span)
-        new = self._stored(old, stmt.path, self._now(stmt.value, values), values, stmt.span)
+        new = self._replace_cell(old, stmt.path, self._substitute(stmt.value, values), values, stmt.span)
+        # The new value gets a name, so that later reads do not copy its expression.
         name = self.unfolder.fresh(stmt.var)
         after = self._block(rest, {**values, stmt.var: c.Local(new.type, name, span=stmt.span)}, goal)
-        return _named(name, new, after, stmt.span)
+        return _bind(name, new, after, stmt.span)
 
-    def _stored(
+    def _replace_cell(
         self, whole: c.Expr, path: tuple[c.IndexStep | c.FieldStep, ...], value: c.Expr, values: Values, span: Span
     ) -> c.Expr:
         """A value with the cell at a path replaced."""
         if not path:
             return value
-        first, rest, kind = path[0], path[1:], whole.type
+        first = path[0]
+        rest = path[1:]
+        kind = whole.type
         if isinstance(first, c.FieldStep):
             assert isinstance(kind, t.Record)
             cell: c.Expr = c.Field(value_type(dict(kind.fields)[first.name]), whole, first.name, span=span)
-            return c.With(kind, whole, first.name, self._stored(cell, rest, value, values, span), span=span)
+            return c.With(kind, whole, first.name, self._replace_cell(cell, rest, value, values, span), span=span)
         assert isinstance(kind, t.Map | t.Seq)
         what, item = ("map", value_type(kind.value)) if isinstance(kind, t.Map) else ("seq", kind.item)
-        key = self._now(first.key, values)
+        key = self._substitute(first.key, values)
         cell = c.Op(item, f"{what}.at", (whole, key), span=span)
-        inner = self._stored(cell, rest, value, values, span)
+        inner = self._replace_cell(cell, rest, value, values, span)
         return c.Op(kind, f"{what}.update", (whole, key, inner), span=span)
 
     # ------------------------------------------------------------------------------------- branches and loops
@@ -181,27 +190,35 @@ class Completion:
         if isinstance(stmt, c.Either):
             return goal.either([self._block(branch, values, goal) for branch in stmt.branches], stmt.span)
         then, other = (self._block(branch, values, goal) for branch in (stmt.then, stmt.other))
-        return then if then == other else c.IfExpr(then.type, self._now(stmt.cond, values), then, other, span=stmt.span)
+        return (
+            then
+            if then == other
+            else c.IfExpr(then.type, self._substitute(stmt.cond, values), then, other, span=stmt.span)
+        )
 
     def _branching(self, stmt: c.If | c.Either, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
         if not rest:
             return self._branches(stmt, values, goal)
         later = goal.wanted | variables_read_by_table(rest, self.unfolder.reading) | set(_written(rest))
         merged = self._merge(stmt, [v for v in _written((stmt,)) if v in later], values)
+        # Nothing later sees what the statement assigns, so it matters only whether some run gets through it.
         if not merged.old:
             return goal.guard(self._branches(stmt, values, REACHES_END), self._block(rest, values, goal), stmt.span)
         return self._after(merged, self._branches(stmt, values, merged.goal()), rest, values, goal)
 
     def _for(self, stmt: c.For, rest: c.Block, values: Values, goal: Goal) -> c.Expr:
-        domain, span = self._now(stmt.domain, values), stmt.span
+        domain = self._substitute(stmt.domain, values)
+        span = stmt.span
         merged = self._merge(stmt, _written(stmt.body), values)
+        # No iteration sees what another assigns, so the loop ends exactly if each iteration does on the values before
+        # the loop.
         if not merged.old or (not merged.several and self._is_pointwise(stmt)):
-            each = self._block(self._relevant(stmt.body, set()), values, REACHES_END)
+            each = self._block(self._slice_block(stmt.body, set()), values, REACHES_END)
             every = TRUE if each is TRUE else c.Quant(BOOL, "all", stmt.var, domain, each, span=span)
             names = {v: c.Local(old.type, self.unfolder.fresh(v), span=span) for v, old in merged.old.items()}
             after = self._block(rest, {**values, **names}, goal)
             for var, name in names.items():
-                after = _named(name.name, self._pointwise(stmt, domain, var, values), after, span)
+                after = _bind(name.name, self._pointwise(stmt, domain, var, values), after, span)
             return goal.guard(every, after, span)
         inner = merged.goal()
         start = inner.end(values)
@@ -214,7 +231,10 @@ class Completion:
         """Whether each iteration reads and writes only its own key of the maps that the loop writes."""
         if not isinstance(loop.domain.type, t.Set) or not isinstance(kind := loop.domain.type.item, t.Sort | t.Enum):
             return False
-        key, written, inside = c.Local(kind, loop.var), set(_written(loop.body)), list(descendants(loop.body))
+        key = c.Local(kind, loop.var)
+        written = set(_written(loop.body))
+        inside = list(descendants(loop.body))
+        # Every read of a written variable must be of the cell `[key]`: the two counts are then equal.
         uses = sum(isinstance(n, c.StateVar) and n.name in written for n in inside)
         cells = [n.args[0] for n in inside if isinstance(n, c.Op) and n.op == "map.at" and n.args[1] == key]
         return (
@@ -225,7 +245,8 @@ class Completion:
 
     def _pointwise(self, loop: c.For, domain: c.Expr, var: str, values: Values) -> c.Expr:
         """A map after a pointwise loop. Unlike a fold, this form keeps symmetry and can be used in proofs."""
-        span, old = loop.span, self._value(var, values, loop.span)
+        span = loop.span
+        old = self._value(var, values, loop.span)
         kind = old.type
         assert isinstance(kind, t.Map)
         key = c.Local(kind.key, loop.var, span=span)
@@ -233,7 +254,7 @@ class Completion:
         def cell(now: Values) -> c.Expr:
             return c.Op(value_type(kind.value), "map.at", (self._value(var, now, span), key), span=span)
 
-        new = self._block(self._relevant(loop.body, {var}), values, Goal(cell, cell(values), frozenset({var})))
+        new = self._block(self._slice_block(loop.body, {var}), values, Goal(cell, cell(values), frozenset({var})))
         visited = c.Op(BOOL, "set.in", (key, domain), span=span)
         return c.MapComp(kind, loop.var, c.IfExpr(new.type, visited, new, cell(values), span=span), span=span)
 
@@ -252,7 +273,7 @@ class Completion:
             return goal.some(outcome.name, result, body, span)
         if merged.flagged:
             body = goal.guard(c.Proj(BOOL, outcome, 0, span=span), body, span)
-        return _named(outcome.name, result, body, span)
+        return _bind(outcome.name, result, body, span)
 
 
 @dataclass(frozen=True)
@@ -295,13 +316,15 @@ class _Merge:
 
 
 def _written(stmts: c.Block) -> list[str]:
-    return sorted({node.var for node in descendants(stmts) if isinstance(node, c.Assign)})
+    return sorted(variables_written(stmts))  # sorted, so that the generated expression is the same in every process
 
 
-def _named(name: str, value: c.Expr, body: c.Expr, span: Span) -> c.Expr:
+def _bind(name: str, value: c.Expr, body: c.Expr, span: Span) -> c.Expr:
     if isinstance(body, c.Local) and body.name == name:
         return value
-    if not any(isinstance(node, c.Local) and node.name == name for node in descendants(body)):
+    # An unused value is dropped with any error in it. Such an error does not disable the step, and the search meets it
+    # when it runs the action.
+    if name not in locals_in(body):
         return body
     return c.LetExpr(body.type, name, value, body, span=span)
 

@@ -43,7 +43,8 @@ def _number(bound: c.Expr | int) -> c.Expr:
 
 def _compare(name: str, left: c.Expr | int, right: c.Expr | int, span: Span) -> c.Expr:
     """`left <= right` or `left == right`, decided at once if both are numbers or the same expression."""
-    left, right = _number(left), _number(right)
+    left = _number(left)
+    right = _number(right)
     if left == right:
         return TRUE
     if name == "le" and isinstance(left, c.Lit) and isinstance(right, c.Lit):

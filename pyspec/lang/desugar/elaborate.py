@@ -54,10 +54,10 @@ def elaborate(linked: Linked) -> c.Spec:
 
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     """Like `elaborate`, but also returns the symbol table, for typing further expressions later."""
-    found: list[Diagnostic] = []
-    names = declare(linked.decls, found)
-    if found:
-        raise SpecError(list(dict.fromkeys(found))[:50])
+    diagnostics: list[Diagnostic] = []
+    names = declare(linked.decls, diagnostics)
+    if diagnostics:
+        raise SpecError(list(dict.fromkeys(diagnostics))[:50])
     out = lowered(linked.decls, names)
     if out.found:
         raise SpecError(out.found[:50])
@@ -65,7 +65,9 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     fairness = declared_fairness(linked.decls, out)
     if out.found:
         raise SpecError(out.found[:50])
-    fairness = lower_byzantine(out, fairness, _observers(linked, out))
+    # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
+    # variable, so it needs both to be final; and refinement uses the result.
+    fairness = lower_byzantine(out, fairness, _list_observers(linked, out))
     expand_taken(out)
     for a in linked.abstracts:
         out.attempt(partial(refined, a, linked, out))
@@ -75,7 +77,7 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     out.found.extend(constant_calls(out.functions, names))
     if out.found:
         raise SpecError(out.found[:50])
-    spec = with_fairness(_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
+    spec = with_fairness(_assemble_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
     check_ghosts(spec)
     if linked.imported_models:
         spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
@@ -86,9 +88,10 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     """Type-check and desugar every body. Errors are collected in the result's `found`."""
     out = Lowered(names)
     _check_arguments(decls, out)
-    _variables(decls, out)
+    # Variables and pools come first: the bodies refer to them, and a crash resets fields to their initial values.
+    _lower_variables(decls, out)
     pools(out)
-    _behaviour(decls, list(names.functions), out)
+    _lower_behaviour(decls, list(names.functions), out)
     for role in names.roles.values():
         out.attempt(partial(crashes, role, out))
     network_faults(out)
@@ -96,7 +99,7 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     return out
 
 
-def _observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
+def _list_observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
     """Yields the limits, views and refinement mappings, typed before the way of forging messages is chosen.
 
     They are typed again afterwards, and that reports their errors.
@@ -120,22 +123,22 @@ def _observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
 
 
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
-    found: list[Diagnostic] = []
-    names = declare(linked.decls + a.decls, found)
+    diagnostics: list[Diagnostic] = []
+    names = declare(linked.decls + a.decls, diagnostics)
     names.watch = out.names.watch
     below = Lowered(names)
     read = tabulate_reads(out.functions)
     below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
-    if not found:
+    if not diagnostics:
         _check_arguments(a.decls, below)
-        _variables(a.decls, below)
+        _lower_variables(a.decls, below)
         pools(below)
         below.vars = [v for v in below.vars if v.name.startswith((f"{a.alias}.", f"network.{a.alias}."))]
-        _behaviour(a.decls, [f for f in names.functions if f not in out.names.functions], below)
+        _lower_behaviour(a.decls, [f for f in names.functions if f not in out.names.functions], below)
         below.attempt(lambda: settle(below))
-    found += below.found + constant_calls(below.functions, names)
-    if found:
-        raise SpecError(found)
+    diagnostics += below.found + constant_calls(below.functions, names)
+    if diagnostics:
+        raise SpecError(diagnostics)
     lower_byzantine(below, ())
     return below
 
@@ -172,7 +175,7 @@ def _check_arguments(decls: tuple[s.Decl, ...], out: Lowered) -> None:
             out.attempt(partial(check_argument, d, out.names))
 
 
-def _variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:
+def _lower_variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:
     for d in decls:
         if isinstance(d, s.VarDecl):
             out.attempt(partial(lower_var, d, out))
@@ -184,15 +187,15 @@ def _variables(decls: tuple[s.Decl, ...], out: Lowered) -> None:
             role_vars(role, out)
 
 
-def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) -> None:
+def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) -> None:
     """Lower actions, then functions and properties, which may use `enabled` on the actions."""
-    _actions(decls, out)
+    _lower_actions(decls, out)
     note_actions(out)
     for name in functions:
         out.attempt(partial(lower_function, name, out))
     temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
-    for one in temporal:
-        out.attempt(partial(lower_assumption, one, decls, out, out.assumptions))
+    for assumption in temporal:
+        out.attempt(partial(lower_assumption, assumption, decls, out, out.assumptions))
     for d in decls:
         if isinstance(d, s.LivenessDecl):
             out.attempt(partial(lower_liveness, d, out, out.assumptions))
@@ -201,7 +204,7 @@ def _behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lowered) ->
     out.attempt(lambda: add_functions(out))
 
 
-def _actions(decls: tuple[s.Decl, ...], out: Lowered) -> None:
+def _lower_actions(decls: tuple[s.Decl, ...], out: Lowered) -> None:
     for d in decls:
         if isinstance(d, s.RoleDecl):
             role = out.names.roles[d.name]
@@ -249,7 +252,7 @@ def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str,
     models[d.name] = model_of(d, out.names, known, models)
 
 
-def _spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tuple[c.Flaw, ...]) -> c.Spec:
+def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], flaws: tuple[c.Flaw, ...]) -> c.Spec:
     names = out.names
     types: dict[str, t.Type] = {name: of for name, of in names.types.items() if name not in names.players}
     types |= {n: m.record for n, m in names.messages.items()}

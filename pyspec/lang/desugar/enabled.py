@@ -195,11 +195,13 @@ def over_arguments(
 
     Parameters that `sig` omits range over their domains; given ones must be in theirs.
     """
-    body, given = action.body, dict(sig.params)
+    body = action.body
+    given = dict(sig.params)
     role = names.roles.get(action.role or "")
     node = role.decl.self_name if role is not None else ""
     if node in given and all(p.name != node for p in action.params):
-        body, given = _received_by(body, node), {f"{n}..0" if n == node else n: k for n, k in given.items()}
+        body = _received_by(body, node)
+        given = {f"{n}..0" if n == node else n: k for n, k in given.items()}
     found = condition(body)
     for p in reversed(action.params):
         if p.name not in given:

@@ -6,6 +6,8 @@ the remainder. Crashes and disconnections need a budget; losses and duplications
 
 from __future__ import annotations
 
+from typing import Literal
+
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
@@ -22,7 +24,7 @@ def _int(value: int, span: Span) -> c.Expr:
     return c.Lit(INT, value, span=span)
 
 
-def _given(budget: str, span: Span) -> c.Expr:
+def _is_given(budget: str, span: Span) -> c.Expr:
     return op("ge", BOOL, span, c.Const(INT, budget, span=span), _int(0, span))
 
 
@@ -48,19 +50,20 @@ def required(name: str, role: str | None, out: Lowered, span: Span) -> c.Block:
     """Statements that spend from the role's budget if set, else from the common one. Without either, they block."""
     common = budget(name, out, span)
     if role is None:
-        return (c.When(_given(common, span), span=span), *_spend(common, span))
+        return (c.When(_is_given(common, span), span=span), *_spend(common, span))
     own = budget(f"{role}.{name}", out, span)
-    either = op("or", BOOL, span, _given(own, span), _given(common, span))
-    return (c.When(either, span=span), c.If(_given(own, span), _spend(own, span), _spend(common, span), span=span))
+    # This guard is constant, so an instance without either budget drops the action.
+    either = op("or", BOOL, span, _is_given(own, span), _is_given(common, span))
+    return (c.When(either, span=span), c.If(_is_given(own, span), _spend(own, span), _spend(common, span), span=span))
 
 
 def optional(name: str, out: Lowered, span: Span) -> c.Block:
     """Statements that spend from a budget if the model sets one."""
     full = budget(name, out, span)
-    return (c.If(_given(full, span), _spend(full, span), (), span=span),)
+    return (c.If(_is_given(full, span), _spend(full, span), (), span=span),)
 
 
-def _lost(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
+def _reset_fields(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
     """Statements that reset a node's volatile fields, and its stable fields whose `unless` flaw is enabled.
 
     An initial value that depends on other fields is computed from their current values.
@@ -68,6 +71,7 @@ def _lost(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
     stmts: list[c.Stmt] = []
     fields = [d for d in role.decl.items if isinstance(d, s.VarDecl)]
     losable = {role.fields[n.name]: d.unless for d in fields for n in d.names}
+    # In the order of dependence, so that a field that is computed from another sees it after its reset.
     for var in in_order(out):
         if var.role != role.name or var.kind != "field" or not isinstance(var.init, c.MapComp):
             continue
@@ -90,7 +94,7 @@ def _switch(unless: tuple[s.Name, ...], out: Lowered) -> c.Expr:
     return switches[0] if len(switches) == 1 else c.Op(BOOL, "or", switches, span=unless[0].span)
 
 
-def _cut(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
+def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
     """Statements that empty the fifo channels of a crashed node, in both directions."""
     stmts: list[c.Stmt] = []
     for var in out.vars:
@@ -117,8 +121,9 @@ def crashes(role: Role, out: Lowered) -> None:
     """Add the action `crash`, which loses volatile state, and for `restart later` the action `restart`."""
     span = role.decl.span
     node = c.Local(role.sort, role.decl.self_name, span=span)
-    lost = _lost(role, node, out, span)
-    cut = _cut(role, node, out, span)
+    lost = _reset_fields(role, node, out, span)
+    cut = _empty_channels(role, node, out, span)
+    # Such a crash would change nothing but its budget.
     if not lost and not cut and not role.separate_restart:
         return
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
@@ -148,20 +153,22 @@ def _fault(
     return c.Action(name, params, body, "fault", role.name if role else None, span=span)
 
 
-def _pool_fault(kind: str, message: Message, out: Lowered) -> None:
+def _pool_fault(kind: Literal["lose", "duplicate"], message: Message, out: Lowered) -> None:
     """`lose` or `duplicate` one message of a bag."""
-    span, record = message.decl.span, message.record
+    span = message.decl.span
+    record = message.record
     held = c.StateVar(t.Bag(record), message.var, span=span)
     msg = c.Local(record, "msg", span=span)
-    one = c.BagLit(t.Bag(record), (msg,), span=span)
+    copy = c.BagLit(t.Bag(record), (msg,), span=span)
     params = (c.Param("msg", record, op("bag.support", t.Set(record), span, held)),)
     word, budget_name = ("bag.diff", "losses") if kind == "lose" else ("bag.add", "duplications")
     body: list[c.Stmt] = list(optional(budget_name, out, span))
     if kind == "duplicate":
-        unlimited = op("not", BOOL, span, _given("budget.duplications", span))
+        # Without a budget only a single copy is duplicated, or the bag would grow without bound.
+        unlimited = op("not", BOOL, span, _is_given("budget.duplications", span))
         single = op("eq", BOOL, span, op("bag.count", INT, span, held, msg), _int(1, span))
         body.append(c.When(op("implies", BOOL, span, unlimited, single), span=span))
-    body.append(c.Assign(message.var, (), op(word, t.Bag(record), span, held, one), span=span))
+    body.append(c.Assign(message.var, (), op(word, t.Bag(record), span, held, copy), span=span))
     action = c.Action(f"{kind}_{record.name}", params, tuple(body), "fault", None, record.name, span=span)
     out.actions.append(action)
 
@@ -227,7 +234,8 @@ def pools(out: Lowered) -> None:
     """Variables for the messages in flight: one pool for each message type, one channel map for each pair of roles."""
     channels: dict[tuple[t.Type, t.Type], list[Message]] = {}
     for message in out.names.messages.values():
-        span, record = message.decl.span, message.record
+        span = message.decl.span
+        record = message.record
         if message.network == "fifo":
             ends = dict(record.fields)
             channels.setdefault((ends["from"], ends["to"]), []).append(message)
@@ -246,7 +254,8 @@ def pools(out: Lowered) -> None:
         start = c.MapComp(whole, "ends", c.SeqLit(t.Seq(union), (), span=span), span=span)
         _pool_var(c.Var(name, whole, start, kind="channel", span=span), out)
         for m in members:
-            m.channel, m.var = union, name
+            m.channel = union
+            m.var = name
 
 
 def _pool_var(var: c.Var, out: Lowered) -> None:
@@ -272,7 +281,7 @@ def _byzantine_var(role: Role, out: Lowered, span: Span) -> c.Var:
     for name in (full, common):
         out.names.consts.setdefault(name, c.ConstDecl(name, INT, _int(-1, span), span=span))
     wanted = c.IfExpr(
-        INT, _given(full, span), c.Const(INT, full, span=span), c.Const(INT, common, span=span), span=span
+        INT, _is_given(full, span), c.Const(INT, full, span=span), c.Const(INT, common, span=span), span=span
     )
     wanted_size = op("max2", INT, span, wanted, _int(0, span))
     kind = t.Set(role.sort)

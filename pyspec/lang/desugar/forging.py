@@ -45,7 +45,8 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     The forged messages in flight are limited to as many as one step can observe. The next can be sent once one has been
     received.
     """
-    span, record = message.decl.span, message.record
+    span = message.decl.span
+    record = message.record
     senders = byzantine_nodes(message.sender, out.names, span)
     assert senders is not None
     msg = c.Local(record, "msg", span=span)
@@ -66,7 +67,8 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
 
 def is_forge_step(message: Message, out: Lowered) -> c.Expr:
     """Whether a step adds a message of a Byzantine sender to the set or bag of this type."""
-    span, record = message.decl.span, message.record
+    span = message.decl.span
+    record = message.record
     senders = byzantine_nodes(message.sender, out.names, span)
     assert senders is not None and message.sender is not None
     before = c.StateVar(value_type(out.names.vars[message.var].type), message.var, span=span)
@@ -121,7 +123,8 @@ def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
 
 def _adds_nothing(e: c.Op) -> bool:
     """Whether this is `sent or sender in {}`, or `sent | {... for sender in {}}`."""
-    last, senders = e.args[1], None
+    last = e.args[1]
+    senders = None
     if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in":
         senders = last.args[1]
     elif e.op == "set.union" and isinstance(last, c.SetComp):

@@ -15,7 +15,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, same, value_type
-from pyspec.lang.core.walk import descendants, tabulate_reads, variables_read_by_table
+from pyspec.lang.core.walk import descendants, locals_in, tabulate_reads, variables_read_by_table
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.typing.infer import check, coerce, domain, element_type
 from pyspec.lang.typing.names import Env, Role
@@ -25,7 +25,7 @@ def lower_var(d: s.VarDecl, out: Lowered) -> None:
     """Lower a `var` declaration to one state variable for each name."""
     for name in d.names:
         declared = out.names.vars[name.name]
-        init, choices = _written(d, declared.type, _scope(out))
+        init, choices = _type_initial_value(d, declared.type, _scope(out))
         out.vars.append(dataclasses.replace(declared, init=init, choices=choices))
 
 
@@ -37,7 +37,7 @@ def lower_field(d: s.VarDecl, role: Role, out: Lowered) -> None:
     for name in d.names:
         var = out.names.vars[role.fields[name.name]]
         assert isinstance(var.type, t.Map)
-        value, choices = _written(d, var.type.value, env)
+        value, choices = _type_initial_value(d, var.type.value, env)
         init = c.MapComp(var.type, role.decl.self_name, value, span=d.span) if value is not None else None
         maps = _maps(var.type, role, choices, d.span) if choices is not None else None
         out.vars.append(dataclasses.replace(var, init=init, choices=maps))
@@ -47,21 +47,21 @@ def _scope(out: Lowered) -> Env:
     return Env(out.names, why_constant="an initial value")
 
 
-def _written(d: s.VarDecl, kind: t.Type, env: Env) -> tuple[c.Expr | None, c.Expr | None]:
+def _type_initial_value(d: s.VarDecl, kind: t.Type, env: Env) -> tuple[c.Expr | None, c.Expr | None]:
     """The initial value, or the set it is picked from."""
-    found: tuple[c.Expr | None, c.Expr | None]
+    initial: tuple[c.Expr | None, c.Expr | None]
     if d.init is not None:
         stored = kind if isinstance(kind, t.Map) else value_type(kind)  # the keys of a map keep their ranges
-        found = check(d.init, env, stored, "the initial value"), None
+        initial = check(d.init, env, stored, "the initial value"), None
     elif d.choices is not None:
-        found = None, _choices(d.choices, value_type(kind), env)
+        initial = None, _choices(d.choices, value_type(kind), env)
     else:
         hint = "write `= value`, or `in SET` to start with any element of a set"
         raise error("E0208", f"`{d.names[0].name}` has no initial value", d.span, hint)
-    for node in descendants(found[0] or found[1]):
+    for node in descendants(initial[0] or initial[1]):
         if isinstance(node, c.StateVar) and env.names.vars[node.name].kind not in ("var", "field"):
             raise error("E0207", "an initial value cannot depend on this part of the state", node.span)
-    return found
+    return initial
 
 
 def _choices(e: s.Expr, kind: t.Type, env: Env) -> c.Expr:
@@ -90,20 +90,21 @@ def in_order(out: Lowered) -> list[c.Var]:
     table = tabulate_reads(out.functions)
     known = {v.name: v for v in out.vars}
     needs = {v.name: variables_read_by_table(v.init or v.choices, table) & known.keys() for v in out.vars}
-    found: dict[str, c.Var] = {}
+    ordered: dict[str, c.Var] = {}
 
     def visit(name: str, above: tuple[str, ...]) -> None:
         if name in above:
             circle = " -> ".join(x.rpartition(".")[2] for x in (*above[above.index(name) :], name))
             hint = "give one of them an independent value, or `in SET` with `init where`"
             raise error("E0423", f"initial values depend on one another: {circle}", known[name].span, hint)
-        for other in sorted(needs[name] - found.keys()):
+        # Sorted, so that the order and the reported cycle are the same in every process.
+        for other in sorted(needs[name] - ordered.keys()):
             visit(other, (*above, name))
-        found.setdefault(name, known[name])
+        ordered.setdefault(name, known[name])
 
     for var in out.vars:
         visit(var.name, ())
-    return list(found.values())
+    return list(ordered.values())
 
 
 def settle(out: Lowered) -> None:
@@ -116,40 +117,47 @@ def settle(out: Lowered) -> None:
     gens: list[c.Gen] = []  # the variables with a choice of values, in order
     settled: dict[str, c.Var] = {}
     for var in in_order(out):
-        settled[var.name] = _settled(var, unfolder, values, gens, out)
+        settled[var.name] = _settle_variable(var, unfolder, values, gens, out)
     out.vars = [settled[v.name] for v in out.vars]
 
 
-def _settled(var: c.Var, unfolder: Unfolder, values: dict[str, c.Expr], gens: list[c.Gen], out: Lowered) -> c.Var:
+def _settle_variable(
+    var: c.Var, unfolder: Unfolder, values: dict[str, c.Expr], gens: list[c.Gen], out: Lowered
+) -> c.Var:
     """Make one variable's initial value constant, and record it in `values` for later variables."""
     written = var.init or var.choices
     assert written is not None
-    found = unfolder.expr(written, values)
-    needed = _needed(found, gens)
+    constant = unfolder.expr(written, values)
+    needed = _list_needed_choices(constant, gens)
     now = c.StateVar(value_type(var.type), var.name, span=var.span)
     if var.choices is not None:
         name = f"{var.name}..0"
         chosen = c.Local(value_type(var.type), name, span=var.span)
-        gens.append(c.Gen(name, found))
+        gens.append(c.Gen(name, constant))
         values[var.name] = chosen
         if not needed:
-            return dataclasses.replace(var, choices=found)
+            return dataclasses.replace(var, choices=constant)
+        # `several` has every value that some choice of the other variables allows. The condition, as it was written,
+        # keeps those that fit the choice that was made.
         out.init_where.append(op("set.in", BOOL, var.span, now, written))
         several = c.SetComp(t.Set(chosen.type), (*needed, gens[-1]), None, chosen, span=var.span)
         return dataclasses.replace(var, choices=several)
-    values[var.name] = found
+    values[var.name] = constant
     if not needed:
-        return dataclasses.replace(var, init=found)
+        return dataclasses.replace(var, init=constant)
     out.init_where.append(op("eq", BOOL, var.span, now, written))
-    return dataclasses.replace(var, init=None, choices=c.SetComp(t.Set(found.type), needed, None, found, span=var.span))
+    return dataclasses.replace(
+        var, init=None, choices=c.SetComp(t.Set(constant.type), needed, None, constant, span=var.span)
+    )
 
 
-def _needed(e: c.Expr, gens: list[c.Gen]) -> tuple[c.Gen, ...]:
+def _list_needed_choices(e: c.Expr, gens: list[c.Gen]) -> tuple[c.Gen, ...]:
     """The choices that an expression depends on, directly or through the sets of other choices."""
-    found: list[c.Gen] = []
-    names = {node.name for node in descendants(e) if isinstance(node, c.Local)}
+    needed: list[c.Gen] = []
+    names = locals_in(e)
+    # Backwards: a set depends only on earlier choices, so one pass finds them all.
     for gen in reversed(gens):
         if gen.var in names:
-            found.insert(0, gen)
-            names |= {node.name for node in descendants(gen.domain) if isinstance(node, c.Local)}
-    return tuple(found)
+            needed.insert(0, gen)
+            names |= locals_in(gen.domain)
+    return tuple(needed)

@@ -38,6 +38,7 @@ def is_invariance(formula: c.Expr, polarity: Polarity, positive: bool = True) ->
     if not is_temporal(formula):
         return True
     if isinstance(formula, c.Quant):
+        # `all` is a conjunction, and so is `exists` under a negation.
         return (formula.kind == "all") == positive and is_invariance(formula.body, polarity, positive)
     assert isinstance(formula, c.Op)
     if formula.op in (OR_STUTTER, CHANGING):
@@ -46,6 +47,7 @@ def is_invariance(formula: c.Expr, polarity: Polarity, positive: bool = True) ->
         return False
     if len(formula.args) > 1 and (formula.op == "and") != positive:  # a disjunction
         claims = [part for part in formula.args if is_temporal(part) or polarity.of(part)]
+        # `always p or always q` is about whole runs: no invariant says the same.
         if len(claims) > 1:
             return False
     negated = 1 if formula.op in ("not", "implies") else 0  # how many of the first operands are

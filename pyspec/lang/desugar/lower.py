@@ -167,7 +167,8 @@ def _bind_self(role: Role, value: c.Expr | None, env: Env, span: Span) -> None:
 
 def _pool_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
     message = env.names.messages[d.message.name]
-    record, span = message.record, d.span
+    record = message.record
+    span = d.span
     env.role = None
     over = messages_in_network(record.name, env, d.message.span)
     env.role = role
@@ -226,7 +227,8 @@ def _bind_message(
 
 def _fifo_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
     """The parameters and statements that receive the message at the head of a channel."""
-    message, span = env.names.messages[d.message.name], d.span
+    message = env.names.messages[d.message.name]
+    span = d.span
     assert message.channel is not None
     ends = dict(message.record.fields)
     if role is not None:
@@ -285,10 +287,12 @@ def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
         env = constant_env(out.names, "an assumption")
     params = bound_params(d.params, env)
     if d.kind == "law":
-        env.constant, env.why_constant = True, "a law"
+        env.constant = True
+        env.why_constant = "a law"
     doc, body = property_body(d.body, env, d.span)
     while d.kind == "assume" and params:
-        (name, kind), params = params[-1], params[:-1]
+        (name, kind) = params[-1]
+        params = params[:-1]
         body = c.Quant(BOOL, "all", name, c.Domain(t.Set(value_type(kind)), kind, span=d.span), body, span=d.span)
     premises = tuple(one.name for one in d.premises)
     out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))

@@ -58,13 +58,15 @@ def _convert_parts(whole: c.Local, wanted: t.Type, span: Span, depth: int) -> c.
         key = c.Local(value_type(wanted.key), f"part..at{depth}", span=span)
         held = op("map.at", value_type(known.value), span, whole, convert(key, known.key, span, depth))
         return c.MapComp(wanted, key.name, convert(held, wanted.value, span, depth), span=span)
-    (item_type,), (wanted_item,) = inner_types(known), inner_types(wanted)
+    (item_type,) = inner_types(known)
+    (wanted_item,) = inner_types(wanted)
     if isinstance(known, t.Option):
         absent = op("eq", BOOL, span, whole, c.Lit(known, None, span=span))
         present = convert(op("unwrap", value_type(item_type), span, whole), wanted_item, span, depth)
         return c.IfExpr(wanted, absent, c.Lit(wanted, None, span=span), op("some", wanted, span, present), span=span)
     item = c.Local(value_type(item_type), f"part..at{depth}", span=span)
-    each, body = c.Gen(item.name, whole), convert(item, wanted_item, span, depth)
+    each = c.Gen(item.name, whole)
+    body = convert(item, wanted_item, span, depth)
     if isinstance(known, t.Seq):
         return c.SeqComp(wanted, each, None, body, span=span)
     return c.SetComp(wanted, (each,), None, body, span=span)

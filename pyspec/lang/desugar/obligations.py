@@ -83,7 +83,8 @@ def is_private(
 
 def _check_replaced(replaced: Replaced, names: Names, span: Span) -> Obligation:
     """The obligation that what stands for a type or a constant of the abstract protocol satisfies its declaration."""
-    decl, name = replaced.decl, replaced.name
+    decl = replaced.decl
+    name = replaced.name
     if isinstance(decl, s.ConstDeclaration | s.QuorumDecl):
         wanted = _type_of_constant(decl, names)
         value = _value_of(replaced, names)
@@ -163,7 +164,8 @@ def _list_majority_promises(systems: list[tuple[str, c.Expr]], counted: bool, sp
             yield f"{name} and {other_name} have the same quorums", op("eq", BOOL, span, system, other)
     for name, system in systems:
         if counted and isinstance(sort := _node_type(system), t.Sort):
-            nodes, quorum = _quorum(system, "nodes"), _quorum(system, "quorum")
+            nodes = _quorum(system, "nodes")
+            quorum = _quorum(system, "quorum")
             covered = c.Quant(BOOL, "exists", "quorum", system, op("set.subset", BOOL, span, quorum, nodes), span=span)
             agree = op("eq", BOOL, span, op("set.majority", BOOL, span, nodes), covered)
             every = op("set.subsets", system.type, span, c.Domain(t.Set(sort), sort, span=span))

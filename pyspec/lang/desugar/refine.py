@@ -22,7 +22,7 @@ from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
-from pyspec.lang.core.walk import descendants
+from pyspec.lang.core.walk import descendants, variables_written
 from pyspec.lang.desugar.abstract_steps import Rewrite, Steps, bound_names
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.conformance import conj, fits
@@ -106,10 +106,9 @@ def _switched_off(var: c.Var, below: Lowered) -> c.Expr | None:
         parts = guard.args if isinstance(guard, c.Op) and guard.op == "and" else (guard,)
         return any(isinstance(part, c.Const) and part.name in off for part in parts)
 
-    writers = [
-        x for x in below.actions if any(isinstance(n, c.Assign) and n.var == var.name for n in descendants(x.body))
-    ]
+    writers = [action for action in below.actions if var.name in variables_written(action.body)]
     closed = not any(isinstance(n, c.StateVar | c.Call) for n in descendants(var.init))
+    # This is only a guess at a mapping. The refinement is checked with it, as with one that the user wrote.
     return var.init if writers and closed and all(map(guarded, writers)) else None
 
 
@@ -119,23 +118,24 @@ def _leave_out_ghosts(a: Abstract, below: Lowered, out: Lowered) -> None:
     if ghosts and len(ghosts) < len(below.vars):
         whole = Slice(tuple(below.vars), tuple(below.actions), tuple(below.functions))
         left = sliced(whole, (*below.init_where, *below.assumptions.values()), ghosts)
-        below.vars, below.actions = list(left.vars), list(left.actions)
+        below.vars = list(left.vars)
+        below.actions = list(left.actions)
 
 
 def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered) -> c.Expr:
     """Type one entry of the mapping. It may use this protocol's variables and the abstract protocol's types."""
     what = f"{a.alias}'s {given.name}"
     try:
-        found = check(given.value, env, want, what)
+        value = check(given.value, env, want, what)
     except SpecError as wrong:
         try:
-            found = convert(
+            value = convert(
                 check(given.value, env, find_namesake(want, a.alias, out.names.types), what), want, given.span
             )
         except SpecError:
             raise wrong from None
     own = out.names.vars.keys() | forgeable(out).keys()
-    for node in descendants(found):
+    for node in descendants(value):
         if isinstance(node, c.StateVar) and node.name not in own:
             raise error(
                 "E0422",
@@ -143,7 +143,7 @@ def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered
                 node.span,
                 "map it from this protocol's state",
             )
-    return found
+    return value
 
 
 def _by_name(a: Abstract, name: str, full: str, kind: t.Type, out: Lowered) -> c.Expr:
@@ -199,12 +199,14 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     taken = {name for m in mapping.values() for node in descendants(m) for name in bound_names(node).values()}
     taken |= {x.name for x in (*before.values(), *after.values())}
     rewrite = Rewrite(a.alias, below.functions, taken, out.names.consts)
+    # The abstract protocol's budgets are not mapped. It always has one fault left, so its budgets restrict no step.
     left = {v.name: c.Lit(INT, 1, span=span) for v in below.vars if v.kind == "budget"}
     loops = Completion(Unfolder(below.functions), {v.name: v.type for v in below.vars})
     steps = Steps(rewrite, {**before, **left}, after, loops)
     ranges = _Ranges(below, out, mapping, span)
     allowed = tuple((a.own_name(x.name), steps.action(x, ranges.kept_by(x, before, after))) for x in below.actions)
     still = conj(tuple(op("eq", BOOL, span, before[n], after[n]) for n in mapping), span)
+    # A step that changes no mapped value is a stuttering step of the abstract protocol, which is always allowed.
     body: c.Expr = c.Op(BOOL, "or", (still, *(p for _, p in allowed)), span=span)
     for n, m in reversed(mapping.items()):
         body = c.LetExpr(BOOL, after[n].name, c.Prime(m.type, m, span=span), body, span=span)
@@ -259,7 +261,7 @@ class _Ranges:
 
         By induction from the initial state they always fit. The premise gives that hypothesis to the prover.
         """
-        written = {node.var for node in descendants(action.body) if isinstance(node, c.Assign)}
+        written = variables_written(action.body)
         tests = self.tests({name: value for name, value in after.items() if name in written})
         if not tests:
             return TRUE

@@ -94,7 +94,8 @@ class _Silence:
     """
 
     def __init__(self, out: Lowered, implicit: list[Message]) -> None:
-        self.out, self.nobody = out, nobody(implicit)
+        self.out = out
+        self.nobody = nobody(implicit)
         self.messages = {placeholder(message): message for message in implicit}
         self.unfolder = Unfolder(out.functions)
         self.polarity = Polarity(out.functions, self.nobody)
@@ -249,7 +250,8 @@ class _Silence:
         if not is_taken(step) or any(map(of_steps, step.args)):
             message = "with a Byzantine role, fairness of this formula must say when it is enabled"
             raise error("E0432", message, step.span, "add `enabled = CONDITION`, or write it with `taken(...)`")
-        sig, name = self.out.names.functions[step.op], f"unaided {step.op.partition(' ')[2]}"
+        sig = self.out.names.functions[step.op]
+        name = f"unaided {step.op.partition(' ')[2]}"
         if all(function.name != name for function in self.out.functions):
             action = self._unaided(self.actions[sig.name])
             changes = partial(self.completion.changes, span=step.span)
@@ -259,7 +261,8 @@ class _Silence:
 
     def _steps_with(self, action: c.Action, member: Member, given: tuple[c.Local, ...]) -> c.Expr:
         """Whether the action changes the state by a step in which the member has these values."""
-        span, wanted = action.span, dict(zip(member.values, given, strict=True))
+        span = action.span
+        wanted = dict(zip(member.values, given, strict=True))
         tests = (c.When(op("eq", BOOL, span, *pair)) for pair in wanted.items() if not isinstance(pair[0], c.Local))
         found = self.completion.changes((*tests, *action.body), span)
         for p in reversed(action.params):
@@ -278,7 +281,8 @@ class _Silence:
 
         `stay_silent` is enabled only in a deadlock, so it adds no states to a deadlock-free specification.
         """
-        out, silent = self.out, c.StateVar(BOOL, SILENT, span=span)
+        out = self.out
+        silent = c.StateVar(BOOL, SILENT, span=span)
         unaided = [self._unaided(action) for action in out.actions]
         aided = {a.name for a in unaided if a != self.actions[a.name]} | {a.name for a in forging}
         if not aided:

@@ -14,7 +14,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
-from pyspec.lang.core.walk import descendants
+from pyspec.lang.core.walk import variables_written
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion, Values
 from pyspec.lang.desugar.enabled import is_taken, over_arguments
 from pyspec.lang.desugar.lower import Lowered, op
@@ -31,7 +31,7 @@ def expand_taken(out: Lowered) -> None:
         action = actions[sig.name]
         following = {v.name: c.Local(value_type(v.type), f"{v.name}..next", span=action.span) for v in out.vars}
         params, body = over_arguments(sig, action, out.names, partial(_arrives, completion, following, action.span))
-        params += tuple((one.name, one.type) for one in following.values())
+        params += tuple((local.name, local.type) for local in following.values())
         out.functions.append(c.Function(name, params, BOOL, body, f"Whether {sig.name} is taken.", span=action.span))
     out.properties[:] = [
         replace(p, body=replace_taken(p.body, out), second=replace_taken(p.second, out)) for p in out.properties
@@ -40,17 +40,19 @@ def expand_taken(out: Lowered) -> None:
 
 def _arrives(completion: Completion, following: Values, span: Span, block: c.Block) -> c.Expr:
     """Whether the `following` values are a change that the statements can make. The cheap tests come first."""
-    written = {node.var for node in descendants(block) if isinstance(node, c.Assign)}
+    written = variables_written(block)
     same = {v: op("eq", BOOL, span, c.StateVar(new.type, v, span=span), new) for v, new in following.items()}
     changed = op("not", BOOL, span, op("and", BOOL, span, TRUE, *(same[v] for v in same if v in written)))
     runs = completion.leads_to(block, {v: new for v, new in following.items() if v in written}, span)
+    # The variables that the action cannot write must be unchanged, or another action's step would count as this one's.
+    # An action that writes nothing changes nothing, and is never taken.
     return op("and", BOOL, span, changed, *(same[v] for v in same if v not in written), runs) if written else FALSE
 
 
 def replace_taken(node: Any, out: Lowered) -> Any:
     """Replace each `taken` in an expression by a call of the function that `expand_taken` adds."""
     if isinstance(node, tuple):
-        return tuple(replace_taken(one, out) for one in node)
+        return tuple(replace_taken(item, out) for item in node)
     if is_taken(node):
         variables = (c.StateVar(value_type(v.type), v.name, span=node.span) for v in out.vars)
         following = tuple(c.Prime(v.type, v, span=node.span) for v in variables)

@@ -54,13 +54,14 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
 def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Property:
     """A temporal property under these assumptions. Without any, it gets the kind of its shape."""
     if assumptions:
+        # The fixed forms have no place for assumptions, so the property stays a general formula.
         assumed = op(ASSUMING, BOOL, claim.span, *assumptions.values())
         return replace(claim, second=assumed, premises=tuple(assumptions))
-    kind, first, second = _shape(claim.body)
+    kind, first, second = _classify(claim.body)
     return replace(claim, kind=kind, body=first, second=second)
 
 
-def _shape(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
+def _classify(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
     """The kind of a property and its parts. The common shapes have kinds that are decided without an automaton."""
     for kind, chain in _CHAINS.items():
         if (inner := _under(e, *chain)) and not is_temporal(inner[0]):
@@ -73,8 +74,8 @@ def _shape(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
 
 def _under(e: c.Expr, *ops: str) -> tuple[c.Expr, ...]:
     """The operands below a chain of operators, or () if the expression is not such a chain."""
-    found = operands(e, ops[0])
-    return _under(found[0], *ops[1:]) if found and ops[1:] else found
+    inner = operands(e, ops[0])
+    return _under(inner[0], *ops[1:]) if inner and ops[1:] else inner
 
 
 def is_assumption(d: s.Decl, out: Lowered) -> bool:
@@ -86,8 +87,8 @@ def lower_assumption(
     d: s.PropertyDecl, decls: tuple[s.Decl, ...], out: Lowered, assumptions: dict[str, c.Expr]
 ) -> None:
     """Add the formula of a temporal assumption to `assumptions`."""
-    claims = (one for one in decls if isinstance(one, s.PropertyDecl | s.LivenessDecl) and one is not d)
-    if any(one.name == d.name for one in claims):
+    claims = (claim for claim in decls if isinstance(claim, s.PropertyDecl | s.LivenessDecl) and claim is not d)
+    if any(claim.name == d.name for claim in claims):
         raise error("E0201", f"property `{d.name}` is declared twice", d.span)
     assumptions[d.name] = c.Lit(BOOL, True)  # so that an error here causes no more errors where it is used
     _, body = suite_doc(d.body)
@@ -105,13 +106,13 @@ def lower_assumption(
 def _has_operator(node: object, env: Env) -> bool:
     """Whether a part of the syntax tree contains a temporal operator."""
     if isinstance(node, tuple):
-        return any(_has_operator(one, env) for one in node)
+        return any(_has_operator(item, env) for item in node)
     if isinstance(node, s.Temporal) or (isinstance(node, s.CallExpr) and builtin(node, env) in FAIRNESS):
         return True
     return isinstance(node, s.Node) and any(_has_operator(getattr(node, f.name), env) for f in fields(node))
 
 
-def _undeclared(e: s.Name, env: Env) -> bool:
+def _is_undeclared(e: s.Name, env: Env) -> bool:
     return e.name not in env.locals and env.names.place_of(e) is None
 
 
@@ -123,7 +124,8 @@ class _Formulas:
     """Types temporal formulas."""
 
     def __init__(self, out: Lowered, assumptions: Mapping[str, c.Expr]) -> None:
-        self.out, self.assumptions = out, assumptions
+        self.out = out
+        self.assumptions = assumptions
 
     def formula(self, e: s.Expr, env: Env, stutter: Stutter) -> c.Expr:
         """Type a formula or a predicate."""
@@ -156,16 +158,18 @@ class _Formulas:
         return boolean(e, env)  # raises the error for a misplaced operator
 
     def _predicate(self, e: s.Expr, env: Env, stutter: Stutter) -> c.Expr:
-        if isinstance(e, s.Name) and e.name in self.assumptions and _undeclared(e, env):
+        if isinstance(e, s.Name) and e.name in self.assumptions and _is_undeclared(e, env):
             hint = f"write `liveness NAME assuming {e.name}: ...`"
             raise error("E0433", f"the assumption `{e.name}` cannot be part of a formula", e.span, hint)
-        found = boolean(e, env)
-        if not of_steps(found):
-            return found
+        predicate = boolean(e, env)
+        if not of_steps(predicate):
+            return predicate
         if stutter is None:
             hint = "write `always (...)` for every step that changes the state, or `eventually (...)` for one of them"
             raise error("E0432", "a predicate of steps must stand under a temporal operator here", e.span, hint)
-        return op(OR_STUTTER if stutter else CHANGING, BOOL, e.span, found)
+        # A formula must not change its value when a state repeats. So a stuttering step satisfies what is asked of
+        # every step, and is not the one step that `eventually` asks for.
+        return op(OR_STUTTER if stutter else CHANGING, BOOL, e.span, predicate)
 
     def _temporal(self, e: s.Temporal, env: Env) -> c.Expr:
         if e.op == "until":
@@ -198,15 +202,15 @@ class _Formulas:
 
     def _fairness(self, e: s.CallExpr, env: Env) -> c.Expr:
         name = builtin(e, env)
-        if len(e.args) != 1 or [one.name for one in e.named] not in ([], ["enabled"]):
+        if len(e.args) != 1 or [argument.name for argument in e.named] not in ([], ["enabled"]):
             hint = f"write {name}(STEP) or {name}(STEP, enabled = CONDITION)"
             raise error("E0432", f"`{name}` takes one predicate of steps", e.span, hint)
         step = e.args[0].func if isinstance(e.args[0], s.CallExpr) else e.args[0]
-        if isinstance(step, s.Name) and find_actions(env.names.actions, step.name) and _undeclared(step, env):
+        if isinstance(step, s.Name) and find_actions(env.names.actions, step.name) and _is_undeclared(step, env):
             raise error("E0432", f"`{step.name}` is an action", step.span, f"write {name}(taken({step.name}))")
         now = env.child()
         now.step = False
-        return op(name, BOOL, e.span, boolean(e.args[0], env), *(boolean(one.value, now) for one in e.named))
+        return op(name, BOOL, e.span, boolean(e.args[0], env), *(boolean(argument.value, now) for argument in e.named))
 
     def _quantifier(self, e: s.Quantifier, env: Env, stutter: Stutter) -> c.Expr:
         inner = env.child()
@@ -224,6 +228,8 @@ class _Formulas:
         return body
 
     def _refuse_varying(self, over: c.Expr) -> None:
+        # The quantifier is expanded once, into a conjunction or disjunction for the whole run. `enabled` is asked by
+        # name, since its functions may not be defined yet, and then their reads are not seen.
         functions = {f.name: f for f in self.out.functions}
         uses_enabled = any(name.startswith(PREFIX) for name in functions_called(over, functions))
         if uses_enabled or variables_read(over, functions) or of_steps(over):
@@ -238,6 +244,7 @@ def _unclear(e: s.Temporal) -> SpecError:
 
 
 def _conditional(cond: c.Expr, then: c.Expr, other: c.Expr, span: Span) -> c.Expr:
+    # As two implications, since an `IfExpr` cannot have temporal parts.
     otherwise = op("implies", BOOL, span, op("not", BOOL, span, cond), other)
     return op("and", BOOL, span, op("implies", BOOL, span, cond, then), otherwise)
 

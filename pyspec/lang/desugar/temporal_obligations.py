@@ -64,7 +64,8 @@ def _change_steps(formula: c.Expr, change: Callable[[c.Op], c.Expr]) -> c.Expr:
 
 def _ignore_stuttering(changes: c.Expr, formula: c.Op) -> c.Expr:
     """A step here that changes no abstract variable is no step of the abstract protocol."""
-    step, span = formula.args[0], formula.span
+    step = formula.args[0]
+    span = formula.span
     if formula.op == OR_STUTTER:
         return replace(formula, args=(op("implies", BOOL, span, changes, step),))
     return replace(formula, args=(op("and", BOOL, span, changes, step), *formula.args[1:]))

@@ -25,6 +25,7 @@ from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 
+#: Far above any written specification; it turns a log that was named by mistake into a short error.
 _MAX_BYTES = 4_000_000
 _NO_CLAIMS = ("assume", "hint", "terminal")
 
@@ -55,14 +56,14 @@ class Files:
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
-        found = self.texts.open(path, span)
-        self.names.append(found.path)
-        return found
+        file = self.texts.open(path, span)
+        self.names.append(file.path)
+        return file
 
 
 def _nearest(path: Path) -> str | None:
     """A hint that names the most similar specification in the folder of a missing one."""
-    return closest(path.name, sorted(one.name for one in path.parent.glob("*.pspec")))
+    return closest(path.name, sorted(other.name for other in path.parent.glob("*.pspec")))
 
 
 def read(path: str | Path, span: Span | None = None) -> Source:
@@ -126,7 +127,7 @@ def link(source: Source, texts: Texts = DISK) -> Linked:
 def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     """Like `link`, for a file that is already parsed."""
     files = Files([main.path], texts)
-    header, doc = _header(main)
+    header, doc = _find_header(main)
     if header is None:
         raise error(
             "E0114",
@@ -137,7 +138,7 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     expanded = _without_flaws_that_lack_a_model(_expand(main, Path(main.path), files, ()), main, files)
     decls = terminals.with_one_deadlock_claim(tuple(d for d in expanded if not _is_imported_model(d)))
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
-    abstracts = tuple(_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
+    abstracts = tuple(_read_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
     linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
@@ -160,13 +161,14 @@ def _without_flaws_that_lack_a_model(decls: tuple[s.Decl, ...], main: s.File, fi
     return tuple(off.apply(d) for d in decls if not any(d is flaw for flaw in lacking.values()))
 
 
-def _abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
+def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
     """Read the protocol that a `refines` names."""
-    found = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
+    refined_path = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
+    # What the refined protocol leaves out of its own imports was not asked of this one.
     apart = dataclasses.replace(files, unimported={}, unimported_flaws=[])
-    other = _expand(files.open(found, d.span), found, apart, ())
-    made = abstract(d, found, other, decls)
-    if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {found}):
+    other = _expand(files.open(refined_path, d.span), refined_path, apart, ())
+    made = abstract(d, refined_path, other, decls)
+    if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {refined_path}):
         return dataclasses.replace(made, counts_majorities=True)
     return made
 
@@ -183,7 +185,7 @@ def _refines_majorities(decls: tuple[s.Decl, ...], files: Files, seen: set[Path]
     return False
 
 
-def _header(file: s.File) -> tuple[s.Header | None, str | None]:
+def _find_header(file: s.File) -> tuple[s.Header | None, str | None]:
     header = next((d for d in file.decls if isinstance(d, s.Header)), None)
     doc = next((d.text for d in file.decls if isinstance(d, s.DocDecl)), None)
     return header, doc
@@ -199,6 +201,8 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     parts: list[tuple[s.Decl, ...]] = []
     is_protocol: list[bool] = []
     for d in imports:
+        # The arguments are resolved in this file before they are put into the module, where a declaration of the same
+        # name would capture them.
         here = closed((*_parameters_of(file), *own, *chain(*parts)))
         part, kind = _import(d, path, files, (*above, path.resolve()), here, own)
         parts.append(part)
@@ -209,7 +213,8 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     own, *plain = side_by_side([own, *(part for d, part in zip(imports, parts, strict=True) if not d.alias)])
     parts = [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
     own, parts = settle_networks(own, parts, is_protocol)
-    rest, modules = iter(own), iter(parts)
+    rest = iter(own)
+    modules = iter(parts)
     in_order = (
         next(modules) if isinstance(d, s.Import) else (next(rest),)
         for d in file.decls
@@ -230,7 +235,7 @@ def _refuse_repeated(file: s.File) -> None:
 
 def _parameters_of(file: s.File) -> tuple[s.Decl, ...]:
     """A module's constant parameters as declarations, so that it can pass them to its own imports."""
-    header, _ = _header(file)
+    header, _ = _find_header(file)
     params = header.params if header is not None else ()
     return tuple(s.ConstDeclaration(p.name, p.type, None, None, span=p.span) for p in params if p.type is not None)
 
@@ -250,27 +255,28 @@ def _import(
     d: s.Import, path: Path, files: Files, above: tuple[Path, ...], here: Renaming, own: tuple[s.Decl, ...]
 ) -> tuple[tuple[s.Decl, ...], str]:
     """The declarations of an imported file, and its kind. `here` resolves the names in the arguments."""
-    found = find(d, path)
-    if found.resolve() in above:
-        raise error("E0005", f"{found.name} imports itself", d.span)
-    file = files.open(found, d.span)
-    header, _ = _header(file)
+    module_path = find(d, path)
+    if module_path.resolve() in above:
+        raise error("E0005", f"{module_path.name} imports itself", d.span)
+    file = files.open(module_path, d.span)
+    header, _ = _find_header(file)
     if header is None or (header.kind != "module" and (d.alias or d.args)):
-        raise error("E0115", f"{found.name} is not a module: a module begins with `module NAME`", d.span)
-    decls = _expand(file, found, files, above)
+        raise error("E0115", f"{module_path.name} is not a module: a module begins with `module NAME`", d.span)
+    decls = _expand(file, module_path, files, above)
     if header.kind != "module" and (claims := _name_claims(decls)):
         files.unimported[header.name] = claims
     if header.kind != "module":
-        flaws = {one.name for one in own if isinstance(one, s.FlawDecl)}
-        off = (one.name for one in decls if isinstance(one, s.FlawDecl) and one.name not in flaws)
+        flaws = {decl.name for decl in own if isinstance(decl, s.FlawDecl)}
+        off = (decl.name for decl in decls if isinstance(decl, s.FlawDecl) and decl.name not in flaws)
         files.unimported_flaws.extend(f"{name} of {header.name}" for name in off)
-        behaviour = with_default_stated(_behaviour(decls, flaws), header.span)
+        behaviour = with_default_stated(_keep_behaviour(decls, flaws), header.span)
         return (*behaviour, *_imported_models(decls, header.name)), header.kind
+    # Left in, the module's `terminal` would excuse deadlocks of the importer.
     if terminals.claims_no_deadlock(own):
         if ends := terminals.list_terminals(decls):
             files.unimported[header.name] = tuple(f"terminal {end.name}" for end in ends)
         decls = terminals.without_terminals(decls)
-    given = {name: here.expr(value) for name, value in _arguments(d, header).items()}
+    given = {name: here.expr(value) for name, value in _match_arguments(d, header).items()}
     # Added before the renaming, which resolves the type in the module's scope and puts the argument in.
     decls += tuple(
         ModuleArgument(f"{param.name} of {header.name}", param.type, s.Name(param.name, span=d.span), span=d.span)
@@ -295,7 +301,7 @@ def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
+def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
     """Drop an imported protocol's properties (except assumptions) and models, and disable flaws not in `flaws`."""
     claims = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl)
     off = Renaming(given={d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl) and d.name not in flaws})
@@ -320,7 +326,7 @@ def _is_imported_model(d: s.Decl) -> bool:
     return isinstance(d, s.ModelDecl) and " " in d.name
 
 
-def _arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:
+def _match_arguments(d: s.Import, header: s.Header) -> dict[str, s.Expr]:
     """The parameters of a module, each with the argument that the import gives."""
     known = {p.name for p in header.params}
     plain = [a for a in d.args if not isinstance(a, s.NamedArg)]

@@ -74,7 +74,8 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     """Prepare the declarations of a refined protocol."""
     alias = path.stem
     _refuse_repeated(d.mapping)
-    types, constants = _named(other, _TYPES), _named(other, _CONSTANTS)
+    types = _named(other, _TYPES)
+    constants = _named(other, _CONSTANTS)
     here = closed(concrete)
     given = {
         m.name: here.expr(m.value) for m in d.mapping if m.name in types | constants | _named(other, (s.FlawDecl,))

@@ -42,11 +42,12 @@ class Vocabulary:
 
     def uses(self, full: Callable[[str], str]) -> dict[str, s.Expr]:
         """The expression that replaces each name, given the function that maps a declared name to its full name."""
-        found: dict[str, s.Expr] = {name: s.Name(full(name)) for name in self.rest}
-        found |= {name: s.Name(full(case)) for name, case in self.cases.items()}
-        found |= {name: Member(short(name), tuple(map(full, enums))) for name, enums in self.members.items()}
-        found |= {name: Member(short(member), (full(enum),)) for name, (enum, member) in self.qualified.items()}
-        return found | {name: s.Name(full(name)) for name in self.first}
+        # Later entries replace earlier ones, which gives the precedence of name lookup: see `_FIRST`.
+        replacements: dict[str, s.Expr] = {name: s.Name(full(name)) for name in self.rest}
+        replacements |= {name: s.Name(full(case)) for name, case in self.cases.items()}
+        replacements |= {name: Member(short(name), tuple(map(full, enums))) for name, enums in self.members.items()}
+        replacements |= {name: Member(short(member), (full(enum),)) for name, (enum, member) in self.qualified.items()}
+        return replacements | {name: s.Name(full(name)) for name in self.first}
 
     def names(self) -> set[str]:
         """Every name, without the dotted forms."""
@@ -61,9 +62,9 @@ def vocabulary(decls: Iterable[s.Decl]) -> Vocabulary:
     cases: dict[str, str] = {}
     for d in decls:
         if isinstance(d, s.EnumDecl):
-            for one in d.members:
-                members[one.name] = (*members.get(one.name, ()), d.name)
-                qualified[f"{d.name}.{short(one.name)}"] = (d.name, one.name)
+            for member in d.members:
+                members[member.name] = (*members.get(member.name, ()), d.name)
+                qualified[f"{d.name}.{short(member.name)}"] = (d.name, member.name)
         elif isinstance(d, s.UnionDecl):
             cases |= {name: k.name for k in d.cases for name in (k.name, f"{d.name}.{short(k.name)}")}
     first = frozenset(n for d in decls if isinstance(d, _FIRST) for n in declared(d))
@@ -126,7 +127,7 @@ def side_by_side(parts: list[Decls]) -> list[Decls]:
     known = [vocabulary(part) for part in parts]
     out: list[Decls] = []
     for at, part in enumerate(parts):
-        others = [one for one in known if one is not known[at]]
+        others = [other for other in known if other is not known[at]]
         uses = _contested(known[at], others, visible=others if at == 0 else [])
         out.append(tuple(Renaming(uses=uses).apply(d) for d in part) if uses else part)
     return out
@@ -135,11 +136,11 @@ def side_by_side(parts: list[Decls]) -> list[Decls]:
 def _contested(own: Vocabulary, others: list[Vocabulary], visible: list[Vocabulary]) -> dict[str, s.Expr]:
     """Resolved replacements for a file's names that other files also declare and that would be ambiguous."""
     uses: dict[str, s.Expr] = {}
-    elsewhere = {name for one in others for name in one.names()}
+    elsewhere = {name for other in others for name in other.names()}
     for name in own.names() & elsewhere - own.first:
         if name in own.members:
-            enums = (*own.members[name], *(enum for one in visible for enum in one.members.get(name, ())))
+            enums = (*own.members[name], *(enum for other in visible for enum in other.members.get(name, ())))
             uses[name] = Member(name, tuple(dict.fromkeys(enums)))
-        elif any(name in one.members for one in others):
+        elif any(name in other.members for other in others):
             uses[name] = TopLevel(name)
     return uses

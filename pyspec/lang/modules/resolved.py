@@ -70,7 +70,7 @@ def _member(e: Member, env: Env, want: Want) -> c.Expr:
         known = [short(member) for kind in enums for member in kind.members]
         raise error("E0203", f"{' and '.join(e.enums)} has no member `{e.name}`", e.span, closest(e.name, known))
     wanted = want.item if isinstance(want, t.Option) else want
-    chosen = [one for one in holders if wanted is not None and same(one[0], wanted)] or holders
+    chosen = [holder for holder in holders if wanted is not None and same(holder[0], wanted)] or holders
     if len(chosen) > 1:
         owners = " and ".join(kind.name for kind, _ in chosen)
         hint = f"write {short(chosen[0][0].name)}.{e.name}"
@@ -85,7 +85,7 @@ def _pool(e: Pool, env: Env, want: Want) -> c.Expr:
 def _case(e: CaseValue, env: Env, want: Want) -> c.Expr:
     assert isinstance(e.func, s.Name)
     union = env.names.cases[e.func.name]
-    case = next(one for one in union.cases if one.name == e.func.name)
+    case = next(candidate for candidate in union.cases if candidate.name == e.func.name)
     return c.CaseExpr(union, case.name, arguments(short(case.name), case.fields, e, env), span=e.span)
 
 

@@ -125,21 +125,23 @@ class Renaming:
 
     def apply(self, d: s.Decl) -> s.Decl:
         """A top-level declaration with its names replaced."""
-        found = self._visit(d, set())
-        assert isinstance(found, s.Decl)
-        return found
+        renamed = self._visit(d, set())
+        assert isinstance(renamed, s.Decl)
+        return renamed
 
     def expr(self, e: s.Expr) -> s.Expr:
         """An expression at top level with its names replaced."""
-        found = self._visit(e, set())
-        assert isinstance(found, s.Expr)
-        return found
+        renamed = self._visit(e, set())
+        assert isinstance(renamed, s.Expr)
+        return renamed
 
     # ------------------------------------------------------------------------------------------------ the walk
 
     def _visit(self, x: Any, here: Local) -> Any:
         if isinstance(x, tuple):
-            return tuple(self._visit(one, set(here) if isinstance(one, tuple) else here) for one in x)
+            # An inner tuple, such as a branch of `either`, gets a copy of the scope, so that its names do not reach the
+            # next one.
+            return tuple(self._visit(part, set(here) if isinstance(part, tuple) else here) for part in x)
         if not isinstance(x, s.Node):
             return x
         special = _SPECIAL.get(type(x))
@@ -161,11 +163,11 @@ class Renaming:
         return x
 
     def _bind(self, x: Any, here: Local) -> Any:
-        for one in x if isinstance(x, tuple) else (x,):
-            if isinstance(one, tuple):
-                self._bind(one, here)
+        for target in x if isinstance(x, tuple) else (x,):
+            if isinstance(target, tuple):
+                self._bind(target, here)
             else:
-                here.add(one.name if isinstance(one, s.Name) else one)
+                here.add(target.name if isinstance(target, s.Name) else target)
         return x
 
     def _pattern(self, x: str, here: Local) -> str:
@@ -183,7 +185,7 @@ class Renaming:
     def _type(self, x: Any, here: Local) -> Any:
         """Rename a name in a type position. If it is a module parameter, the argument must be a plain name."""
         if isinstance(x, tuple):
-            return tuple(self._type(one, here) for one in x)
+            return tuple(self._type(part, here) for part in x)
         name = x.name if isinstance(x, s.Name) else x
         if name in self.given:
             given = dotted(self.given[name])
@@ -199,7 +201,7 @@ class Renaming:
                 self.unknown(e)
             return self.given.get(e.name) or self._type(e, here)
         if isinstance(e, s.TupleDisplay):
-            return dataclasses.replace(e, items=tuple(self._written_type(one, here) for one in e.items))
+            return dataclasses.replace(e, items=tuple(self._written_type(item, here) for item in e.items))
         return self._visit(e, here)  # type: ignore[no-any-return]
 
     def _index(self, e: s.Index, here: Local) -> s.Expr:
@@ -208,11 +210,11 @@ class Renaming:
         if holder not in _CONTAINERS:
             return self._parts(e, here)  # type: ignore[no-any-return]
         types = len(e.keys) if holder == "map" else 1
-        keys = ((self._written_type if i < types else self._visit)(one, here) for i, one in enumerate(e.keys))
+        keys = ((self._written_type if i < types else self._visit)(key, here) for i, key in enumerate(e.keys))
         return dataclasses.replace(e, keys=tuple(keys))
 
     def _flaws(self, x: tuple[s.Name, ...], here: Local) -> tuple[s.Name, ...]:
-        return tuple(_named(one, self.declared) for one in x if one.name not in self.given)
+        return tuple(_named(flaw, self.declared) for flaw in x if flaw.name not in self.given)
 
     def _other(self, x: Any, here: Local) -> Any:
         return _named(x, self.declared)
@@ -268,11 +270,11 @@ class Renaming:
         """Rename a call. The callee may be a function of the role, a case, a type or a message."""
         func = e.func
         if isinstance(func, s.Name) and func.name in ("enabled", "taken") and func.name not in {*self.uses, *here}:
-            return dataclasses.replace(e, args=tuple(self._action(one, here) for one in e.args))
+            return dataclasses.replace(e, args=tuple(self._action(argument, here) for argument in e.args))
         func = self._callee(func, here)
         keyed = isinstance(func, s.Name) and func.name in ("min", "max")
         args = self._visit(e.args, here)
-        named = tuple(self._key(one, here) for one in e.named) if keyed else self._visit(e.named, here)
+        named = tuple(self._key(argument, here) for argument in e.named) if keyed else self._visit(e.named, here)
         if isinstance(func, s.Name) and "." in func.name and func.name in self.cases:
             return CaseValue(func, args, named, span=e.span)
         return dataclasses.replace(e, func=func, args=args, named=named)
@@ -301,18 +303,19 @@ class Renaming:
     def _compare(self, e: s.Compare, here: Local) -> s.Expr:
         """Rename a comparison. The operand after `is` is a union case."""
         cases = {i + 1 for i, op in enumerate(e.ops) if op in ("is", "is not")}
-        items = ((self._callee if i in cases else self._visit)(one, here) for i, one in enumerate(e.items))
+        items = ((self._callee if i in cases else self._visit)(operand, here) for i, operand in enumerate(e.items))
         return dataclasses.replace(e, items=tuple(items))
 
     def _send(self, x: s.SendStmt, here: Local) -> s.Stmt:
         rest = self._parts(dataclasses.replace(x, message=s.Literal(None)), here)
-        found = self._callee(x.message, here)
-        return dataclasses.replace(rest, message=found)  # type: ignore[no-any-return]
+        message = self._callee(x.message, here)
+        return dataclasses.replace(rest, message=message)  # type: ignore[no-any-return]
 
     def _action(self, e: s.Expr, here: Local) -> s.Expr:
         """Rename the argument of `enabled` or `taken`: `go`, `go(x)`, `on_Ballot`, `node.go`."""
         if isinstance(e, s.CallExpr):
-            args, named = self._visit(e.args, here), self._visit(e.named, here)
+            args = self._visit(e.args, here)
+            named = self._visit(e.named, here)
             return dataclasses.replace(e, func=self._action(e.func, here), args=args, named=named)
         written = dotted(e) or ""
         if written in self.actions and f"action {written}" not in here and written.partition(".")[0] not in here:
@@ -330,7 +333,7 @@ class Renaming:
         inside = {_ROLE, *here}
         for item in d.items:
             if isinstance(item, s.VarDecl):
-                inside |= {one.name for one in item.names}
+                inside |= {name.name for name in item.names}
             elif isinstance(item, s.DefDecl | s.ProcedureDecl):
                 inside.add(f"{item.name}()")
             elif isinstance(item, s.ActionDecl):
@@ -349,7 +352,7 @@ def parts_of(kind: type[s.Node]) -> tuple[str, ...]:
 def _named(x: Any, names: Mapping[str, str]) -> Any:
     """A name, or several, with the full names in place of the short ones."""
     if isinstance(x, tuple):
-        return tuple(_named(one, names) for one in x)
+        return tuple(_named(part, names) for part in x)
     if isinstance(x, s.Name):
         return dataclasses.replace(x, name=names.get(x.name, x.name))
     return names.get(x, x)

@@ -1,4 +1,8 @@
-"""Static range analysis: bounds of integer expressions, and types narrowed to those bounds."""
+"""Static range analysis: bounds of integer expressions, and types narrowed to those bounds.
+
+Callers drop checks on the strength of these bounds, so they may be too wide and never too narrow. They are computed by
+interval arithmetic from literals and stored values, and None means that nothing is known.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +15,7 @@ from pyspec.lang.core.typeops import value_type
 Bounds = tuple[int, int]
 #: The narrowed types of local names.
 Names = Mapping[str, ty.Type]
+#: A magnitude that is safely below the overflow of a signed 64-bit integer.
 FAR = 2**62
 NONE: Names = {}
 
@@ -31,8 +36,8 @@ def bounds(expr: core.Expr, names: Names = NONE) -> Bounds | None:
 
 def small(expr: core.Expr) -> bool:
     """Whether the value surely stays within 64 bits."""
-    found = bounds(expr)
-    return found is not None and found[0] >= -FAR and found[1] <= FAR
+    interval = bounds(expr)
+    return interval is not None and interval[0] >= -FAR and interval[1] <= FAR
 
 
 def place_type(expr: core.Expr, names: Names = NONE) -> ty.Type | None:
@@ -65,8 +70,8 @@ def place_type(expr: core.Expr, names: Names = NONE) -> ty.Type | None:
 def narrowed(expr: core.Expr, names: Names = NONE) -> ty.Type:
     """The type of an expression, with its integers narrowed to their known ranges."""
     if isinstance(expr.type, ty.Int | ty.Range):
-        found = bounds(expr, names)
-        return ty.Int() if found is None else ty.Range(*found)
+        interval = bounds(expr, names)
+        return ty.Int() if interval is None else ty.Range(*interval)
     if isinstance(expr, core.TupleExpr):
         return ty.Tuple(tuple(narrowed(item, names) for item in expr.items))
     if isinstance(expr.type, ty.Set | ty.Bag | ty.Seq):
@@ -108,9 +113,11 @@ def _of_comprehension(gens: tuple[core.Gen, ...], body: core.Expr, names: Names)
 def _of_operator(domain: core.Op, names: Names) -> ty.Type:
     if domain.op in ("range", "range.seq"):
         low, high = (bounds(part, names) for part in domain.args)
+        # `max` keeps the range well formed. If the set is empty, any type describes its elements.
         return ty.Int() if low is None or high is None else ty.Range(low[0], max(low[0], high[1]))
     if domain.op in ("set.union", "bag.add", "seq.concat"):
         return _union(*(item_type(part, names) for part in domain.args))
+    # Every element of the result is one of the first operand.
     if domain.op in ("set.inter", "set.diff", "bag.diff", "bag.support", "seq.set", "seq.slice"):
         return item_type(domain.args[0], names)
     return _item(domain)
@@ -119,21 +126,21 @@ def _of_operator(domain: core.Op, names: Names) -> ty.Type:
 def _union(*several: ty.Type) -> ty.Type:
     """A type with the values of all of these, which differ in their ranges only."""
     first = several[0]
-    if all(one == first for one in several):
+    if all(kind == first for kind in several):
         return first
     if isinstance(first, ty.Tuple):
-        rows = [one.items for one in several if isinstance(one, ty.Tuple)]
+        rows = [kind.items for kind in several if isinstance(kind, ty.Tuple)]
         return ty.Tuple(tuple(_union(*column) for column in zip(*rows, strict=True)))
     if isinstance(first, ty.Option | ty.Set | ty.Bag | ty.Seq):
-        return type(first)(_union(*(getattr(one, "item", one) for one in several)))
+        return type(first)(_union(*(getattr(kind, "item", kind) for kind in several)))
     if isinstance(first, ty.Map):
-        return ty.Map(first.key, _union(*(one.value for one in several if isinstance(one, ty.Map))))
-    found = _of_type(first)
-    for one in several:
-        found = _hull(found, _of_type(one))
-    if found is None:
+        return ty.Map(first.key, _union(*(kind.value for kind in several if isinstance(kind, ty.Map))))
+    interval = _of_type(first)
+    for kind in several:
+        interval = _hull(interval, _of_type(kind))
+    if interval is None:
         return value_type(first)
-    return ty.Range(*found)
+    return ty.Range(*interval)
 
 
 def _of_type(of: ty.Type | None) -> Bounds | None:
@@ -147,6 +154,7 @@ def _hull(a: Bounds | None, b: Bounds | None) -> Bounds | None:
 
 
 def _mul(a: Bounds, b: Bounds) -> Bounds:
+    # A product is monotonic in each factor, so its extremes are at the corners.
     corners = [x * y for x in a for y in b]
     return (min(corners), max(corners))
 

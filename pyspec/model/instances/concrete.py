@@ -1,6 +1,10 @@
 """Makes a specification concrete: replaces every constant by its value, and every bound of a type by a number.
 
 Constants, sizes and types may depend on one another, so each is computed on first use. A cycle is an error.
+
+Every engine sees only the result, so no comparison of engines can show a mistake made here. Each simplification must
+keep the value of an expression, and also whether it fails: a part is dropped only if evaluation would skip it, or if it
+cannot fail.
 """
 
 from __future__ import annotations
@@ -27,6 +31,7 @@ from pyspec.model.instances.given import Given
 
 #: A set of more possible elements than this gets a capacity, and is kept as a list by the packed engines.
 LARGE = 64
+#: The packed engines keep a set of a sort's elements in one 64-bit word.
 MOST_ELEMENTS = 64
 MOST_QUORUMS = 20_000  # all majorities of 15 nodes
 
@@ -40,7 +45,10 @@ class Concretizer:
     def __init__(
         self, spec: core.Spec, given: Given, flaws: tuple[str, ...], most_elements: int = MOST_ELEMENTS
     ) -> None:
-        self.spec, self.given, self.flaws, self.most_elements = spec, given, flaws, most_elements
+        self.spec = spec
+        self.given = given
+        self.flaws = flaws
+        self.most_elements = most_elements
         self._consts = {decl.name: decl for decl in spec.consts}
         self._values: dict[str, Value] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
         self._elements: dict[str, tuple[str, ...]] = {}
@@ -58,7 +66,7 @@ class Concretizer:
         """The value of a constant, quorum system or flaw switch."""
         if name not in self._values:
             decl = self._consts[name]
-            self._values[name] = self._once(f"const {name}", decl.span, lambda: self._const(decl))
+            self._values[name] = self._evaluate_without_cycle(f"const {name}", decl.span, lambda: self._const(decl))
         return self._values[name]
 
     def _const(self, decl: core.ConstDecl) -> Value:
@@ -66,18 +74,18 @@ class Concretizer:
         kind = self.type(decl.type)
         if isinstance(given, core.Setting):
             assert given.value is not None
-            return self._checked(self.constant(given.value), kind, decl.name, given.span)
+            return self._require_member(self.constant(given.value), kind, decl.name, given.span)
         if given is not None:
-            return self._checked(self.given.parse(given, kind, decl.name), kind, decl.name, decl.span)
+            return self._require_member(self.given.parse(given, kind, decl.name), kind, decl.name, decl.span)
         if decl.quorum in ("majority", "byzantine") and decl.quorum_of is not None:
             return self._quorums(decl.quorum_of, decl.quorum)
         if decl.default is None:
             hint = f"write `{decl.name} = ...` in the model, or give -c {decl.name}=VALUE"
             raise error("E0702", f"the model gives no value to const {decl.name}", decl.span, hint)
         value = self.constant(decl.default)
-        return value if decl.name.startswith("budget.") else self._checked(value, kind, decl.name, decl.span)
+        return value if decl.name.startswith("budget.") else self._require_member(value, kind, decl.name, decl.span)
 
-    def _checked(self, value: Value, kind: ty.Type, name: str, span: Span) -> Value:
+    def _require_member(self, value: Value, kind: ty.Type, name: str, span: Span) -> Value:
         if not member(value, kind):
             raise error("E0703", f"{name} = {show(value)} is not a value of {describe(kind)}", span)
         return value
@@ -94,7 +102,7 @@ class Concretizer:
         parts = itertools.chain.from_iterable(itertools.combinations(members, size) for size in sizes)
         return frozenset(map(frozenset, parts))
 
-    def _once(self, what: str, span: Span, work: Callable[[], Node]) -> Node:
+    def _evaluate_without_cycle(self, what: str, span: Span, work: Callable[[], Node]) -> Node:
         if what in self._busy:
             circle = " -> ".join([*self._busy[self._busy.index(what) :], what])
             raise error("E0704", f"circular definition in the model: {circle}", span)
@@ -125,7 +133,9 @@ class Concretizer:
         if name not in self._folded:
             folded = self.node(self._functions[name])
             if name in self._cycles:
-                depth = self._once("capacity recursion", folded.span, lambda: self.given.recursion(self))
+                depth = self._evaluate_without_cycle(
+                    "capacity recursion", folded.span, lambda: self.given.recursion(self)
+                )
                 folded = dataclasses.replace(folded, cycle=self._cycles[name], max_depth=depth)
             self._folded[name] = folded
         return self._folded[name]
@@ -135,21 +145,23 @@ class Concretizer:
     def elements(self, name: str) -> tuple[str, ...]:
         """The names of the elements of a sort."""
         if name not in self._elements:
-            self._elements[name] = self._once(f"sort {name}", NOWHERE, lambda: self._sized(name))
+            self._elements[name] = self._evaluate_without_cycle(
+                f"sort {name}", NOWHERE, lambda: self._list_elements(name)
+            )
         return self._elements[name]
 
-    def _sized(self, name: str) -> tuple[str, ...]:
+    def _list_elements(self, name: str) -> tuple[str, ...]:
         given = self.given.size(name)
         span = given.span if isinstance(given, core.Setting) else NOWHERE
         if isinstance(given, core.Setting) and given.elements is not None:
-            return self._distinct(name, given.elements, span)
+            return self._require_distinct(name, given.elements, span)
         if isinstance(given, core.Setting):
             assert given.value is not None
             size = self.constant(given.value)
         elif given is not None:
             names = self.given.names(given)
             if names is not None:
-                return self._distinct(name, names, span)
+                return self._require_distinct(name, names, span)
             size = self.given.parse(given, ty.Int(), name)
         else:
             what = "the model gives no size to" if self.spec.models else "there is no model that gives a size to"
@@ -163,7 +175,7 @@ class Concretizer:
     def _where(self, sort: str) -> Span:
         return next((role.span for role in self.spec.roles if role.sort == sort), self.given.model.span)
 
-    def _distinct(self, sort: str, names: tuple[str, ...], span: Span) -> tuple[str, ...]:
+    def _require_distinct(self, sort: str, names: tuple[str, ...], span: Span) -> tuple[str, ...]:
         if len(set(names)) != len(names) or len(names) > self.most_elements:
             raise error("E0705", f"the elements of {sort} must be at most {self.most_elements} different names", span)
         return names
@@ -176,6 +188,7 @@ class Concretizer:
         if known is None:
             if (made := self._types.get((of, stored))) is None:
                 made = self._types[of, stored] = TYPES[type(of)](self, of, stored)
+            # `of` is kept so that no other type gets its id.
             known = self._same_types[id(of), stored] = (of, made)
         return known[1]
 
@@ -189,7 +202,9 @@ class Concretizer:
 
     def range(self, of: ty.Range) -> ty.Range:
         """A range with numbers for bounds. It is empty if the upper bound is below the lower."""
-        low, high = self.bound(of.lo), self.bound(of.hi)
+        low = self.bound(of.lo)
+        high = self.bound(of.hi)
+        # All empty ranges from `low` get one form, whose size is 0 and not negative.
         return ty.Range(low, max(high, low - 1))
 
     def container(self, of: Container, stored: bool) -> ty.Type:
@@ -202,6 +217,7 @@ class Concretizer:
             raise error("E0705", f"the capacity of a {name} cannot be {capacity}", span)
         if stored and capacity is None and (name != "set" or cardinality(item) > LARGE):
             capacity = self.given.default(name, self)
+        # A set with room for every possible element is never full.
         if name == "set" and capacity is not None and capacity >= cardinality(item):
             capacity = None
         return type(of)(item, capacity)
@@ -240,6 +256,7 @@ class Concretizer:
         if isinstance(expr, core.StateVar):
             var = next(var for var in self.spec.vars if var.name == expr.name)
             kind = self.var_type(var)
+            # Its range has one value, so the variable always has that value.
             if spent_from_the_start(var, kind):
                 assert isinstance(kind, ty.Range)
                 return core.Lit(ty.Int(), kind.lo, span=expr.span)
@@ -279,14 +296,15 @@ class Concretizer:
 
     def block(self, block: core.Block) -> core.Block:
         """Fold the constants in a block, and drop dead branches and guards that are always true."""
-        found: list[core.Stmt] = []
+        statements: list[core.Stmt] = []
         for statement in block:
             new = self.node(statement)
+            # A literal condition cannot fail, and the other branch never runs, so its errors cannot occur.
             if isinstance(new, core.If) and isinstance(new.cond, core.Lit):
-                found += new.then if new.cond.value else new.other
+                statements += new.then if new.cond.value else new.other
             elif not (isinstance(new, core.When | core.Assert) and is_lit(new.cond, True)):
-                found.append(new)
-        return tuple(found)
+                statements.append(new)
+        return tuple(statements)
 
 
 _HELPERS = (core.Gen, core.IndexStep, core.Param, core.Stmt)
@@ -296,8 +314,8 @@ _HELPERS = (core.Gen, core.IndexStep, core.Param, core.Stmt)
 def _fields(kind: Any) -> tuple[list[str], list[tuple[str, bool]]]:
     """The fields of a node class to copy, and those to rewrite, each with whether its type is stored."""
     fields = dataclasses.fields(kind)
-    kept = [one.name for one in fields if one.type in ("str", "Span") or one.name == "written"]
-    others = (one.name for one in fields if one.name not in kept)
+    kept = [field.name for field in fields if field.type in ("str", "Span") or field.name == "written"]
+    others = (field.name for field in fields if field.name not in kept)
     return kept, [(name, name == "of" or issubclass(kind, core.Property)) for name in others]
 
 
@@ -372,21 +390,22 @@ def is_lit(expr: core.Expr, value: bool) -> bool:
 def simplify(expr: core.Expr) -> core.Expr:
     """Constant-fold connectives, conditionals, and operators whose arguments are all scalar literals."""
     if isinstance(expr, core.IfExpr) and isinstance(expr.cond, core.Lit):
+        # Evaluation skips the other branch too.
         return expr.then if expr.cond.value else expr.other
     if not isinstance(expr, core.Op):
         return expr
     if expr.op in ("and", "or"):
-        return _connective(expr, expr.op == "or")
+        return _simplify_connective(expr, expr.op == "or")
     if expr.op == "implies":
-        return _implication(expr)
+        return _simplify_implication(expr)
     if expr.op == "set.in":
         return belongs(expr)
-    if expr.op == "map.at" and isinstance(expr.args[0], core.MapComp) and _blank(expr.args[0].body):
+    if expr.op == "map.at" and isinstance(expr.args[0], core.MapComp) and _is_blank(expr.args[0].body):
         return expr.args[0].body if _is_surely_key(expr.args[1], expr.args[0].type) else expr
-    return _known(expr)
+    return _fold_literals(expr)
 
 
-def _blank(expr: core.Expr) -> bool:
+def _is_blank(expr: core.Expr) -> bool:
     """Whether an expression is a literal or an empty collection: the same for every key, and never an error."""
     return isinstance(expr, core.Lit) or (isinstance(expr, core.SetLit | core.SeqLit | core.BagLit) and not expr.items)
 
@@ -401,7 +420,11 @@ def _is_surely_key(key: core.Expr, of: ty.Type) -> bool:
     return isinstance(key, core.Local | core.StateVar) and not needs_check(of.key)
 
 
-def _connective(expr: core.Op, decides: bool) -> core.Expr:
+def _simplify_connective(expr: core.Op, decides: bool) -> core.Expr:
+    """Simplify an `or` (`decides` is true) or an `and`.
+
+    The operands before a deciding literal stay, because they are evaluated and may fail. Those after it never are.
+    """
     parts: list[core.Expr] = []
     for part in expr.args:
         if not is_lit(part, not decides):
@@ -413,14 +436,16 @@ def _connective(expr: core.Op, decides: bool) -> core.Expr:
     return parts[0] if len(parts) == 1 else dataclasses.replace(expr, args=tuple(parts))
 
 
-def _implication(expr: core.Op) -> core.Expr:
+def _simplify_implication(expr: core.Op) -> core.Expr:
+    # Only a literal on the left is folded: `p implies true` fails if p does.
     left, right = expr.args
     if is_lit(left, True):
         return right
     return core.Lit(expr.type, True, span=expr.span) if is_lit(left, False) else expr
 
 
-def _known(expr: core.Op) -> core.Expr:
+def _fold_literals(expr: core.Op) -> core.Expr:
+    """Evaluate an operator on scalar literals now, with the evaluator that defines its meaning."""
     plain = isinstance(expr.type, ty.Bool | ty.Int | ty.Range)
     if not plain or expr.op in LAZY or expr.op not in STRICT:
         return expr

@@ -191,7 +191,8 @@ def _rec(expr: core.Expr, scope: Scope) -> Rec:
 
 
 def _with(expr: core.With, scope: Scope) -> Value:
-    item, value = _rec(expr.item, scope), evaluate(expr.value, scope)
+    item = _rec(expr.item, scope)
+    value = evaluate(expr.value, scope)
     assert isinstance(expr.item.type, ty.Record)
     kind = dict(expr.item.type.fields)[expr.name]
     return item._with(expr.name, fits(value, kind, f"field {expr.item.type.name}.{expr.name}"))

@@ -30,6 +30,7 @@ class Failures:
             return bool(error_kinds(node)) and not is_ruled_out(node)
         if node.name not in self._failing:
             function = self._functions[node.name]
+            # A recursive function may pass the bound on its depth. Testing that first also ends this recursion.
             self._failing[node.name] = bool(function.cycle) or self.may_fail(function.body)
         return self._failing[node.name]
 
@@ -55,11 +56,13 @@ def is_ruled_out(node: core.Expr | core.Stmt) -> bool:
     if not isinstance(node, core.Op):
         return False
     if node.op in ("map.at", "map.update"):
+        # Maps are total, so only a key outside a range or capacity is missing.
         return isinstance(node.args[0].type, ty.Map) and not needs_check(node.args[0].type.key)
     if node.op in ("range", "range.seq"):
         low, high = map(bounds, node.args)
         return low is not None and high is not None and high[1] - low[0] < LISTABLE
     if node.op in ("div", "mod"):
         divisor = bounds(node.args[1])
+        # A positive divisor rules out division by zero, and the overflow of the least integer by -1.
         return divisor is not None and divisor[0] > 0
     return error_kinds(node) == ("overflow",) and small(node)

@@ -32,7 +32,9 @@ class Given:
         self, spec: core.Spec, model: core.Model, overrides: Mapping[str, Override], capped: bool = True
     ) -> None:
         self.capped = capped
-        self.spec, self.model, self.overrides = spec, model, dict(overrides)
+        self.spec = spec
+        self.model = model
+        self.overrides = dict(overrides)
         self._settings = {(setting.kind, setting.name): setting for setting in model.settings}
         self._check_names()
 
@@ -55,8 +57,8 @@ class Given:
         """The capacity of a `seq`, `bag` or `set` that has none of its own; None unless collections are `capped`."""
         if not self.capped:
             return None
-        found = self._capacity((container,), concretizer)
-        return DEFAULT_CAPACITY[container] if found is None else found
+        capacity = self._capacity((container,), concretizer)
+        return DEFAULT_CAPACITY[container] if capacity is None else capacity
 
     def capacity(self, var: core.Var, concretizer: Constants) -> int | None:
         """The capacity given to a variable by its name, full or short."""
@@ -68,10 +70,10 @@ class Given:
 
     def recursion(self, concretizer: Constants) -> int:
         """The depth bound of recursive functions."""
-        found = self._capacity(("recursion",), concretizer)
-        if found is not None and not 1 <= found <= MOST_DEPTH:
-            raise error("E0705", f"capacity recursion cannot be {found}, only 1 to {MOST_DEPTH}", self.model.span)
-        return found or DEFAULT_DEPTH
+        depth = self._capacity(("recursion",), concretizer)
+        if depth is not None and not 1 <= depth <= MOST_DEPTH:
+            raise error("E0705", f"capacity recursion cannot be {depth}, only 1 to {MOST_DEPTH}", self.model.span)
+        return depth or DEFAULT_DEPTH
 
     def _capacity(self, names: tuple[str, ...], concretizer: Constants) -> int | None:
         for name in names:
@@ -88,10 +90,11 @@ class Given:
 
     def integers(self, concretizer: Constants) -> ty.Range:
         """The range of a stored `int`."""
-        setting = next((one for one in self.model.settings if one.kind == "int"), None)
+        setting = next((line for line in self.model.settings if line.kind == "int"), None)
         if setting is None or setting.value is None or setting.upper is None:
             return ty.Range(*DEFAULT_INT)
-        low, high = concretizer.constant(setting.value), concretizer.constant(setting.upper)
+        low = concretizer.constant(setting.value)
+        high = concretizer.constant(setting.upper)
         assert isinstance(low, int) and isinstance(high, int)
         if low > high:
             raise error("E0706", f"the range {low}..{high} of int is empty", setting.span)
@@ -124,7 +127,7 @@ class Given:
             if name not in anything:
                 problems.append(_unknown("constant or sort", name, anything, NOWHERE))
         if problems:
-            raise SpecError([one for problem in problems for one in problem.diagnostics])
+            raise SpecError([diagnostic for problem in problems for diagnostic in problem.diagnostics])
 
     # ------------------------------------------------------------------------------------------- values
 

@@ -63,9 +63,9 @@ class Instance:
 
     def sort(self, name: str) -> ty.Sort:
         """A sort by name."""
-        found = self.spec.types[name]
-        assert isinstance(found, ty.Sort)
-        return found
+        kind = self.spec.types[name]
+        assert isinstance(kind, ty.Sort)
+        return kind
 
 
 def choose_model(spec: core.Spec, model: core.Model | str | None) -> core.Model:
@@ -119,45 +119,58 @@ def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:
 
 
 def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], searched: bool) -> Instance:
-    constants = _constants(make)
+    constants = _evaluate_constants(make)
     actions, switched_off = _fold_actions(make)
     folded = _fold(make, actions)
     unrolled = dataclasses.replace(folded, vars=tuple(map(key_by_key, folded.vars)))
     if searched:
         _check_domains(unrolled)
-    limits = tuple(make.expr(one.value) for one in block.settings if one.kind == "limit" and one.value is not None)
-    view = next((make.expr(one.value) for one in block.settings if one.kind == "view" and one.value is not None), None)
+    limits = tuple(
+        make.expr(setting.value) for setting in block.settings if setting.kind == "limit" and setting.value is not None
+    )
+    view = next(
+        (
+            make.expr(setting.value)
+            for setting in block.settings
+            if setting.kind == "view" and setting.value is not None
+        ),
+        None,
+    )
     _check_assumptions(folded)
-    symmetric, notes = _symmetry(folded, block, limits)
+    # On `folded`: unrolling names each key of a map, which looks like a constant that tells elements apart, although
+    # the set of initial values is the same.
+    symmetric, notes = _find_symmetry(folded, block, limits)
+    # The analysis of symmetry has not seen the view, which may tell the elements of a sort apart.
     if view is not None and symmetric:
-        symmetric, notes = (), ("no reduction by symmetry: the model has a view",)
+        symmetric = ()
+        notes = ("no reduction by symmetry: the model has a view",)
     files = make.spec.files
     instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
     return dataclasses.replace(instance, switched_off=switched_off)
 
 
-def _constants(make: Concretizer) -> dict[str, Value]:
+def _evaluate_constants(make: Concretizer) -> dict[str, Value]:
     """Every constant's value; all that are missing are reported together."""
-    found: dict[str, Value] = {}
+    values: dict[str, Value] = {}
     problems: list[Diagnostic] = []
     for name in make.spec.sorts:
         _gather(problems, lambda name=name: make.elements(name))
     for decl in make.spec.consts:
         if not problems:
-            found[decl.name] = make.const(decl.name)
+            values[decl.name] = make.const(decl.name)
         elif decl.default is None and decl.quorum is None:
             _gather(problems, lambda decl=decl: make.const(decl.name))
     if problems:
         raise SpecError(list(dict.fromkeys(problems)))
-    return found
+    return values
 
 
 def _gather(problems: list[Diagnostic], work: object) -> None:
     assert callable(work)
     try:
         work()
-    except SpecError as found:
-        problems.extend(found.diagnostics)
+    except SpecError as failure:
+        problems.extend(failure.diagnostics)
 
 
 def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset[str]]:
@@ -173,6 +186,7 @@ def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset
         if not _is_off(action, written, flaws):
             actions.append(action)
             continue
+        # No run passes the false guard, so the action has no step. Only an error before that guard can be seen.
         guard = next(at for at, statement in enumerate(action.body) if _is_false_guard(statement))
         start = dataclasses.replace(action, body=action.body[: guard + 1])
         # Only statements count. A constant guard protects the sets of the parameters, as it protects what follows it.
@@ -185,13 +199,14 @@ def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset
 def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
     spec = make.spec
     written = {name for action in actions for name in variables_written(action.body)}
+    # Reads of a spent budget were folded to its value. It stays if an action that is left assigns it.
     kept = [v for v in spec.vars if v.name in written or not spent_from_the_start(v, make.var_type(v))]
     if isinstance(spec, FairSpec):
-        spec = dataclasses.replace(spec, fairness=_fairness(make, spec, actions))
+        spec = dataclasses.replace(spec, fairness=_fold_fairness(make, spec, actions))
     return dataclasses.replace(
         spec,
         types={name: make.type(kind) for name, kind in spec.types.items()},
-        consts=tuple(_constant(make, decl) for decl in spec.consts),
+        consts=tuple(_fold_constant(make, decl) for decl in spec.consts),
         vars=tuple(dataclasses.replace(make.node(var), type=make.var_type(var)) for var in kept),
         init_where=tuple(map(make.expr, spec.init_where)),
         functions=tuple(make.function(function.name) for function in spec.functions),
@@ -202,30 +217,33 @@ def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
         # A result lists the faults that only these models allow.
         imported_models=(*spec.imported_models, *(model for model in spec.models if model.module is not None)),
         messages=tuple(map(make.node, spec.messages)),
-        refines=tuple(_refines(make, refines) for refines in spec.refines),
+        refines=tuple(_fold_refines(make, refines) for refines in spec.refines),
     )
 
 
-def _fairness(make: Concretizer, spec: FairSpec, actions: tuple[core.Action, ...]) -> tuple[Fairness, ...]:
+def _fold_fairness(make: Concretizer, spec: FairSpec, actions: tuple[core.Action, ...]) -> tuple[Fairness, ...]:
     """Fairness of the actions that are left."""
     names = {action.name for action in actions}
-    found = []
-    for one in spec.fairness:
-        members = tuple(Member(m.action, tuple(map(make.expr, m.values))) for m in one.members if m.action in names)
-        found += [dataclasses.replace(one, members=members)] if members else []
-    return tuple(found)
+    conditions = []
+    for condition in spec.fairness:
+        members = tuple(
+            Member(m.action, tuple(map(make.expr, m.values))) for m in condition.members if m.action in names
+        )
+        if members:  # a condition on actions that are never enabled is true of every run
+            conditions.append(dataclasses.replace(condition, members=members))
+    return tuple(conditions)
 
 
 def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) -> bool:
     """Whether the model disables an action: through a missing budget, a disabled flaw or a Boolean constant."""
-    if not _never(action) or _never(written):
+    if not _has_false_guard(action) or _has_false_guard(written):
         return False
     guards = (statement for statement in written.body if isinstance(statement, core.When))
     consts = [node for guard in guards for node in descendants(guard) if isinstance(node, core.Const)]
     return any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
 
 
-def _never(action: core.Action) -> bool:
+def _has_false_guard(action: core.Action) -> bool:
     return any(map(_is_false_guard, action.body))
 
 
@@ -233,12 +251,12 @@ def _is_false_guard(statement: core.Stmt) -> bool:
     return isinstance(statement, core.When) and is_lit(statement.cond, False)
 
 
-def _constant(make: Concretizer, decl: core.ConstDecl) -> core.ConstDecl:
+def _fold_constant(make: Concretizer, decl: core.ConstDecl) -> core.ConstDecl:
     kind = make.type(decl.type)
     return dataclasses.replace(decl, type=kind, default=core.Lit(kind, make.const(decl.name), span=decl.span))
 
 
-def _refines(make: Concretizer, refines: core.Refines) -> core.Refines:
+def _fold_refines(make: Concretizer, refines: core.Refines) -> core.Refines:
     mapping = tuple((name, make.expr(expr)) for name, expr in refines.mapping)
     steps = tuple((name, make.expr(expr)) for name, expr in refines.steps)
     obligations = tuple((text, make.expr(expr)) for text, expr in refines.obligations)
@@ -275,7 +293,7 @@ def _check_assumptions(spec: core.Spec) -> None:
             raise error("E0711", f"the model does not satisfy the assumption {prop.name}", prop.span)
 
 
-def _symmetry(
+def _find_symmetry(
     spec: core.Spec, block: core.Model, extra: tuple[core.Expr, ...]
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     if any(setting.kind == "symmetry" and not setting.on for setting in block.settings):

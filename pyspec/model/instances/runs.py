@@ -98,11 +98,13 @@ def _any(statement: core.Any, rest: core.Block, scope: Scope, depth: int) -> Fou
     if statement.cond is None:
         yield Ran(statement, None, scope, depth)
     for item in elements(evaluate(statement.domain, scope)):  # type: ignore[arg-type]
-        inner, holds = scope.bind(**{statement.var: item}), True
+        inner = scope.bind(**{statement.var: item})
+        holds = True
         if statement.cond is not None:
             holds = evaluate(statement.cond, inner) is True
             yield Ran(statement, holds, inner, depth)
-        left += [(rest, inner)] if holds else []
+        if holds:
+            left.append((rest, inner))
     return left
 
 

@@ -1,4 +1,8 @@
-"""The safety part of a temporal formula: what a finite prefix of a run can refute."""
+"""The safety part of a temporal formula: what a finite prefix of a run can refute.
+
+Each eventuality is replaced by true, or under a negation by false. All other operators are monotonic in each operand,
+up to the sign that `_signs` gives, so the formula implies the result.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +36,7 @@ def safety_part(formula: core.Expr, positive: bool = True) -> core.Expr:
     if formula.op == "until":
         if trivial[1] or (positive and trivial[0]):
             return anything
+        # A prefix can refute that the left side holds until the right one does, but not that the right one comes.
         return _weak_until(*parts) if positive else replace(formula, args=parts)
     needs_all = (formula.op in ("and", ASSUMING)) == positive
     if all(trivial) if needs_all else any(trivial):

@@ -3,6 +3,10 @@
 A sort is symmetric if it is unordered, no constant distinguishes its elements, and nothing depends on the order in
 which they are visited. If that is not obvious, the sort is not reduced, and a note says why. That includes whether
 a loop or a fold fails to evaluate. Quantifiers that may fail keep the symmetry: see `pyspec.check.renaming`.
+
+The reduction is sound if permuting a state permutes its successors and changes no property. Only two things can tell
+the elements of an unordered sort apart: a literal, and a construct whose result depends on the order of a set
+(`choose`, `fold`, `for`). Each is examined here, and each doubt costs only the reduction.
 """
 
 from __future__ import annotations
@@ -30,15 +34,19 @@ def symmetric_sorts(
 
     `extra` holds the expressions of the model (limits, view).
     """
-    good, notes = [], []
+    good = []
+    notes = []
     sorts = {name: sort for name, sort in sorts.items() if not sort.ordered and len(sort.elements or ()) > 1}
     telling = (core.Lit, core.Choose, core.Fold, core.For)
     everything = [
-        one for root in (*bodies(spec), *extra) if sorts for one in descendants(root) if isinstance(one, telling)
+        part for root in (*bodies(spec), *extra) if sorts for part in descendants(root) if isinstance(part, telling)
     ]
     failures = Failures(spec)
     for name, sort in sorts.items():
-        reasons = (_named(node, sort) or _order(node, name) or _failure(node, name, failures) for node in everything)
+        reasons = (
+            _explain_literal(node, sort) or _explain_order(node, name) or _explain_failure(node, name, failures)
+            for node in everything
+        )
         reason = next(filter(None, reasons), None)
         if reason is None:
             good.append(name)
@@ -47,7 +55,7 @@ def symmetric_sorts(
     return tuple(good), notes
 
 
-def _named(node: object, sort: ty.Sort) -> str | None:
+def _explain_literal(node: object, sort: ty.Sort) -> str | None:
     if not isinstance(node, core.Lit) or sort.name not in _sorts_of(node.value):
         return None
     atoms = [Atom(sort.name, at, name) for at, name in enumerate(sort.elements or ())]
@@ -70,31 +78,35 @@ def _sorts_of(value: Value) -> set[str]:
 
 def is_ordered_by(domain: core.Expr, sorts: Iterable[str]) -> bool:
     """Whether a permutation of these sorts can change the order in which a domain is visited."""
-    return any(_over(domain, name) for name in sorts)
+    return any(_depends_on_positions(domain, name) for name in sorts)
 
 
-def _over(domain: core.Expr, name: str) -> bool:
+def _depends_on_positions(domain: core.Expr, name: str) -> bool:
     """Whether the order in which this domain is visited depends on the positions of the sort's elements."""
     return isinstance(domain.type, ty.Set) and name in sorts_in(domain.type.item)
 
 
-def _order(node: object, name: str) -> str | None:
-    if isinstance(node, core.Choose) and _over(node.domain, name):
+def _explain_order(node: object, name: str) -> str | None:
+    if isinstance(node, core.Choose) and _depends_on_positions(node.domain, name):
         if node.var.startswith(("min..", "max..")):  # see pyspec.lang.typing.lexicographic
             return f"`{node.var[:3]}` at {node.span} breaks ties by the order of its elements"
         return f"`choose` at {node.span} depends on the order of its elements"
-    if isinstance(node, core.Fold) and _over(node.domain, name) and not commutes(node):
+    if isinstance(node, core.Fold) and _depends_on_positions(node.domain, name) and not commutes(node):
         return f"`fold` at {node.span} may depend on the order of its elements"
-    if isinstance(node, core.For) and _over(node.domain, name) and not independent(node):
+    if isinstance(node, core.For) and _depends_on_positions(node.domain, name) and not independent(node):
         return f"`for` at {node.span} may depend on the order of its elements"
     return None
 
 
-def _failure(node: object, name: str, failures: Failures) -> str | None:
+def _explain_failure(node: object, name: str, failures: Failures) -> str | None:
     """The reason if a fold or loop, whose result does not depend on the order, may fail in some orders only."""
-    if isinstance(node, core.Fold) and _over(node.domain, name) and _may_fail_in_some_order(node, failures):
+    if (
+        isinstance(node, core.Fold)
+        and _depends_on_positions(node.domain, name)
+        and _may_fail_in_some_order(node, failures)
+    ):
         return f"whether `fold` at {node.span} fails may depend on the order of its elements"
-    if isinstance(node, core.For) and _over(node.domain, name):
+    if isinstance(node, core.For) and _depends_on_positions(node.domain, name):
         # A false guard ends the run before the later iterations, one of which might have failed.
         guarded = any(isinstance(part, core.When) for part in descendants(node))
         if guarded and any(map(failures.may_fail, node.body)):
@@ -135,6 +147,8 @@ def commutes(fold: core.Fold) -> bool:
     body = fold.body
     if isinstance(body, core.IfExpr) and fold.acc not in locals_in(body.cond):
         plain = [branch for branch in (body.then, body.other) if not _is_local(branch, fold.acc)]
+        # The fold skips some elements, by a test that does not see the accumulator. Two accumulating branches might use
+        # operators that do not commute with each other.
         return len(plain) == 1 and _accumulates(plain[0], fold.acc)
     return _accumulates(body, fold.acc)
 
@@ -143,6 +157,7 @@ def _accumulates(body: core.Expr, acc: str) -> bool:
     if not isinstance(body, core.Op) or body.op not in _COMMUTATIVE:
         return False
     mine = [part for part in body.args if acc in locals_in(part)]
+    # The body is `acc OP term`, where the term depends on the element alone.
     return len(mine) == 1 and _is_local(mine[0], acc)
 
 
@@ -155,73 +170,76 @@ def independent(loop: core.For) -> bool:
     written = {node.var for node in descendants(loop) if isinstance(node, core.Assign)}
     if any(isinstance(node, core.Call) for node in descendants(loop)) and written:
         return False  # a function may read what the loop writes
-    return _one_pair(loop, written) and all(_own(statement, loop.var, written) for statement in loop.body)
+    return _has_one_pair_key(loop, written) and all(
+        _commutes_across_iterations(statement, loop.var, written) for statement in loop.body
+    )
 
 
-def _one_pair(loop: core.For, written: set[str]) -> bool:
+def _has_one_pair_key(loop: core.For, written: set[str]) -> bool:
     """Whether all pair-valued keys in a loop are the same expression.
 
     Otherwise the cell (me, you) of one iteration could be the cell (you, me) of another.
     """
     steps = (node.key for node in descendants(loop) if isinstance(node, core.IndexStep))
-    reads = (cell[1] for node in descendants(loop) if (cell := _cell(node)) is not None and cell[0] in written)
+    reads = (cell[1] for node in descendants(loop) if (cell := _match_cell(node)) is not None and cell[0] in written)
     pairs = [key for key in (*steps, *reads) if isinstance(key, core.TupleExpr)]
     return all(pair == pairs[0] for pair in pairs)
 
 
-def _own_key(key: core.Expr, var: str) -> bool:
+def _is_own_key(key: core.Expr, var: str) -> bool:
     """Whether each iteration has its own cell under this key."""
     return _is_local(key, var) or (isinstance(key, core.TupleExpr) and any(_is_local(item, var) for item in key.items))
 
 
-def _own(statement: core.Stmt, var: str, written: set[str]) -> bool:
+def _commutes_across_iterations(statement: core.Stmt, var: str, written: set[str]) -> bool:
     if isinstance(statement, core.Assign):
-        return _own_assign(statement, var, written)
+        return _assigns_own(statement, var, written)
     if isinstance(statement, core.If):
-        inner = all(_own(part, var, written) for part in (*statement.then, *statement.other))
+        inner = all(_commutes_across_iterations(part, var, written) for part in (*statement.then, *statement.other))
         return inner and _reads_own(statement.cond, var, written)
     if isinstance(statement, core.Let | core.When | core.Assert):
         return all(_reads_own(part, var, written) for part in children(statement) if isinstance(part, core.Expr))
-    return False
+    return False  # a choice or a nested loop is not analysed
 
 
-def _own_assign(statement: core.Assign, var: str, written: set[str]) -> bool:
+def _assigns_own(statement: core.Assign, var: str, written: set[str]) -> bool:
     cell = bool(statement.path) and isinstance(statement.path[0], core.IndexStep)
-    if cell and isinstance(statement.path[0], core.IndexStep) and _own_key(statement.path[0].key, var):
+    if cell and isinstance(statement.path[0], core.IndexStep) and _is_own_key(statement.path[0].key, var):
         keys = (step.key for step in statement.path if isinstance(step, core.IndexStep))
         return all(_reads_own(part, var, written) for part in (*keys, statement.value))
     value = statement.value
     if statement.path or not isinstance(value, core.Op) or value.op not in ("set.union", "bag.add"):
         return False
-    mine, rest = value.args[0], value.args[1:]
+    mine = value.args[0]
+    rest = value.args[1:]
+    # Additions to a set or bag commute. They only grow it, so it passes its capacity in every order or in none.
     grows = isinstance(mine, core.StateVar) and mine.name == statement.var
     return grows and all(_reads_own(part, var, written) for part in rest)
 
 
 def _reads_own(expr: core.Expr, var: str, written: set[str]) -> bool:
     """Whether an expression reads the written variables only in the cell of this iteration."""
-    cell = _cell(expr)
-    if cell is not None and _own_key(cell[1], var):
+    cell = _match_cell(expr)
+    if cell is not None and _is_own_key(cell[1], var):
         return _reads_own(cell[1], var, written)  # the other components of a key may read what the loop writes
     if isinstance(expr, core.StateVar):
         return expr.name not in written
-    below = (part for part in children(expr))
-    return all(_reads_own(part, var, written) for part in _direct(below))
+    return all(_reads_own(part, var, written) for part in _list_operands(children(expr)))
 
 
-def _cell(expr: object) -> tuple[str, core.Expr] | None:
+def _match_cell(expr: object) -> tuple[str, core.Expr] | None:
     """The variable and the key of one cell of a map that is a state variable."""
     if isinstance(expr, core.Op) and expr.op == "map.at" and isinstance(expr.args[0], core.StateVar):
         return expr.args[0].name, expr.args[1]
     return None
 
 
-def _direct(found: Iterable[object]) -> Iterator[core.Expr]:
-    for part in found:
+def _list_operands(nodes: Iterable[object]) -> Iterator[core.Expr]:
+    for part in nodes:
         if isinstance(part, core.Expr):
             yield part
         else:
-            yield from _direct(children(part))
+            yield from _list_operands(children(part))
 
 
 # ------------------------------------------------------------------------------------------- permutations

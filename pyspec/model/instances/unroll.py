@@ -2,6 +2,9 @@
 
 `in SET` on a role's field desugars to `{m in map[K, V] where all k in K: p(k, m[k])}`, which is also how a set of
 functions is written. This module rewrites that as a product of one set of values per key.
+
+The two sets are equal because the condition reads the map only as `m[k]`, for the key that it is about: the choice for
+one key then constrains no other.
 """
 
 from __future__ import annotations
@@ -13,16 +16,18 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import expressions, locals_in, rewritten
 from pyspec.model.data.domains import cardinality, values_of
 
+#: Each key becomes one nested generator. With more keys the choices stay as written, which has the same meaning.
 MOST_KEYS = 16
 
 
 def key_by_key(var: core.Var) -> core.Var:
     """Rewrite a variable's choices as a product over its keys, if they have the right form."""
-    found = var.choices and _pattern(var.choices)
-    if not found:
+    pattern = var.choices and _match_product(var.choices)
+    if not pattern:
         return var
-    whole, kind, each = found
-    gens, items = [], []
+    whole, kind, each = pattern
+    gens = []
+    items = []
     for number, key in enumerate(values_of(kind.key)):
         name = f"{whole}.{number}"
         chosen = core.Local(kind.value, name)
@@ -33,11 +38,12 @@ def key_by_key(var: core.Var) -> core.Var:
     return dataclasses.replace(var, choices=core.SetComp(ty.Set(kind), tuple(gens), None, body, span=var.span))
 
 
-def _pattern(choices: core.Expr) -> tuple[str, ty.Map, core.Quant] | None:
+def _match_product(choices: core.Expr) -> tuple[str, ty.Map, core.Quant] | None:
     """The name of the map, its type, and the condition on each of its values."""
     if not isinstance(choices, core.SetComp) or len(choices.gens) != 1:
         return None
-    (gen,), each = choices.gens, choices.cond
+    (gen,) = choices.gens
+    each = choices.cond
     if (
         not isinstance(choices.body, core.Local)
         or choices.body.name != gen.var
@@ -51,6 +57,7 @@ def _pattern(choices: core.Expr) -> tuple[str, ty.Map, core.Quant] | None:
         return None
     uses = [x for x in expressions(each.body) if isinstance(x, core.Local) and x.name == gen.var]
     places = [x for x in expressions(each.body) if _is_value(x, gen.var, each.var)]
+    # Each place contains one use, so equal counts mean that the map is used nowhere else.
     return (gen.var, kind, each) if len(uses) == len(places) > 0 else None
 
 
@@ -70,7 +77,7 @@ def values_for_key(
     For a role's field the written set is used unfiltered, so that a value outside the field's range is an error.
     """
     values = core.Domain(ty.Set(kind.value), kind.value, span=each.span)
-    cond = rewritten(each.body, lambda part: _replaced(part, whole, each.var, key, chosen))
+    cond = rewritten(each.body, lambda part: _replace_for_key(part, whole, each.var, key, chosen))
     if isinstance(cond, core.Op) and cond.op == "set.in" and cond.args[0] == chosen:
         among = cond.args[1]
         if stored and chosen.name not in locals_in(among):
@@ -78,7 +85,7 @@ def values_for_key(
     return core.SetComp(ty.Set(kind.value), (core.Gen(chosen.name, values),), cond, chosen, span=each.span)
 
 
-def _replaced(part: core.Expr, whole: str, name: str, key: core.Expr, chosen: core.Local) -> core.Expr | None:
+def _replace_for_key(part: core.Expr, whole: str, name: str, key: core.Expr, chosen: core.Local) -> core.Expr | None:
     if _is_value(part, whole, name):
         return chosen
     return key if isinstance(part, core.Local) and part.name == name else None

@@ -64,14 +64,17 @@ def may_align(some: Sequence[Instance], other: Instance) -> bool:
 def aligned(instances: Sequence[Instance]) -> list[Instance]:
     """Give instances the same shape: each gets all properties, and disabled stubs for the actions it lacks."""
     order: TopologicalSorter[str] = TopologicalSorter()
-    never, properties = {}, list[core.Property]()
+    never = {}
+    properties = list[core.Property]()
     for one in instances:
         names = [a.name for a in one.spec.actions]
         for at, action in enumerate(one.spec.actions):
             order.add(action.name, *names[:at][-1:])
             never[action.name] = dataclasses.replace(action, body=(core.When(core.Lit(ty.Bool(), False)),))
         properties += [p for p in one.spec.properties if p not in properties]
-    names, first, found = list(order.static_order()), instances[0], []
+    names = list(order.static_order())
+    first = instances[0]
+    found = []
     for one in instances:
         actions = tuple(map((never | {a.name: a for a in one.spec.actions}).__getitem__, names))
         spec = dataclasses.replace(first.spec, actions=actions, functions=one.spec.functions, properties=(*properties,))
@@ -124,7 +127,8 @@ def _either_block(cond: core.Expr, then: core.Block, other: core.Block) -> core.
     """Merge two blocks under a condition, sharing their common prefix and merging guards that differ."""
     shared: list[core.Stmt] = []
     while then and other:
-        a, b = then[0], other[0]
+        a = then[0]
+        b = other[0]
         if a == b:
             shared.append(a)
         elif isinstance(a, core.When) and isinstance(b, core.When):
@@ -135,7 +139,8 @@ def _either_block(cond: core.Expr, then: core.Block, other: core.Block) -> core.
             continue
         else:
             break
-        then, other = then[1:], other[1:]
+        then = then[1:]
+        other = other[1:]
     return (*shared, core.If(cond, then, other)) if then or other else tuple(shared)
 
 
