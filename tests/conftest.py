@@ -15,10 +15,13 @@ from hypothesis import HealthCheck, settings
 
 from pyspec.native.search import build
 from tests.browser import browser  # noqa: F401  a fixture
+from tests.wheel import installed  # noqa: F401  a fixture
 
 ROOT = Path(__file__).resolve().parent.parent
 
 pytest_plugins = ["tests.nightly"]
+# These modules hold tests that other files run too. pytest explains failed asserts only where it is told to.
+pytest.register_assert_rewrite("tests.impl.raft_node", "tests.impl.redlock_rules")
 
 #: No deadlines, so that load cannot fail a test. Every run tries the same examples; `make nightly` tries fresh ones.
 settings.register_profile(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib
-import inspect
 import re
 from pathlib import Path
 
@@ -12,15 +11,10 @@ import pytest
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS
+from tests.core_nodes import below
 
 PAGE = (Path(__file__).resolve().parent.parent / "docs" / "contributing.md").read_text(encoding="utf-8")
 KINDS = {"expression": core.Expr, "statement": core.Stmt, "type": ty.Type}
-
-
-def below(base: type) -> set[type]:
-    """The subclasses of a base class in the core."""
-    module = ty if base is ty.Type else core
-    return {one for _, one in inspect.getmembers(module, inspect.isclass) if issubclass(one, base) and one is not base}
 
 
 def named(section: str) -> list[str]:

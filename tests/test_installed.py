@@ -6,37 +6,11 @@ import json
 import os
 import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
 
-from tests.docs import test_commands as docs
-
-ROOT = Path(__file__).resolve().parent.parent
-
-
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder that a wheel of this checkout unpacks to."""
-    made = tmp_path_factory.mktemp("wheel")
-    command = [
-        sys.executable,
-        "-m",
-        "pip",
-        "wheel",
-        "--quiet",
-        "--no-deps",
-        "--no-build-isolation",
-        "-w",
-        str(made),
-        ".",
-    ]
-    subprocess.run(command, cwd=ROOT, check=True, capture_output=True)
-    (wheel,) = made.glob("*.whl")
-    with zipfile.ZipFile(wheel) as content:
-        content.extractall(made / "site")
-    return made / "site"
+from tests.wheel import ROOT, examples
 
 
 def environment_of(installed: Path) -> dict[str, str]:
@@ -91,14 +65,6 @@ def python(installed: Path, folder: Path, code: str) -> str:
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
-
-
-def examples(folder: Path) -> None:
-    """Write the files that the manual shows."""
-    for page in ("clusters.md", "refinement.md"):
-        for step in docs.commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
-            if isinstance(step, docs.Edit) and step.what.startswith("file "):
-                step.apply(folder)
 
 
 def test_everything_bundled_imports_beside_a_users_impl_and_finds_its_layout(installed: Path, tmp_path: Path) -> None:

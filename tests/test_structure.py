@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import ast
 import re
-import subprocess
 from collections.abc import Iterator
-from functools import cache
-from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parent.parent
+from tests.repository import ROOT, assert_no_cycle, imported, imports_among, modules_of, nodes, parsed, sources, tracked
+
 TOP_LEVEL = {"specs", "pyspec", "impl", "refinement", "tests", "docs", "Makefile", "README.md"}
 EXPECTED_BY_TOOLS = {
     "pyproject.toml",
@@ -52,56 +50,12 @@ MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "pop
 MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Counter", "OrderedDict"}
 
 
-@cache
-def tracked() -> tuple[Path, ...]:
-    """Every file of the repository that git knows or would add."""
-    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"]
-    try:
-        out = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
-        paths = [ROOT / name for name in out.split("\0") if name]
-    except (OSError, subprocess.CalledProcessError):  # an unpacked archive
-        skip = {".git", ".venv", "__pycache__"}
-        paths = [p for p in ROOT.rglob("*") if not skip & set(p.relative_to(ROOT).parts)]
-    return tuple(sorted(p for p in paths if p.is_file()))
-
-
-@cache
-def parsed(path: Path) -> ast.Module:
-    """The syntax tree of a file."""
-    return ast.parse(path.read_text(encoding="utf-8"), str(path))
-
-
-@cache
-def nodes(tree: ast.AST) -> tuple[ast.AST, ...]:
-    """All nodes of a tree. Most rules need them, and walking a tree costs more than parsing it."""
-    return tuple(ast.walk(tree))
-
-
 @pytest.fixture(scope="module", autouse=True)
 def _free_the_trees() -> Iterator[None]:
     """Drop the cached trees, which would slow down garbage collection in later tests."""
     yield
     parsed.cache_clear()
     nodes.cache_clear()
-
-
-def sources(*folders: str) -> Iterator[tuple[str, ast.Module]]:
-    """(path from the root, syntax tree) of each Python file in the folders that exist."""
-    for path in tracked():
-        name = path.relative_to(ROOT).as_posix()
-        if name.endswith(".py") and name.split("/")[0] in folders:
-            yield name, parsed(path)
-
-
-def imported(tree: ast.AST, package: str) -> Iterator[tuple[str, int]]:
-    """(dotted module, line) of every import, relative ones resolved against `package`."""
-    for node in nodes(tree):
-        if isinstance(node, ast.Import):
-            yield from ((alias.name, node.lineno) for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            base = package.split(".")[: len(package.split(".")) - node.level + 1] if node.level else []
-            module = ".".join([*base, *(node.module or "").split(".")]).strip(".")
-            yield from ((f"{module}.{alias.name}", node.lineno) for alias in node.names)
 
 
 def test_top_level_names() -> None:
@@ -142,6 +96,17 @@ def test_impl_and_refinement_imports_run_one_way() -> None:
     assert not wrong
 
 
+def test_nothing_imports_from_a_test_file() -> None:
+    """What two test files share is in a module of its own, so that each can be changed or deleted alone."""
+    wrong = []
+    modules = modules_of("tests")
+    for name, tree in modules.items():
+        for target in sorted(imports_among(modules, name, tree)):
+            if target.rpartition(".")[2].startswith("test_"):
+                wrong.append(f"{name} imports {target}")
+    assert not wrong
+
+
 def test_no_import_cycle_between_modules() -> None:
     """Imports inside functions count too. Those under `if TYPE_CHECKING` do not, since they never run."""
     modules = modules_of("pyspec")
@@ -171,30 +136,6 @@ def test_no_import_cycle_between_folders() -> None:
         graph[folder_of(name)] |= {folder_of(t) for t in imports_among(modules, name, tree)} - {folder_of(name)}
     del graph["pyspec"]  # holds the version and imports everything else
     assert_no_cycle({name: targets - {"pyspec"} for name, targets in graph.items()})
-
-
-def modules_of(*folders: str) -> dict[str, ast.Module]:
-    """Dotted name -> syntax tree."""
-    return {name.removesuffix(".py").removesuffix("/__init__").replace("/", "."): t for name, t in sources(*folders)}
-
-
-def imports_among(modules: dict[str, ast.Module], name: str, tree: ast.Module) -> set[str]:
-    targets = {module for module, _ in imported(tree, name.rpartition(".")[0])}
-    return {t if t in modules else t.rpartition(".")[0] for t in targets} & set(modules) - {name}
-
-
-def assert_no_cycle(graph: dict[str, set[str]]) -> None:
-    done: set[str] = set()
-
-    def visit(name: str, path: tuple[str, ...]) -> None:
-        assert name not in path, "import cycle: " + " -> ".join([*path[path.index(name) :], name])
-        if name not in done:
-            for target in sorted(graph[name]):
-                visit(target, (*path, name))
-            done.add(name)
-
-    for name in graph:
-        visit(name, ())
 
 
 def test_functions_have_at_most_60_lines() -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bench.test_waiting import ran
+from tests.bench.commands import ran
 
 pytestmark = pytest.mark.bench
 MODELS = Path(__file__).with_name("reduction")

@@ -1,18 +1,13 @@
 """`make bench`: the time of the whole library, of one edit, of costly models and of random walks."""
 
-import json
 import sys
 
 import pytest
 
+from tests.bench.commands import ran
 from tests.bench.peers import measured
 
 pytestmark = pytest.mark.bench
-
-
-def ran(words: str, **environment: str):
-    out, cpu, wall, _ = measured([sys.executable, "-m", "pyspec", *words.split(), "--json"], **environment)
-    return json.loads(out), cpu, wall
 
 
 def test_library(tmp_path, publish):

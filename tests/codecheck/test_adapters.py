@@ -12,22 +12,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck.adapter import prepare
 from pyspec.codecheck.views import copied
 from tests.codecheck.conftest import LATCH, checked, error_of, line_of
-
-
-class Latch:
-    def start(self, me):
-        return SimpleNamespace(done=False, lamp=False, me=me)
-
-    def view(self, node):
-        return {"done": node.done, "lamp": node.lamp}
-
-    def client(self, node, random):
-        node.done = True
-
-
-def adapter(spec=LATCH, members=None, **options):
-    options.setdefault("faults", ["delay"])
-    return pyspec.implements(spec, **options)(type("Adapter", (Latch,), members or {}))
+from tests.codecheck.latch import Latch, adapter
 
 
 @pytest.mark.parametrize(

@@ -17,9 +17,9 @@ from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker, Outcome
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
+from tests.codecheck.gossip import gossip
+from tests.codecheck.latch import adapter
 from tests.codecheck.planted import BUGS, PROGRAMS, copy_of
-from tests.codecheck.test_adapters import adapter
-from tests.codecheck.test_programs import gossip
 
 
 def explored(cls, seed):

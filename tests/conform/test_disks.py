@@ -11,7 +11,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.conform import make_mapping
 from pyspec.conform.following.explore import Explorer
 from tests.conform.disks import MAP, disks
-from tests.conform.test_validate import RAFT
+from tests.conform.raft_logs import RAFT
 from tests.conform.walks import Record, write
 
 

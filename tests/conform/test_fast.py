@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from pyspec.lang import load_spec
-from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
@@ -17,34 +16,10 @@ from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import Long, Pool, concat, long, plain
 from pyspec.model.persistent.vector import Vector
+from tests.conform.successors import fast_steps, runs, slow_steps
 
 ROOT = Path(__file__).resolve().parents[2]
 SPECS = sorted(path for path in (ROOT / "specs").glob("*.pspec"))
-
-
-def fast_steps(model: FastModel, state: object) -> dict[str, set[tuple[object, ...]]]:
-    """Every successor by action, as plain values; an evaluation error is one as well."""
-    found: dict[str, set[tuple[object, ...]]] = {}
-    for action in model.instance.spec.actions:
-        for args in every_argument(model, action, state, ()):  # type: ignore[arg-type]
-            try:
-                for after in model.run(action.name)(state, *args):
-                    found.setdefault(action.name, set()).add(tuple(model.values(after).values()))
-            except EvaluationError as wrong:
-                found.setdefault(action.name, set()).add((wrong.kind,))
-    return found
-
-
-def slow_steps(machine: Machine, state: object) -> dict[str, set[tuple[object, ...]]]:
-    found: dict[str, set[tuple[object, ...]]] = {}
-    for runner in machine.runners:
-        for args in runner.arguments(state):  # type: ignore[arg-type]
-            try:
-                for after in runner.run(state, *args):
-                    found.setdefault(runner.name, set()).add(tuple(after.values().values()))
-            except EvaluationError as wrong:
-                found.setdefault(runner.name, set()).add((wrong.kind,))
-    return found
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
@@ -67,13 +42,6 @@ def test_same_steps_as_the_interpreter(path: Path) -> None:
         if not choices:
             break
         state = dice.choice(choices)
-
-
-def runs(model: FastModel, action: str, state: object, args: tuple[object, ...]) -> list[object]:
-    try:
-        return list(model.run(action)(state, *args))
-    except EvaluationError:
-        return []
 
 
 def test_long_sequences_are_sequences() -> None:

@@ -17,7 +17,7 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.persistent.machine import FastModel
-from tests.conform.test_fast import fast_steps, runs, slow_steps
+from tests.conform.successors import fast_steps, runs, slow_steps
 from tests.random_specs import write_spec
 
 COUNT = int(os.environ.get("PYSPEC_RANDOM_SPECS", "140"))

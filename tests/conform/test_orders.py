@@ -10,7 +10,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import Limits, TraceResult, make_mapping
-from tests.conform.test_validate import FULL, RAFT
+from tests.conform.raft_logs import FULL, RAFT, without
 from tests.conform.walks import ROOT, Record, raft_records, write
 
 
@@ -84,10 +84,6 @@ def test_lines_without_a_time(records: list[Record], tmp_path: Path) -> None:
     with pytest.raises(SpecError) as found:
         validate('order = "time"\ntime = "when"', by_node(records, tmp_path))
     assert found.value.diagnostics[0].code == "E0833"
-
-
-def without(records: list[Record], *names: str) -> list[Record]:
-    return [record for record in records if record["event"] not in names]
 
 
 def test_steps_that_no_line_shows(records: list[Record], tmp_path: Path) -> None:

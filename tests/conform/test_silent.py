@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from pyspec.conform import TraceMapping, TraceResult, make_mapping
-from tests.conform.test_orders import FULL, RAFT, without
+from tests.conform.raft_logs import FULL, RAFT, without
 from tests.conform.walks import raft_records, write
 
 MAP = """

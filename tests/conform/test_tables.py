@@ -14,7 +14,7 @@ from pyspec.model.data import operators as reference
 from pyspec.model.persistent import operators
 from pyspec.model.persistent.generate import PLAIN, SPLITTING
 from tests.conform.walks import write
-from tests.test_engines import below
+from tests.core_nodes import below
 
 
 def test_every_statement_is_stepped() -> None:

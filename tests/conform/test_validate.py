@@ -12,50 +12,8 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import TraceMapping, make_mapping
 from pyspec.conform.verdict.coverage import Coverage
-from tests.conform.walks import ROOT, Record, raft_records, write
-
-RAFT = ROOT / "specs" / "raft.pspec"
-FULL = """
-[log]
-node = "node"
-
-[model]
-BATCH = 2
-
-[after]
-"self.term" = "state.term"
-"self.mode" = "state.role"
-"self.voted_for" = "state.vote"
-"len(self.log)" = "state.log"
-"self.commit" = "state.commit"
-
-[event.timeout]
-action = "timeout"
-[event.on_RequestVote]
-action = "on_RequestVote"
-with = { caller = "msg.from", t = "msg.term", last = "msg.last" }
-[event.refused]
-action = "refused"
-with = { peer = "peer" }
-[event.on_Vote]
-action = "on_Vote"
-with = { voter = "msg.from", t = "msg.term" }
-[event.client_request]
-action = "client_request"
-[event.append_entries]
-action = "append_entries"
-with = { peer = "peer" }
-[event.on_Append]
-action = "on_Append"
-with = { boss = "msg.from", t = "msg.term", prev = "msg.prev", prev_t = "msg.prev_term", leader_commit = "msg.commit" }
-before = { "len(msg.entries)" = "msg.entries" }
-[event.on_Reply]
-action = "on_Reply"
-with = { peer = "msg.from", t = "msg.term", success = "msg.success", match = "msg.match" }
-[event.advance_commit]
-action = "advance_commit"
-with = { k = "index" }
-"""
+from tests.conform.raft_logs import FULL, RAFT
+from tests.conform.walks import Record, raft_records, write
 
 
 @pytest.fixture(scope="module")

@@ -7,11 +7,9 @@ import dataclasses
 import itertools
 import json
 from collections import Counter
-from pathlib import Path
 
 import pytest
 
-import pyspec
 from pyspec import draw
 from pyspec.base.diagnostics import SpecError
 from pyspec.draw.diagrams.chart import Chart
@@ -19,21 +17,13 @@ from pyspec.draw.saved import trace_of, traces_in
 from pyspec.model.data.values import Bag, Rec
 from pyspec.model.traces.trace import Trace
 from tests.draw.specs import LIFT, QUEUE
-
-SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
+from tests.draw.traces import SPECS, crashing, found
 
 
 def chart_of(trace: Trace | None) -> Chart:
     content = draw.message_chart(trace).content
     assert isinstance(content, Chart)
     return content
-
-
-def found(text: str | Path, prop: str, **options: object) -> Trace:
-    model = pyspec.load(text, **options) if isinstance(text, Path) else pyspec.load(text=text, **options)  # type: ignore[arg-type]
-    trace = next(p for p in model.check(engine="python", only=(prop,)).properties if p.name == prop).trace
-    assert trace is not None
-    return trace
 
 
 def in_network(state: object) -> Counter[str]:
@@ -62,15 +52,6 @@ action go:
 reachable two: y == 2
 model m: symmetry off
 """
-
-
-def crashing() -> Trace:
-    """Work is given out, done, its acknowledgement lost; then the worker crashes and comes back."""
-    model = pyspec.load(text=QUEUE, Item=1)
-    states = [model.initial()[0]]
-    for name in ("give", "on_Job", "finish", "lose_Ack", "Consumer.crash", "restart"):
-        states.append(next(s for choice, s in model.successors(states[-1]) if choice.action.endswith(name)))
-    return model.replay(states)
 
 
 TRACES = {

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from pyspec import draw, load
-from pyspec.draw.measures.metrics import width
 from pyspec.draw.output import scene as sc
+from tests.draw.extents import sides
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 NAMES = ("raft", "two_phase_commit", "paxos", "galera", "redis_lock", "zab")
@@ -70,12 +70,6 @@ def test_png(diagrams: list[draw.Diagram]) -> None:
         assert content.startswith(b"\x89PNG")
         wide = int.from_bytes(content[16:20], "big")
         assert abs(wide - 2 * diagram.scene().width) < 8, "two dots for each pixel, nothing cut off"
-
-
-def sides(text: sc.Text) -> tuple[float, float]:
-    long = width(text.text, text.size, text.bold)
-    left = text.x - {"start": 0.0, "middle": long / 2, "end": long}[text.anchor]
-    return left, left + long
 
 
 def test_no_text_is_clipped(diagrams: list[draw.Diagram]) -> None:

@@ -25,10 +25,9 @@ from pyspec.draw.measures.metrics import wrap
 from pyspec.draw.measures.page import points
 from pyspec.draw.output import pdf, tikz
 from pyspec.draw.output import scene as sc
+from tests.draw.extents import sides
 from tests.draw.specs import LIFT, QUEUE
-from tests.draw.test_charts import SPECS, crashing, found
-from tests.draw.test_diagrams import sides
-from tests.draw.test_reads import FORGING, SPLIT, run
+from tests.draw.traces import FORGING, SPECS, SPLIT, crashing, found, run
 
 COLUMN = 8.5 / 2.54 * 72
 SIGNS = "".join(map(chr, range(33, 127)))

@@ -14,7 +14,7 @@ from pyspec.model.data.values import Rec
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.text import bare, label
 from pyspec.model.traces.trace import Step, Trace
-from tests.draw.test_charts import SPECS
+from tests.draw.traces import FORGING, SPECS, SPLIT, run
 
 VOTES = """protocol votes
 network NETWORK
@@ -61,16 +61,6 @@ COUNTS = [
     "when tally({m for m in network.Vote if m.yes}) >= 3",
     "when all m in network.Vote: m.yes implies m.from.sent",
 ]
-
-
-def run(text: str, *steps: str) -> Trace:
-    """The trace that takes the first step whose label contains each of these texts."""
-    model = pyspec.load(text=text)
-    trace = model.replay([model.initial()[0]])
-    for wanted in steps:
-        after = (Step(one.action, one.args, to) for one, to in model.successors(trace.states()[-1]))
-        trace = replace(trace, steps=(*trace.steps, next(step for step in after if wanted in label(trace, step))))
-    return trace
 
 
 def chart_of(trace: Trace, fields: str | None = None) -> Chart:
@@ -138,35 +128,6 @@ model m:
     rows = chart_of(run(text, "a.ping(other=b, n=0)", "a.ping(other=b, n=1)", "b.peek", "b.on_Ping")).rows
     shown = [[(arrow.kind, arrow.text, arrow.sent_in) for arrow in row.arrows] for row in rows]
     assert shown == [[], [], [("read", "Ping(n=0)", 1), ("read", "Ping(n=1)", 2)], [("received", "Ping(n=0)", 1)]]
-
-
-SPLIT = """protocol split
-network set
-message Vote(value: bool) from Node
-quorum Q of Node
-byzantine role Node:
-    vote: bool? = none
-    decision: bool? = none
-    waited: bool = false
-    action cast(v: bool):
-        when vote == none
-        vote = v
-        send Vote(v)
-    action wait:
-        when exists q in Q: all p in q: exists m in network.Vote: m.from == p
-        waited = true
-    action decide(v: bool):
-        when GUARD
-        decision = v
-model m:
-    Node = {a, b, c}
-    byzantine = 1
-"""
-FORGING = [
-    "exists q in Q: all p in q: Vote(value = v, from = p) in network",
-    "exists q in Q: q <= {m.from for m in network.Vote if m.value == v}",
-    "majority({m.from for m in network.Vote if m.value == v})",
-]
 
 
 def votes(chart: Chart) -> list[set[tuple[str, str, bool]]]:

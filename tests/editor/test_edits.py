@@ -13,7 +13,7 @@ from lsprotocol import types as lsp
 from pyspec.editor.session import Session
 from pyspec.lsp.current import CurrentAnswers
 from tests.editor.client import Editor
-from tests.editor.test_server import GATE, session, spot
+from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK
 
 

@@ -13,22 +13,10 @@ from pyspec.explorer.logs import follow_log
 from pyspec.explorer.session import Session
 from pyspec.explorer.views import position
 from pyspec.lang.modules.link import read
-from tests.conform.test_validate import FULL, RAFT
+from tests.conform.raft_logs import FULL, RAFT
 from tests.conform.walks import raft_records, write
-from tests.explorer.test_session import is_a_run
+from tests.explorer.runs import MAP, SILENT, is_a_run
 
-SILENT = """protocol steps
-var x: 0..9 = 0
-var rested: bool = true
-action up:
-    when rested
-    x += 1
-    rested = false
-action rest:
-    rested = true
-model ci:
-    expect 20 states
-"""
 OPEN = """protocol open
 var x: 0..9 = 0
 action pick(v in 0..9):
@@ -36,13 +24,6 @@ action pick(v in 0..9):
     x = v
 model ci:
     symmetry off
-"""
-MAP = """[silent]
-actions = ["rest"]
-most = 1
-[event.up]
-action = "up"
-after = { x = "x" }
 """
 
 

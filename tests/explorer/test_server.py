@@ -18,8 +18,8 @@ from pyspec.explorer.html import join, tag
 from pyspec.explorer.server import FILES, Explorer, palette
 from pyspec.explorer.session import Session
 from pyspec.lang.modules.link import read
+from tests.explorer.runs import MAP, SILENT
 from tests.explorer.specs import VOTES
-from tests.explorer.test_logs import MAP, SILENT
 
 
 @pytest.fixture(scope="module")

@@ -13,26 +13,13 @@ from pyspec.base.source import Source
 from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.session import Session
-from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.trace import Trace
+from tests.explorer.runs import is_a_run
 from tests.explorer.specs import VOTES
 
 
 @pytest.fixture
 def votes() -> Session:
     return Session(Source("votes.pspec", VOTES))
-
-
-def is_a_run(trace: Trace) -> None:
-    """The interpreter takes each step of a trace."""
-    assert trace.instance is not None
-    machine = Machine(trace.instance)
-    runners = {runner.name: runner for runner in machine.runners}
-    states = [machine.state(state.values()) for state in trace.states()]
-    assert states[0] in machine.initial()
-    for before, after, step in zip(states, states[1:], trace.steps[1:]):
-        args = tuple(value for _, value in step.args)
-        assert after in machine.runs(runners[step.action or ""], before, args)
 
 
 def test_stepping_forward_and_back(votes: Session) -> None:

@@ -9,8 +9,8 @@ import pytest
 import pyspec
 from pyspec.explorer.unfolding import Unfolding
 from pyspec.native.search.classes import NoClasses
+from tests.explorer.runs import is_a_run
 from tests.explorer.specs import VOTES
-from tests.explorer.test_session import is_a_run
 
 SIZES = """protocol sizes
 sort Node

@@ -3,7 +3,7 @@
 import pytest
 
 from pyspec.refine import loading
-from tests.impl import test_raft_paper
+from tests.impl import raft_node
 from tests.impl.mutants import Mutant, crdt_set, multi_paxos, raft, redis_lock
 from tests.refinement import runs
 
@@ -32,4 +32,4 @@ def test_refinement_rejects_the_mutant(protocol: str, mutant: Mutant) -> None:
 
 def test_a_vote_for_a_longer_but_older_log_violates_the_election_restriction() -> None:
     with RARE.planted(), pytest.raises(AssertionError):
-        test_raft_paper.test_the_election_restriction_compares_terms_before_lengths()
+        raft_node.test_the_election_restriction_compares_terms_before_lengths()

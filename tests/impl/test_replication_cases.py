@@ -15,7 +15,7 @@ from impl.shared.copies import Copies, Part
 from pyspec.runtime.core.effects import Failure, Receive, Reply, Request
 from pyspec.runtime.core.protocol import Setup
 from tests.impl.mutants import edited
-from tests.impl.test_raft_paper import NODES, Drive, elected, logs
+from tests.impl.raft_node import NODES, Drive, elected, logs
 
 
 def install(follower, index):

@@ -5,10 +5,8 @@ from __future__ import annotations
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check import search
 from pyspec.lang import load_text
-from pyspec.model.instances.instance import instantiate
-from pyspec.native.search import engine
+from tests.lang.both_engines import holds
 
 STATE = """protocol equal
 sort Node
@@ -47,18 +45,6 @@ VALUES = {
     "b - {i for i in b if i > 1}": "bag(1)",
     "len({i for i in b})": "2",
 }
-
-
-def holds(text: str) -> None:
-    """Every property holds in the Python search and in the native one."""
-    instance = instantiate(load_text(text))
-    results = [search.check(instance)]
-    if engine.available():
-        results.append(engine.check(instance, draft=True))
-        assert results[-1].engine == "native"
-    for result in results:
-        assert result.error is None, result.error
-        assert {p.name: p.verdict for p in result.properties if p.verdict not in ("holds", "reached")} == {}
 
 
 def test_values() -> None:

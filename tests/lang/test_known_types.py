@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lang.test_equal_elements import holds
+from tests.lang.both_engines import holds
 
 STATE = """protocol known
 sort Node

@@ -10,28 +10,14 @@ import pytest
 
 from pyspec.check import search
 from pyspec.model.instances.instance import instantiate
-from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 from tests.native.random_specs import make
+from tests.native.summaries import summary
 
 COUNT = int(os.environ.get("PYSPEC_RANDOM", "60"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
 CHUNK = 20
 MOST = 3000  # states; larger ones are not compared
-
-
-def summary(result: CheckResult) -> dict[str, object]:
-    """What must be equal."""
-    return {
-        "counts": (result.distinct, result.generated, result.depth),
-        "verdict": result.verdict,
-        "properties": {p.name: (p.verdict, p.evidence, p.trace and len(p.trace)) for p in result.properties},
-        "fired": {a.name: a.fired for a in result.actions},
-        "error": result.error is not None,  # with several threads either of two at the same depth
-        "error length": result.error_trace and len(result.error_trace),
-        "warnings": [w.code for w in result.warnings],
-        "limited": result.limited,
-    }
 
 
 def compare(seed: int, symmetry: bool) -> bool:

@@ -18,7 +18,7 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, ranks
 from pyspec.native.search.levels import Levels
 from tests.native.random_specs import make
-from tests.native.test_random import summary
+from tests.native.summaries import summary
 
 SPECS = Path(__file__).parents[2] / "specs"
 RING = Path(__file__).with_name("ring.pspec")

@@ -8,7 +8,7 @@ from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import generate
 from pyspec.native.search.engine import check
-from tests.native.test_random import summary
+from tests.native.summaries import summary
 
 SPECS = Path(__file__).parents[2] / "specs"
 QUICK = [("paxos", "ci", 0), ("zab", "ci_four", None), ("voting", "mc", 1)]

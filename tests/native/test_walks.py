@@ -12,7 +12,7 @@ from pyspec.model.traces.replay import replay
 from pyspec.native.search import walks
 from pyspec.native.search.walks import simulate
 from tests.native.random_specs import make
-from tests.native.test_random import summary
+from tests.native.summaries import summary
 
 
 def decided(result):

@@ -12,7 +12,7 @@ from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.observe.progress import OutOfTime, Progress
 from pyspec.observe.sources import ranges, server_names, text_lines, utc
-from tests.observe.test_own_system import READER, make
+from tests.observe.tickets import READER, make
 
 COMPARE = """
 from pyspec.observe.comparison import Comparison, Finding, Omission

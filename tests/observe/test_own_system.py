@@ -12,23 +12,8 @@ import pytest
 
 from pyspec import run
 from pyspec.cli.main import guarded
-from tests.test_installed import installed  # noqa: F401
+from tests.observe.tickets import HEAD, PARSING, READER, make
 
-SPEC = """protocol tickets
-var last: 0..9 = 0
-action issue:
-    when last < 9
-    last += 1
-"""
-MAPPING = '[[event]]\nname = "issued"\naction = "issue"\nafter = { last = "number" }\n'
-HEAD = 'from pyspec.observe.sources import Observation\nSPEC = "tickets.pspec"\nSOURCES = "a log"\n'
-READER = """from .parsing import events
-def observe(sources):
-    return Observation({path.name: [events(path)] for path in sources})
-"""
-PARSING = """def events(path):
-    return [{"event": "issued", "number": int(word)} for word in path.read_text().split()]
-"""
 DRIVER = """PROGRAMS, SETTINGS = {}, {"in order": "1 2", "twice": "1 1"}
 def version():
     return "tickets 1.0"
@@ -37,14 +22,6 @@ def drive(cluster, setting, seconds):
     (cluster.folder / "log").write_text(setting)
     return [cluster.folder / "log"]
 """
-
-
-def make(folder: Path, reader: str = READER, head: str = HEAD) -> Path:
-    folder.mkdir()
-    files = {"tickets.pspec": SPEC, "map.toml": MAPPING, "observe.py": head + reader, "parsing.py": PARSING}
-    for name, text in files.items():
-        (folder / name).write_text(text)
-    return folder
 
 
 def returning(expression: str) -> str:
@@ -58,7 +35,7 @@ def _logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("bad").write_text("1 2 2")
 
 
-def test_it_works_from_a_wheel(installed: Path) -> None:  # noqa: F811
+def test_it_works_from_a_wheel(installed: Path) -> None:
     make(Path("my-system"))
     command = [sys.executable, "-P", "-m", "pyspec", "observe", "my-system/", "good", "bad", "--json"]
     environment = {**os.environ, "PYTHONPATH": str(installed)}

@@ -9,121 +9,19 @@ from __future__ import annotations
 import os
 import random
 from collections import Counter
-from collections.abc import Iterator
-from typing import Any
 
 import pytest
-import z3
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.lang import core, load_text
-from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
-from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.interpreter.machine import Machine
-from pyspec.prove.conditions import limits
-from pyspec.prove.conditions.obligations import Obligations
-from pyspec.prove.encoding.defined import defined
-from pyspec.prove.encoding.encode import Env
-from pyspec.prove.encoding.execute import Run, execute
-from pyspec.prove.encoding.logic import Truth, conj, implies, neg
-from pyspec.prove.encoding.structure import equal, lift
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+from tests.prove.pinned import PREDICATES, Pinned, walk
 from tests.random_specs import random_spec
 
 COUNT = int(os.environ.get("PYSPEC_RANDOM_PROOFS", "24"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 CHUNK = 6
 chunks = pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
-PREDICATES = ("invariant", "reachable", "terminal", "lemma")
-REFUSED = {"E0881", "E0882"}
-
-
-class Pinned:
-    """An instance encoded, and a solver in which its state is a given one."""
-
-    def __init__(self, instance: Instance) -> None:
-        self.machine = Machine(instance)
-        self.problem = Obligations(instance.spec, finite=True)
-        self.u = self.problem.encoder.u
-        self.types = {var.name: var.type for var in instance.spec.vars}
-        self.seen: Counter[str] = Counter()
-
-    def is_state(self, values: Any, state: State) -> Truth:
-        return conj(
-            equal(self.u, values[name], lift(self.u, of, state.values()[name])) for name, of in self.types.items()
-        )
-
-    def satisfiable(self, *formulas: Truth) -> bool:
-        solver = z3.Solver(ctx=self.u.ctx)
-        solver.add(*(self.u.term(formula) for formula in formulas))
-        found = limits.check(solver, seconds=20)
-        assert found != z3.unknown, solver.reason_unknown()
-        return bool(found == z3.sat)
-
-    def check_property(self, prop: core.Property, state: State, where: str) -> None:
-        env = Env(self.problem.before)
-        try:
-            with self.u.collecting() as facts:
-                given = self.is_state(self.problem.before, state)
-                truth, safe = self.problem.encoder.truth(prop.body, env), defined(self.problem.encoder, prop.body, env)
-        except SpecError as refused:
-            assert {d.code for d in refused.diagnostics} <= REFUSED
-            self.seen["refused"] += 1
-            return
-        try:
-            value = evaluate(prop.body, Scope(state.values(), None, self.problem.functions))
-        except EvaluationError:
-            assert not self.satisfiable(*facts, given, safe), where
-            self.seen["undefined"] += 1
-            return
-        assert not self.satisfiable(*facts, given, neg(truth) if value else truth), where
-        assert self.satisfiable(*facts, given), where
-        self.seen["property"] += 1
-
-    def check_action(self, action: core.Action, state: State, where: str) -> None:
-        try:
-            with self.u.collecting() as facts:
-                given = self.is_state(self.problem.before, state)
-                runs = execute(self.problem.encoder, action, self.problem.before)
-        except SpecError as refused:
-            assert {d.code for d in refused.diagnostics} <= REFUSED
-            self.seen["refused"] += 1
-            return
-        runner = next(r for r in self.machine.runners if r.name == action.name)
-        try:
-            after = [
-                t for args in self.machine.arguments(runner, state) for t in self.machine.runs(runner, state, args)
-            ]
-        except EvaluationError as problem:
-            if problem.kind == "capacity":  # capacities are the model's own
-                return
-            wrong = [implies(check.guard, check.cond) for run in runs for check in run.checks]
-            assert self.satisfiable(*facts, given, neg(conj(wrong))), f"{where}: the error is missed"
-            self.seen["error"] += 1
-            return
-        for run in runs:
-            others = [neg(self.is_state(run.state, t)) for t in dict.fromkeys(after)]
-            assert not self.satisfiable(*facts, given, *run.conds, *others), f"{where}: a successor too many"
-        for t in dict.fromkeys(after):
-            assert any(self.leads(facts, given, run, t) for run in runs), f"{where}: {t!r} is missed"
-            self.seen["step"] += 1
-
-    def leads(self, facts: list[Truth], given: Truth, run: Run, after: State) -> bool:
-        return self.satisfiable(*facts, given, *run.conds, self.is_state(run.state, after))
-
-
-def walk(machine: Machine, rng: random.Random, steps: int) -> Iterator[State]:
-    try:
-        choices = machine.initial()
-        for _ in range(steps):
-            if not choices:
-                return
-            state = rng.choice(choices)
-            yield state
-            choices = [after for _, _, after in machine.successors(state)]
-    except EvaluationError:
-        return
 
 
 @chunks

@@ -13,8 +13,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.encoding.logic import conj, same
 from pyspec.prove.engine import Options, prove
-from tests.prove.test_agreement import walk
-from tests.prove.test_any_size import Closed
+from tests.prove.closed import Closed
+from tests.prove.pinned import walk
 
 VOTES = """protocol votes
 sort Node, Value

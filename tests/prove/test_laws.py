@@ -6,7 +6,7 @@ import pytest
 
 from pyspec.lang import load_spec, load_text
 from pyspec.prove.engine import Options, prove
-from tests.prove.test_any_size import SPECS
+from tests.prove.closed import SPECS
 
 QUICK = Options(seconds=5, cti_seconds=8, threads=1)
 HEAD = """protocol laws

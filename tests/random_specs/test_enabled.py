@@ -17,7 +17,7 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search import engine
 from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.structure import lift
-from tests.prove.test_agreement import REFUSED, Pinned
+from tests.prove.pinned import REFUSED, Pinned
 from tests.random_specs.seeds import seeds
 
 HEAD = """protocol random_action

@@ -14,7 +14,7 @@ from pyspec.refine.checker import scenario
 from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.strategies import campaign, chaos, report
 from pyspec.runtime.core.effects import Persist, Receive, Rewrite
-from tests.test_installed import examples
+from tests.wheel import examples
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.test_installed import ROOT, examples
+from tests.wheel import ROOT, examples
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from refinement.redlock.leases import Leases
 from tests.impl.live import running
 from tests.impl.mutants import unheld
 from tests.impl.mutants.redlock import MUTANTS
-from tests.impl.test_redlock_client import OUTSIDE_THE_SPECIFICATION
+from tests.impl.redlock_rules import OUTSIDE_THE_SPECIFICATION
 from tests.refinement import runs
 
 

@@ -25,7 +25,7 @@ from refinement.__main__ import main, protocols
 from refinement.crdt_set import MAPPING as SETS
 from refinement.raft import MAPPING as RAFT
 from tests.impl.mutants import crdt_set, raft
-from tests.impl.test_redlock_client import OUTSIDE_THE_SPECIFICATION
+from tests.impl.redlock_rules import OUTSIDE_THE_SPECIFICATION
 from tests.refinement import runs
 
 ROOT = Path(__file__).resolve().parents[2]

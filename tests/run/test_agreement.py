@@ -15,7 +15,7 @@ import pytest
 
 import pyspec
 from pyspec import run
-from tests.cli.test_one_verdict import CASES, FLAWED, HOLDS, Case
+from tests.cli.endings import CASES, FLAWED, HOLDS, Case
 
 ARGUMENTS: dict[str, dict[str, Any]] = {
     "": {},

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from tests.cli.test_one_verdict import HOLDS
-from tests.test_structure import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
+from tests.cli.endings import HOLDS
+from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
 
 
 def test_only_the_entry_point_imports_the_command_line() -> None:
