@@ -33,11 +33,11 @@ def pyspec_command(
     """Writes a specification to spec.pspec and runs a command; its verdict cache is its own."""
     monkeypatch.chdir(tmp_path)
     shared = os.environ.get("PYSPEC_CACHE", "")
-    (tmp_path / "cache").mkdir()
+    (tmp_path / ".cache").mkdir()  # hidden, or `check .` would search all that the run has compiled
     for name in os.listdir(shared) if shared else []:
         if name != "verdicts":  # compiled engines are shared between tests
-            (tmp_path / "cache" / name).symlink_to(Path(shared) / name)
-    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path / "cache"))
+            (tmp_path / ".cache" / name).symlink_to(Path(shared) / name)
+    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path / ".cache"))
 
     def run(line: str, text: str | None = None) -> Done:
         if text is not None:
