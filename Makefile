@@ -1,8 +1,10 @@
-# Two commands matter: `make check` and `make test`. Both set everything up in .venv first; see README.md.
+# `make check`, `make test` and `make test-long` must pass. Each sets everything up in .venv first; see README.md.
 PYTHON_BIN := .venv/bin/python
-PYTEST     := $(PYTHON_BIN) -m pytest
-# One more than two cores, because cluster tests spend much of their time waiting.
-WORKERS    ?= 3
+# Lets pytest cache the byte code of tests that changed since `make setup`.
+PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest
+# For two cores. A third worker pays for collecting the tests only where cluster tests spend their time waiting.
+test: WORKERS ?= 2
+test-long nightly-tests: WORKERS ?= 3
 SPECS      ?= specs
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
@@ -10,11 +12,11 @@ REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 SHARDED      := $(if $(SHARD),--shard $(SHARD))
 RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 PYSPEC_METAMORPHIC=1600
 
-.PHONY: help setup check test prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
+.PHONY: help setup check test test-long prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
-	@sed -n 's/^\([a-z]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
+	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
 
 setup:           ## make .venv with the pinned dependencies (repeats only when they change)
 	@sh .ci/setup
@@ -22,8 +24,11 @@ setup:           ## make .venv with the pinned dependencies (repeats only when t
 check: setup     ## check every specification (models named ci...) and run every flaw; one table at the end
 	@$(PYTHON_BIN) -m pyspec check --flaws --named-only -m 'ci*' $(SPECS)
 
-test: setup lint ## lint, types, all but the slow tests
-	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not slow and not bench$(REDIS)"
+test: setup lint ## lint, types and the quick tests
+	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 20 -m "not long and not slow and not bench$(REDIS)"
+
+test-long: setup ## the tests that need a compiler, a solver, processes, mutants or the library
+	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "long and not slow and not bench$(REDIS)"
 
 lint: setup      ## ruff, formatting, strict types
 	@$(PYTHON_BIN) -m ruff check -q .

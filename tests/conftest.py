@@ -1,4 +1,4 @@
-"""Fixtures and settings for all tests: a temporary cache, repeatable random cases, the `sampled` marker."""
+"""Fixtures and settings for all tests: a temporary cache, repeatable random cases, the level of each test."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from pyspec.native.search import build
+from tests import levels
 from tests.browser import browser  # noqa: F401  a fixture
 from tests.wheel import installed  # noqa: F401  a fixture
 
@@ -47,8 +48,13 @@ def pytest_configure(config: pytest.Config) -> None:
         config.add_cleanup(lambda: shutil.rmtree(folder, ignore_errors=True))
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+@pytest.hookimpl(tryfirst=True)  # before `-m` selects by the marks
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    sample_sweeps(items)
+    levels.assign_levels(config, items)
+
+
+def sample_sweeps(items: list[pytest.Item]) -> None:
     """Mark all but every n-th case of a `sampled(n)` test as slow."""
     cases: Counter[str] = Counter()
     for item in items:

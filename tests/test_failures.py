@@ -20,6 +20,8 @@ from pyspec.native.reduction.guards import may_fail
 from pyspec.native.search import engine
 from pyspec.prove.engine import Options, prove
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 HEAD = """protocol failing
 type Wide = -9223372036854775807 - 1..9223372036854775807
 enum Level: low, high

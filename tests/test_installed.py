@@ -12,6 +12,8 @@ import pytest
 
 from tests.wheel import ROOT, examples
 
+pytestmark = pytest.mark.processes
+
 
 def environment_of(installed: Path) -> dict[str, str]:
     """The unpacked wheel has no byte code, so processes may write it; otherwise each would compile the source again."""

@@ -51,6 +51,7 @@ def test_a_disk_is_synced_through_the_drive_cache(tmp_path: Path, monkeypatch: p
     assert calls == [51]
 
 
+@pytest.mark.processes
 @pytest.mark.skipif(not Path("/bin/ps").exists(), reason="no ps here")
 @pytest.mark.parametrize("name", ["plain", "with space (é) \\ λ"])
 def test_nodes_are_found_without_proc(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -49,6 +49,7 @@ def test_other_names_are_still_unknown() -> None:
         importlib.import_module("pyspec.lang.nothing")
 
 
+@pytest.mark.processes
 def test_the_first_import_may_be_an_old_name() -> None:
     code = "from pyspec.model.result import CheckResult; print(CheckResult.__module__)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
@@ -79,6 +80,7 @@ def missing(modules: dict[str, set[str]]) -> set[str]:
     return {f"{module}.{name}" for module in modules for name in modules[module] if not hasattr(loaded[module], name)}
 
 
+@pytest.mark.processes
 def test_the_implementations_of_the_second_release_have_all_their_names() -> None:
     """Except the special cases for single bugs, which were not documented and are unit tests now."""
     gone = {f"refinement.{name}" for name in ("galera.pruning", "pbft.staged", "raft.staged", "redlock.rehearsal")}
@@ -103,6 +105,7 @@ def test_helpers_of_the_second_release_that_nothing_here_uses_still_work() -> No
     assert found == ["Replica.byzantine", None, None]
 
 
+@pytest.mark.processes
 def test_the_moved_modules_of_the_first_release_have_the_names_that_still_mean_something() -> None:
     modules = released("419b15f")
     for module in modules:
@@ -116,6 +119,7 @@ def test_the_moved_modules_of_the_first_release_have_the_names_that_still_mean_s
     }
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize(
     "line",
     [

@@ -14,6 +14,8 @@ from pyspec.cli.main import guarded
 from pyspec.model.instances.instance import Instance
 from pyspec.native.search import build, engine
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 HEX = "0123456789abcdef" * 2
 OURS = [
     f"native/{HEX}.so",

@@ -16,6 +16,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import PropertyResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 SPEC = """protocol laws
 type Small = 0..4
 type Large = 0..999

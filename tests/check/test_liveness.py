@@ -8,6 +8,8 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import PropertyResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 LOCK = """protocol lock
 sort P
 enum Pc: idle, waiting, critical

@@ -97,6 +97,7 @@ def test_follow_and_replay(two_phase: StateModel) -> None:
         two_phase.replay([trace.states()[0], trace.states()[2]])
 
 
+@pytest.mark.compiler
 def test_engines_agree_and_simulation_is_repeatable(two_phase: StateModel) -> None:
     slow = two_phase.check(engine="python", symmetry=False)
     fast = two_phase.check(symmetry=False)

@@ -19,6 +19,8 @@ from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.native.search import engine, liveness
 from tests.check import ltl_oracle
 
+pytestmark = pytest.mark.compiler
+
 #: `PYSPEC_RANDOM_LTL=FIRST:END` selects other seeds. Each seed is a graph with 40 properties.
 SEEDS = range(*map(int, os.environ.get("PYSPEC_RANDOM_LTL", "0:12").split(":")))
 Check = Callable[..., CheckResult]

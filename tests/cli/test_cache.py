@@ -113,6 +113,7 @@ def test_a_module_that_shadows_another_is_seen(pyspec_command: Any) -> None:
     assert pyspec_command(f"{CHECK} --no-cache").json["verdict"] == "violated"
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("command", [CHECK, f"{CHECK} --flaws", "prove spec.pspec --no-search --json"])
 def test_another_checkout_finds_the_verdict_with_its_own_paths(
     pyspec_command: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: str
@@ -164,6 +165,7 @@ def test_a_budget_that_ended_the_search_for_pinned_counts_is_not_kept(pyspec_com
     assert pyspec_command(CHECK).code == 0
 
 
+@pytest.mark.compiler
 def test_a_warning_about_a_missing_compiler_does_not_outlive_it(
     pyspec_command: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -178,6 +180,7 @@ def test_a_warning_about_a_missing_compiler_does_not_outlive_it(
     assert pyspec_command("check spec.pspec --strict").code == 0
 
 
+@pytest.mark.processes
 def test_text_that_an_editor_discarded_is_not_taken_for_the_file(pyspec_command: Any) -> None:
     path, text = Path("spec.pspec").resolve(), CHAIN + "invariant small: x < 3\n"
     path.write_text(text)

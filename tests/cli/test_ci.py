@@ -209,6 +209,7 @@ def test_the_example_workflow_may_upload_sarif(root: Path) -> None:
     assert permissions == {"contents": "read", "actions": "read", "security-events": "write"}
 
 
+@pytest.mark.processes
 def test_the_action_takes_quoted_options_and_expands_none(outputs: Path, root: Path) -> None:
     action = (root / ".github/actions/check/action.yml").read_text()
     script = action.partition("run: |\n")[2].partition("      env:")[0]

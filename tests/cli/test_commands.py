@@ -13,6 +13,8 @@ import pytest
 from pyspec.cli import main
 from pyspec.run.reports import exits
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 LIGHTS = '''protocol lights
 """Two lights at a crossing."""
 

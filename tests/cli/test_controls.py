@@ -2,6 +2,10 @@
 
 from typing import Any
 
+import pytest
+
+pytestmark = pytest.mark.compiler
+
 SPEC = """protocol p
 const MOST: int = 3
 var x: 0..9 = 0

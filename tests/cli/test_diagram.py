@@ -12,6 +12,8 @@ import pytest
 from pyspec.cli.main import guarded
 from tests.draw.specs import LIFT, QUEUE
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 TWO = str(SPECS / "two_phase_commit.pspec")
 

@@ -119,6 +119,7 @@ def commit(files: dict[str, str]) -> None:
         subprocess.run([*git, *words], check=True, capture_output=True, env=environment)
 
 
+@pytest.mark.processes
 @needs_git
 def test_imports_are_read_from_the_revision(pyspec_command: Any) -> None:
     Path("specs").mkdir()
@@ -132,6 +133,7 @@ def test_imports_are_read_from_the_revision(pyspec_command: Any) -> None:
     assert done.json["old"]["file"] == "HEAD:specs/p.pspec"
 
 
+@pytest.mark.processes
 @needs_git
 def test_a_tla_model_is_read_from_the_revision(pyspec_command: Any) -> None:
     module = "---- MODULE M ----\nVARIABLE b\nInit == b = TRUE\nNext == b' = ~b\nTyped == b \\in BOOLEAN\n====\n"
@@ -142,6 +144,7 @@ def test_a_tla_model_is_read_from_the_revision(pyspec_command: Any) -> None:
     assert changes(pyspec_command(line)) == [("Typed", "holds", None)]
 
 
+@pytest.mark.processes
 @needs_git
 def test_errors_name_the_revision(pyspec_command: Any) -> None:
     Path("count.pspec").write_text(f"module count\n{BODY}")  # never committed
@@ -159,6 +162,7 @@ def test_errors_name_the_revision(pyspec_command: Any) -> None:
         assert done.code == 2 and message in done.err, done.err
 
 
+@pytest.mark.processes
 @needs_git
 @pytest.mark.usefixtures("pyspec_command")
 def test_the_example_workflow_writes_the_job_summary(root: Path) -> None:

@@ -15,6 +15,8 @@ from click.testing import CliRunner
 from pyspec.cli.main import cli
 from tests.explorer.specs import VOTES
 
+pytestmark = pytest.mark.processes
+
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:

@@ -55,6 +55,7 @@ def program(folder: Path, *words: str) -> str:
     return done.stdout + done.stderr
 
 
+@pytest.mark.processes
 def test_campaigns_keep_nothing_in_the_users_folder(tmp_path: Path) -> None:
     asked = (
         "import click, refinement.__main__ as r, hypothesis.configuration as c\n"
@@ -67,11 +68,13 @@ def test_campaigns_keep_nothing_in_the_users_folder(tmp_path: Path) -> None:
     assert f"kept in {tmp_path / 'cache'}" in done.stdout
 
 
+@pytest.mark.processes
 def test_every_protocol_is_named_whole_in_the_help(tmp_path: Path) -> None:
     said = program(tmp_path, "refine", "campaign", "--help")
     assert "campaign [OPTIONS] PROTOCOL" in said and "redis_lock" in said
 
 
+@pytest.mark.processes
 def test_a_cluster_in_the_foreground_says_how_to_stop_it(tmp_path: Path) -> None:
     said = program(tmp_path, "cluster", "up", "crdt_counter", "--port", "0", "--seconds", "0.5")
     assert "Ctrl-C stops the cluster" in said
@@ -86,6 +89,7 @@ def test_missing_graphviz_is_reported_once(pyspec_command: Run, monkeypatch: pyt
     assert done.code == 0 and done.out.count(".mmd") > 1 and (done.out + done.err).count("apt-get install") == 1
 
 
+@pytest.mark.processes
 def test_a_cluster_whose_reader_has_gone_is_stopped(tmp_path: Path) -> None:
     """As in `pyspec cluster up raft | head -1`."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}

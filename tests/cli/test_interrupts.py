@@ -15,6 +15,8 @@ import pytest
 from pyspec.run.reports import exits
 from tests.cli.interrupts import heed_interrupts
 
+pytestmark = pytest.mark.processes
+
 ROOT = Path(__file__).resolve().parents[2]
 SPEC = ROOT / "specs" / "two_phase_commit.pspec"
 

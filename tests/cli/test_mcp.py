@@ -19,6 +19,8 @@ from mcp.server.mcpserver.exceptions import ToolError
 from pyspec.mcp.places import Places
 from pyspec.mcp.server import Tools
 
+pytestmark = pytest.mark.processes
+
 GATE = """protocol gate
 \"\"\"One at a time.\"\"\"
 sort Client

@@ -9,6 +9,8 @@ from click.testing import CliRunner
 
 from pyspec.cli.main import cli
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 SPEC = """protocol steps
 var x: 0..9 = 0
 var seen: bool = false

@@ -92,6 +92,7 @@ def test_flaws_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name
     assert looks_red(agree("merge 1.json 2.json", case.code, case.place)) == bool(case.code)
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("name", ["holds", "invariant", "type", "module_property"])
 def test_prove_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name: str) -> None:
     CASES[name].write(Path())
@@ -102,6 +103,8 @@ def test_prove_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name
     agree("merge 1.json", done.code, CASES[name].place)
 
 
+@pytest.mark.compiler
+@pytest.mark.processes
 @pytest.mark.parametrize(("threshold", "code"), [(0, 0), (100, 1)])
 def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, threshold: int, code: int) -> None:
     Path("p.pspec").write_text(HOLDS)
@@ -171,6 +174,7 @@ Together.of = lambda *_: None
 """
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("strict", [False, True])
 def test_pytest(tmp_path: Path, strict: bool) -> None:
     """It has no snapshots, switches on no single flaw, and its budget is in seconds."""

@@ -66,6 +66,7 @@ def test_errors_are_reported_and_set_the_exit_code(path: Path) -> None:
         assert said in done.output
 
 
+@pytest.mark.compiler
 def test_go_to_a_counterexample_and_walk_along_it(path: Path) -> None:
     done = session(path, "go not_two", "forth 9", "why not_two")
     assert "2 steps ahead" in done.output and "not_two is false here:" in done.output

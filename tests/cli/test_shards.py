@@ -51,6 +51,8 @@ def test_shards_that_do_not_belong_together(shard, capsys):
     assert guarded([*CHECK, "--shard", "0/2"]) == 2
 
 
+@pytest.mark.compiler
+@pytest.mark.solver
 @pytest.mark.parametrize(
     ("command", "code", "said"),
     [("prove .", 2, "p3"), ("flaws .", 2, "p4"), ("mutate p2.pspec --threshold 100", 1, "%")],

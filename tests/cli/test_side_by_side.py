@@ -11,6 +11,8 @@ from pyspec.run.reports import exits
 from pyspec.run.search import files
 from pyspec.run.search import parallel as side_by_side
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 GOOD = """protocol {name}
 var x: 0..{top} = 0
 flaw jumps violates small

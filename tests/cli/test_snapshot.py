@@ -117,6 +117,7 @@ def test_a_budget_that_runs_out_leaves_the_other_verdicts(folder: Path) -> None:
     assert verdicts == {"small": "incomplete", "never": "violated"} and done.return_value == 1
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize(
     ("given", "said"), [("smal=3", "no specification has"), ("small", "of the form"), ("small=0", "of the form")]
 )

@@ -113,6 +113,7 @@ def test_what_is_a_module(tmp_path: Path, text: str, module: bool, parameters: b
     )
 
 
+@pytest.mark.processes
 def test_folders_are_searched_as_pytest_searches_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     folders = ["", "a/b", "lib", "x.pspec", ".git", "a/.tox", "venv", "env", "conda", "build", "node_modules", "p.egg"]
@@ -136,6 +137,7 @@ GAUGE = "module gauge(TOP: int)\nvar level: 0..3 = 0\nprocedure rise(): level +=
 TANK = "protocol tank\nimport lib.gauge(2)\naction fill:\n    when level < 2\n    rise()\n"
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("command", ["check --engine python", "flaws --engine python", "prove", "fmt --check"])
 def test_every_command_searches_subfolders_and_knows_modules(pyspec_command: Any, command: str) -> None:
     write({"specs/lib/gauge.pspec": GAUGE, "specs/tank.pspec": TANK, "specs/.old/bad.pspec": "protocol bad\nvar\n"})
@@ -169,6 +171,7 @@ def test_the_hook_for_pre_commit_checks_what_imports_a_changed_module(pyspec_com
     assert pyspec_command(f"{entry} lib/gauge.pspec").code == 1
 
 
+@pytest.mark.processes
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 def test_the_documented_git_hook(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def commit() -> bool:

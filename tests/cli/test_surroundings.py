@@ -12,6 +12,8 @@ import pytest
 
 from pyspec.run.reports import exits
 
+pytestmark = pytest.mark.processes
+
 ROOT = Path(__file__).resolve().parents[2]
 TEXT = """protocol steps
 var x: 0..3 = 0

@@ -11,7 +11,7 @@ from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.runner import Request, found, load, prepared
 from pyspec.run.search.together import Together
 
-pytestmark = pytest.mark.usefixtures("unoptimized")
+pytestmark = [pytest.mark.compiler, pytest.mark.usefixtures("unoptimized")]
 
 
 def told(flaws: list[dict[str, Any]]) -> list[object]:

@@ -9,6 +9,8 @@ import pytest
 
 from pyspec.run.reports import exits
 
+pytestmark = pytest.mark.compiler
+
 CHAIN = """protocol chain
 var x: 0..9 = 0
 var harm: bool = false

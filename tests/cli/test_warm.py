@@ -13,6 +13,8 @@ import pytest
 
 from pyspec.run.background.warm import Warm
 
+pytestmark = pytest.mark.processes
+
 STEPS = """protocol steps
 var x: 0..5 = 0
 action up:

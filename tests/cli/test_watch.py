@@ -68,6 +68,7 @@ def watcher(tmp_path: Path) -> Iterator[Watcher]:
     one.process.wait()
 
 
+@pytest.mark.processes
 def test_each_save_is_checked(watcher: Watcher) -> None:
     watcher.says("steps, model ci: holds; 3 states, depth 2")
     watcher.save("steps.pspec", "x < 2", "x < 4")
@@ -84,6 +85,7 @@ def test_each_save_is_checked(watcher: Watcher) -> None:
     assert "Traceback" not in watcher.log.read_text()
 
 
+@pytest.mark.processes
 def test_a_file_that_is_gone_for_a_moment(watcher: Watcher) -> None:
     watcher.says("holds")
     path = watcher.folder / "steps.pspec"

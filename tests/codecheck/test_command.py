@@ -13,6 +13,8 @@ from pyspec.cli.main import guarded
 from tests.codecheck.planted import EXAMPLE, copy_of
 from tests.conftest import ROOT
 
+pytestmark = pytest.mark.processes
+
 #: It fails at a client call that depends on the order of a set of strings.
 HASHED = """
 import pyspec

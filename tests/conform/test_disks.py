@@ -14,6 +14,8 @@ from tests.conform.disks import MAP, disks
 from tests.conform.raft_logs import RAFT
 from tests.conform.walks import Record, write
 
+pytestmark = pytest.mark.library
+
 
 def by_node(records: list[Record], folder: Path) -> list[Path]:
     return [write(folder / f"{name}.jsonl", [r for r in records if r["node"] == name]) for name in ("n1", "n2", "n3")]

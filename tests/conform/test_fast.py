@@ -18,6 +18,8 @@ from pyspec.model.persistent.values import Long, Pool, concat, long, plain
 from pyspec.model.persistent.vector import Vector
 from tests.conform.successors import fast_steps, runs, slow_steps
 
+pytestmark = pytest.mark.library
+
 ROOT = Path(__file__).resolve().parents[2]
 SPECS = sorted(path for path in (ROOT / "specs").glob("*.pspec"))
 

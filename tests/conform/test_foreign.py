@@ -12,6 +12,8 @@ from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record, etcd_log, like_etcd
 from tests.conform.walks import ROOT, write
 
+pytestmark = pytest.mark.library
+
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:

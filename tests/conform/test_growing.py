@@ -12,6 +12,8 @@ from pyspec.conform.following.pools import Covering, growing
 from tests.conform.foreign import etcd_log
 from tests.conform.walks import write
 
+pytestmark = pytest.mark.library
+
 ROOT = Path(__file__).resolve().parents[2]
 SPEC = """protocol posts
 

@@ -13,6 +13,8 @@ from tests.conform.foreign import Record
 from tests.conform.rawnode import rawnode_log
 from tests.conform.walks import ROOT, write
 
+pytestmark = pytest.mark.library
+
 RAFT = ROOT / "specs" / "raft.pspec"
 ROLES = {"StateLeader": "LEADER", "StateCandidate": "CANDIDATE"}
 

@@ -13,6 +13,8 @@ from pyspec.conform import TraceMapping, make_mapping
 from pyspec.lang import load_spec
 from tests.conform.walks import write
 
+pytestmark = pytest.mark.library
+
 PLAIN = """
 protocol plain
 sort Node

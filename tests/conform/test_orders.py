@@ -13,6 +13,8 @@ from pyspec.conform import Limits, TraceResult, make_mapping
 from tests.conform.raft_logs import FULL, RAFT, without
 from tests.conform.walks import ROOT, Record, raft_records, write
 
+pytestmark = pytest.mark.library
+
 
 @pytest.fixture(scope="module")
 def records() -> list[Record]:

@@ -13,6 +13,8 @@ from pyspec.conform import TraceMapping, TraceResult, make_mapping
 from tests.conform.foreign import Record, etcd_log
 from tests.conform.walks import ROOT
 
+pytestmark = pytest.mark.library
+
 MODEL = """
 [model]
 Server = ["n1", "n2", "n3"]

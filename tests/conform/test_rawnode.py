@@ -13,6 +13,8 @@ from pyspec.conform.verdict.session import TraceResult
 from tests.conform.rawnode import Record, rawnode_log
 from tests.conform.walks import ROOT, write
 
+pytestmark = pytest.mark.library
+
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:

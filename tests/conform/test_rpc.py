@@ -14,6 +14,8 @@ from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record, etcd_log
 from tests.conform.walks import ROOT
 
+pytestmark = pytest.mark.library
+
 Told = list[tuple[str, Record]]
 
 

@@ -181,6 +181,7 @@ def test_a_last_line_that_may_be_half(tmp_path: Path) -> None:
     assert half.accepted and [one.code for one in half.warnings] == ["W0822"]
 
 
+@pytest.mark.processes
 def test_a_log_through_a_pipe_on_a_terminal_without_its_letters(tmp_path: Path) -> None:
     (tmp_path / "seats.pspec").write_text(SEATS)
     (tmp_path / "map.toml").write_text(MAP)

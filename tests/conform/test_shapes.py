@@ -11,6 +11,8 @@ from pyspec.conform import TraceMapping, make_mapping
 from tests.conform.foreign import Record, etcd_log
 from tests.conform.walks import ROOT
 
+pytestmark = pytest.mark.library
+
 MAP = """
 [log]
 pattern = PATTERN

@@ -9,6 +9,8 @@ from pyspec.conform import make_mapping
 from tests.codecheck.conftest import LATCH
 from tests.inference.programs import Program
 
+pytestmark = pytest.mark.library
+
 MAPPING = """
 [log]
 node = "node"

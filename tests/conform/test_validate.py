@@ -15,6 +15,8 @@ from pyspec.conform.verdict.coverage import Coverage
 from tests.conform.raft_logs import FULL, RAFT
 from tests.conform.walks import Record, raft_records, write
 
+pytestmark = pytest.mark.library
+
 
 @pytest.fixture(scope="module")
 def full() -> TraceMapping:

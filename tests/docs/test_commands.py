@@ -23,6 +23,8 @@ import pytest
 
 from tests.docs.steps import Edit, commands
 
+pytestmark = pytest.mark.processes
+
 ROOT = Path(__file__).resolve().parent.parent.parent
 NOT_RUN_HERE = ("git clone", "pip install", "apt-get ", "cd ", ". .venv")
 

@@ -6,6 +6,8 @@ import pytest
 
 from tests.docs.generate import PAGES, ROOT
 
+pytestmark = [pytest.mark.compiler, pytest.mark.library, pytest.mark.processes]
+
 
 @pytest.mark.parametrize("name", PAGES)
 def test_page_is_up_to_date(name: str) -> None:

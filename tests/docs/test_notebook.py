@@ -20,6 +20,7 @@ def texts(notebook: dict[str, Any]) -> list[list[str]]:
     return [[*data["text/plain"], *sorted(data)] for data in outputs]
 
 
+@pytest.mark.processes
 def test_the_notebook_runs_as_shown() -> None:
     notebook = read()
     assert texts(run(notebook)) == texts(notebook) and len(texts(notebook)) > 4

@@ -40,6 +40,8 @@ model ci:
 """
 
 
+@pytest.mark.compiler
+@pytest.mark.processes
 def test_a_protocol_page_has_diagrams_and_a_chart_for_each_flaw(tmp_path: Path) -> None:
     path = tmp_path / "steps.pspec"
     path.write_text(STEPS)
@@ -53,6 +55,7 @@ def test_a_protocol_page_has_diagrams_and_a_chart_for_each_flaw(tmp_path: Path) 
     assert all(f"/{name}" in page for name in made if name.endswith(".svg"))
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize(("old", "new"), [("2 states", "3 states"), ("mode = low\n", "mode = high\n")])
 def test_a_failing_specification_fails_the_build(tmp_path: Path, old: str, new: str) -> None:
     path = tmp_path / "steps.pspec"
@@ -175,6 +178,8 @@ def test_the_chain_of_a_page_is_that_of_its_folder() -> None:
     assert chain_of(ROOT / "specs" / "tombstones.pspec") is None
 
 
+@pytest.mark.compiler
+@pytest.mark.processes
 def test_a_flaw_that_only_blocks_a_goal_has_no_chart(tmp_path: Path) -> None:
     path = tmp_path / "stuck.pspec"
     path.write_text(

@@ -41,6 +41,7 @@ def diagrams() -> list[draw.Diagram]:
     return [*found, draw.refinement_chain(SPECS), *charts()]
 
 
+@pytest.mark.processes
 def test_svg_is_xml_and_the_same_twice(diagrams: list[draw.Diagram]) -> None:
     for diagram in diagrams:
         text = diagram.svg()
@@ -50,6 +51,7 @@ def test_svg_is_xml_and_the_same_twice(diagrams: list[draw.Diagram]) -> None:
         assert "Graphviz" not in text
 
 
+@pytest.mark.processes
 def test_dot_is_read_by_graphviz(diagrams: list[draw.Diagram]) -> None:
     from pyspec.draw.output.layout import run
 
@@ -64,6 +66,7 @@ def test_the_program_and_the_wheel_read_the_same_dot(diagrams: list[draw.Diagram
     assert "follower" in done.stdout
 
 
+@pytest.mark.processes
 def test_png(diagrams: list[draw.Diagram]) -> None:
     for diagram in (diagrams[0], diagrams[-1]):
         content = diagram.png()

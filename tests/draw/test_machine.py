@@ -23,6 +23,7 @@ def pairs(spec: core.Spec, name: str, sure: bool | None = None) -> set[tuple[str
     return {move.seen for move in moves(spec, var) if sure is None or move.sure == sure}
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize("name", WITH_ENUMS)
 @pytest.mark.sampled(4)
 def test_every_step_that_occurs_is_a_transition(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -88,6 +89,7 @@ def test_a_doubtful_transition_needs_to_be_seen() -> None:
     assert drawn(None)["working", "prepared"] == "solid"
 
 
+@pytest.mark.compiler
 def test_native_and_interpreter_observe_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
     instance = instantiate(load_spec(SPECS / "two_phase_commit.pspec"))
     everything = {"phase": {("", "", "never")}}
@@ -164,6 +166,7 @@ def test_a_guard_on_other_state_decides_a_transition() -> None:
     assert door({}, jammed) == {"push": "solid", "force": "solid", "knock": "solid"}
 
 
+@pytest.mark.compiler
 def test_what_a_partial_search_did_not_find_is_dashed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 1)
     monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 1)
@@ -187,6 +190,7 @@ model ci: Node = 2
 """
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize("small", [1, 1000], ids=["native", "interpreter"])
 @pytest.mark.parametrize(("limit", "loops"), [("1", []), ("2", ["trying"])])
 def test_a_self_loop_needs_the_acting_node(

@@ -66,6 +66,7 @@ def figures() -> dict[str, draw.Diagram]:
     return {name: diagram.compact() for name, diagram in made.items()}
 
 
+@pytest.mark.processes
 def test_text_has_seven_points_in_a_column(figures: dict[str, draw.Diagram]) -> None:
     assert "14" in {text.text for text in texts(figures["14 steps"])}
     for name, figure in figures.items():
@@ -114,12 +115,14 @@ def test_the_font_has_what_is_called_printable() -> None:
         assert [c for c in range(0x3000) if pdf.printable(chr(c)) and not glyphs.get(c)] == [ord(pdf.ARROW)]
 
 
+@pytest.mark.processes
 def test_names_stay_text_in_pdf() -> None:
     diagram = graph_of(SIGNS, "é λ")
     assert {SIGNS, "é ?"} <= set(extract_text(io.BytesIO(diagram.pdf())).splitlines())
     assert diagram.unprintable("pdf") == diagram.unprintable("tikz") == "λ"
 
 
+@pytest.mark.processes
 def test_names_stay_text_in_tikz() -> None:
     assert tikz.escaped(r"\input{x}%#&$") == r"$\backslash$input$\{$x$\}$\%\#\&{\char36}"
     assert tikz.escaped("a--b é\n") == r"a{-}{-}b \'{e}{?}"
@@ -159,6 +162,7 @@ def test_a_figure_that_does_not_fit_says_what_helps(figures: dict[str, draw.Diag
     assert "--fields" in high and "--width" not in high
 
 
+@pytest.mark.processes
 def test_labels_become_numbers_only_if_they_must() -> None:
     nodes = tuple(Node(name, (name,)) for name in "ab")
     edges = tuple(Edge("a", "b", (f"receive_message_number_{number}",)) for number in range(5))

@@ -66,6 +66,7 @@ def test_edges_are_those_of_the_interpreter() -> None:
     assert of_one == by_hand(TWO, {"phase": "each", "decision": None})
 
 
+@pytest.mark.compiler
 def test_the_native_engine_gives_the_same_quotient(monkeypatch: pytest.MonkeyPatch) -> None:
     by = "r in RM: phase[r], decision, len(network.Prepared) as votes"
     interpreted = graphing(TWO, by)

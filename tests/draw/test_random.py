@@ -23,6 +23,8 @@ from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
 from tests.random_specs.declarations import random_spec
 
+pytestmark = pytest.mark.processes
+
 
 def instance_of(seed: int) -> Instance | None:
     try:

@@ -7,7 +7,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.draw.specs import QUEUE
+
+pytestmark = pytest.mark.processes
 
 ABSTRACT = """protocol outcome
 enum Stage: open, committed, aborted, expired, withdrawn

@@ -16,6 +16,8 @@ from tests.editor.client import Editor
 from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK
 
+pytestmark = pytest.mark.processes
+
 
 def text(guard: str, number: int) -> str:
     """A text that differs throughout for each number, so that parsing it keeps the server busy."""

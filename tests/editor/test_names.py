@@ -14,6 +14,8 @@ from pyspec.lang import load_text
 from pyspec.lang.text.lexer import HARD, SOFT
 from tests.editor.texts import LOCK, at, opened
 
+pytestmark = pytest.mark.library
+
 ROOT = Path(__file__).resolve().parents[2]
 LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 #: Words that are not names in their position.

@@ -13,6 +13,8 @@ from tests.editor.client import Editor
 from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK
 
+pytestmark = pytest.mark.processes
+
 ROOT = Path(__file__).resolve().parents[2]
 
 

@@ -121,6 +121,7 @@ def test_errors_are_reported(server: Explorer) -> None:
     assert do(server, "look", "wrong")["at"] == 0
 
 
+@pytest.mark.processes
 def test_a_graph_and_files_to_save(server: Explorer) -> None:
     made = do(server, "graph", "graph", text="n in Node: n.mode", view="graph")
     assert "go there" in made["parts"]["graph"]

@@ -57,6 +57,7 @@ def test_a_wrong_question_changes_nothing(votes: Session) -> None:
     assert len(votes.walk.steps) == 2
 
 
+@pytest.mark.compiler
 def test_the_native_engine_answers_what_is_far(votes: Session, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pyspec.explorer.searching.NEAR", -1.0)
     votes.take("Node1.ask(Node2)").find("Node3.mode == won")

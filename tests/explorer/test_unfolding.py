@@ -12,6 +12,8 @@ from pyspec.native.search.classes import NoClasses
 from tests.explorer.runs import is_a_run
 from tests.explorer.specs import VOTES
 
+pytestmark = pytest.mark.compiler
+
 SIZES = """protocol sizes
 sort Node
 var level: map[Node, 0..3] = {n: 0 for n in Node}

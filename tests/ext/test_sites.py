@@ -21,6 +21,8 @@ from sphinx.util.docutils import docutils_namespace, patch_docutils
 from pyspec.ext.blocks import Block, BlockError
 from pyspec.ext.mkdocs import Plugin
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 MODULE = """module steps
 enum Mode: low, high
 var mode: Mode = low

@@ -11,6 +11,8 @@ from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.schedule import Crash, Jump, Order, Restart
 from pyspec.runtime.simulator import EPOCH, SECOND, Simulation
 
+pytestmark = pytest.mark.library
+
 NODES = ("n1", "n2", "n3")
 HOUR = 3_600_000
 LATE = object()

@@ -19,6 +19,8 @@ from pyspec.runtime.processes import certs, cluster, plan
 from tests.impl import fuzz
 from tests.impl.live import Live, running, until
 
+pytestmark = pytest.mark.processes
+
 PASSWORD = "open sesame"
 MOST_GROWTH_KB = 100 * 1024
 

@@ -19,6 +19,8 @@ from pyspec.runtime.simulator import Simulation
 from pyspec.runtime.storage.store import Write
 from pyspec.runtime.storage.volumes import Volumes
 
+pytestmark = pytest.mark.library
+
 NODES = ("n1", "n2", "n3")
 
 

@@ -35,6 +35,7 @@ CARRIERS = {
 """The types that must have been seen with new data, for the simulation to count."""
 
 
+@pytest.mark.processes
 def test_a_message_or_record_needs_the_later_version_exactly_if_it_has_later_data() -> None:
     command = [sys.executable, "-m", later_version.__name__, "simulate", *CARRIERS]
     found = json.loads(subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout)
@@ -66,6 +67,7 @@ def test_only_the_first_chunk_of_a_snapshot_has_a_header() -> None:
     assert CODEC.data.needed(Install(1, chunk, 1 << 20, 0, 0)) == versions.ANY
 
 
+@pytest.mark.processes
 def test_an_older_node_is_kept_from_later_data_and_catches_up_once_upgraded(tmp_path: Path) -> None:
     cluster.create(tmp_path, "raft", 3, 0)
     live = Live(tmp_path)

@@ -7,12 +7,15 @@ import time
 from pathlib import Path
 from typing import Any
 
+import pytest
 from click.testing import CliRunner, Result
 from redis.exceptions import ResponseError
 
 from impl.__main__ import main
 from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
+
+pytestmark = pytest.mark.processes
 
 
 def damage(live: Live, node: str, file: str, place: int) -> None:

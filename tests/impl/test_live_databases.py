@@ -14,6 +14,8 @@ from pyspec.runtime.processes.options import options_of
 from pyspec.runtime.processes.plan import PlanError
 from tests.impl.live import running, until
 
+pytestmark = pytest.mark.processes
+
 
 def driver(live):
     return pymongo.MongoClient(list(live.plan.clients.values()), replicaSet="rs0")

@@ -12,6 +12,8 @@ import redis
 from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import running, until
 
+pytestmark = pytest.mark.processes
+
 
 def test_locks_survive_failover_with_growing_tokens(tmp_path: Path) -> None:
     with running(tmp_path, "redis_lock") as live:

@@ -15,6 +15,8 @@ from pyspec.runtime.processes import cluster
 from refinement.__main__ import find
 from tests.impl.live import Live, running, until
 
+pytestmark = pytest.mark.processes
+
 
 @contextmanager
 def careful(live: Live, seconds: float = 20.0) -> Iterator[Client]:

@@ -16,6 +16,8 @@ from redis.retry import Retry
 from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
 
+pytestmark = pytest.mark.processes
+
 PASSWORD = "open sesame"
 
 

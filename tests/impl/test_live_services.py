@@ -11,6 +11,8 @@ import redis
 from pyspec.runtime.processes import cluster, plan
 from tests.impl.live import Live, running, until
 
+pytestmark = pytest.mark.processes
+
 
 def test_a_node_that_was_away_gets_a_snapshot_and_keeps_it(tmp_path: Path) -> None:
     options = {"compact_entries": 50, "keep_entries": 5, "chunk_bytes": 100_000, "small_bytes": 200_000}

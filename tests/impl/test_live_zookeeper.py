@@ -18,6 +18,8 @@ kazoo = pytest.importorskip("kazoo.client", reason="kazoo is not installed: pip 
 from kazoo import exceptions as errors  # noqa: E402
 from kazoo.security import make_digest_acl  # noqa: E402
 
+pytestmark = pytest.mark.processes
+
 
 @pytest.fixture(scope="module")
 def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:

@@ -15,6 +15,8 @@ from pyspec.runtime.core.effects import Command, Receive, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup
 from pyspec.runtime.node import Node, Outlets
 
+pytestmark = pytest.mark.library
+
 NAMES = ("n1", "n2", "n3")
 SHARED = (type, ModuleType, FunctionType, BuiltinFunctionType, MethodType, Protocol, str)
 

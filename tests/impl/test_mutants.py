@@ -7,6 +7,8 @@ from tests.impl import raft_node
 from tests.impl.mutants import Mutant, crdt_set, multi_paxos, raft, redis_lock
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 MUTANTS = {
     "raft": raft.MUTANTS,
     "redis_lock": redis_lock.MUTANTS,

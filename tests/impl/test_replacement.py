@@ -87,6 +87,7 @@ def test_every_node_in_turn_is_replaced_under_load(name: str, tmp_path: Path) ->
             assert "peer_refused" not in live.log(node)
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize(
     "name", ["multi_paxos", *(pytest.param(one, marks=pytest.mark.slow) for one in ("zab", "raft"))]
 )

@@ -127,6 +127,7 @@ def test_a_peers_numbers_are_bounded_and_our_own_are_not() -> None:
         CODEC.decode(data, foreign=True)
 
 
+@pytest.mark.library
 @pytest.mark.parametrize("name", protocol.names())
 def test_no_message_from_a_peer_stops_the_node(name: str) -> None:
     """A random message is either rejected without effect or accepted. The node keeps running and can restart."""
@@ -211,6 +212,7 @@ def traces(folder: Path, name: str, seed: int) -> dict[str, str]:
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in sorted(folder.iterdir())}
 
 
+@pytest.mark.library
 @pytest.mark.parametrize("name", protocol.names())
 @pytest.mark.sampled(3)
 def test_one_seed_gives_the_same_bytes(name: str, tmp_path: Path) -> None:

@@ -37,6 +37,7 @@ def offline(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(subprocess, "Popen", forbidden)
 
 
+@pytest.mark.processes
 def test_a_password_for_an_existing_cluster_holds_and_guards_fault_and_admin_commands(tmp_path: Path) -> None:
     cluster.create(tmp_path, "raft", 1, 0)
     (tmp_path / "cluster.json").chmod(0o644)

@@ -15,6 +15,8 @@ from pyspec.histories.linear.history import make_history
 from tests.impl.live import until
 from tests.impl.storm import Client, storm
 
+pytestmark = pytest.mark.processes
+
 LENGTHS = [
     pytest.param(3, 5.0, 1, id="short"),
     pytest.param(3, 60.0, 2, id="long", marks=pytest.mark.slow),

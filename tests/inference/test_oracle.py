@@ -10,6 +10,8 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from tests.inference.programs import Program
 
+pytestmark = pytest.mark.mutants
+
 THREE = ["n1", "n2", "n3"]
 ELECTION = """
 protocol election

@@ -14,6 +14,8 @@ from hypothesis import strategies as st
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import load_spec, load_text
 
+pytestmark = pytest.mark.library
+
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = (ROOT / "docs" / "language.md").read_text(encoding="utf-8")
 SPECS = [

@@ -12,6 +12,8 @@ from pyspec.native.search import engine
 from pyspec.prove.engine import Options, prove
 from tests.native.meanings import judged
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 TEXT = """protocol votes
 sort Node
 var ballot: map[Node, 0..2] = {n: 0 for n in Node}

@@ -32,6 +32,7 @@ model big: Node = 1, LIMIT = factorial(3)
 """
 
 
+@pytest.mark.compiler
 def test_calls_are_folded() -> None:
     assert (judged(TEXT).distinct, judged(TEXT, "big").distinct) == (3, 7)
     assert instantiate(load_text(TEXT)).sort("Node").elements == ("Node1", "Node2")
@@ -42,6 +43,7 @@ def test_slicing_keeps_the_functions_of_constants() -> None:
     assert instantiate(with_properties(load_text(TEXT))).constants["LIMIT"] == 2
 
 
+@pytest.mark.solver
 def test_a_proof_inlines_the_functions_of_bounds() -> None:
     text = TEXT.replace("0..factorial(3)", "0..twice(LIMIT)") + "assume positive: LIMIT >= 0\n"
     assert prove(load_text(text), options=Options(threads=1, use_cache=False)).verdict == "proved"

@@ -8,6 +8,8 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
 from tests.lang.both_engines import holds
 
+pytestmark = pytest.mark.compiler
+
 STATE = """protocol equal
 sort Node
 record Vote(by: 0..3, who: Node?)

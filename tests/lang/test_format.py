@@ -126,6 +126,7 @@ def test_only_white_space_changes(text: str, draw: random.Random) -> None:
     assert once.count("#") == before.count("#")
 
 
+@pytest.mark.library
 @pytest.mark.parametrize("path", sorted(Path(__file__).parents[2].glob("specs/**/*.pspec")), ids=lambda p: p.stem)
 def test_the_library_is_laid_out(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

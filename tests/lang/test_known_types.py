@@ -6,6 +6,8 @@ import pytest
 
 from tests.lang.both_engines import holds
 
+pytestmark = pytest.mark.compiler
+
 STATE = """protocol known
 sort Node
 enum Color: red, green

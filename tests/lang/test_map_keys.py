@@ -8,6 +8,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove
 from tests.native.meanings import judged
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 COLORS = "protocol p\nenum Color: red, green, blue\n"
 
 

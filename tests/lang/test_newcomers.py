@@ -10,6 +10,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 
 def check(text: str, **options: object) -> CheckResult:
     result = engine.check(instantiate(load_text(f"protocol p\n{text}")), draft=True, **options)  # type: ignore[arg-type]

@@ -15,6 +15,8 @@ from pyspec.lang import syntax as s
 from pyspec.lang.text.parser import parse
 from pyspec.lang.text.pieces import Reader
 
+pytestmark = pytest.mark.library
+
 ROOT = Path(__file__).resolve().parents[2]
 LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 BITS = ["(", ")", "{", '"', '"""', ":", "\n", "    ", "\t", "when ", "role X:\n", "é", "\u2028", "\0", "."]

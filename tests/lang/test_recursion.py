@@ -22,6 +22,8 @@ from pyspec.native.search import engine
 from pyspec.prove.conditions.obligations import Obligations
 from tests.native.meanings import judged, violated
 
+pytestmark = pytest.mark.compiler
+
 FUNCTIONS = """protocol values
 def fib(n: int) -> int: n if n < 2 else fib(n - 1) + fib(n - 2)
 def even(n: int) -> bool: n == 0 or odd(n - 1)

@@ -141,12 +141,14 @@ def test_a_broken_promise_violates_the_refinement(tmp_path: Path, case: str) -> 
     assert expected in reason(write(tmp_path, abstract, concrete))
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("case", ["assumption", "range of a constant", "disjoint quorums", "wider field", "capacity"])
 def test_a_broken_promise_is_not_proved(tmp_path: Path, case: str) -> None:
     abstract, concrete, _ = BROKEN[case]
     assert prove(write(tmp_path, abstract, concrete), search=False).exit_code == 1
 
 
+@pytest.mark.compiler
 def test_the_native_engine_tests_the_promises(tmp_path: Path) -> None:
     abstract, concrete, _ = BROKEN["disjoint quorums"]
     result = engine.check(instantiate(load_spec(write(tmp_path, abstract, concrete))), draft=True)
@@ -186,6 +188,7 @@ KEPT = {
 }
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("case", KEPT)
 def test_a_kept_promise_holds_and_is_proved(tmp_path: Path, case: str) -> None:
     path = write(tmp_path, *KEPT[case])

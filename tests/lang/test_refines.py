@@ -12,6 +12,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 ABSTRACT = """protocol counter
 type Count = 0..4
 const Step: int = 1

@@ -109,6 +109,7 @@ def test_the_new_words_are_still_names(text: str) -> None:
     assert "temporal" not in [one.kind for one in load_text(f"{HEAD}{text}\n").properties]
 
 
+@pytest.mark.compiler
 def test_a_module_brings_its_assumptions(tmp_path: Path) -> None:
     module = "module clock\nvar on: bool = false\naction start: on = true\nassume starts: eventually taken(start)\n"
     (tmp_path / "clock.pspec").write_text(module)
@@ -131,6 +132,7 @@ def test_formatting_keeps_formulas() -> None:
     assert format_text(Source("p.pspec", HEAD + untidy)) == HEAD + CLAIMS
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize(("claim", "proved"), [("not p", True), ("S == N", False)])
 def test_a_proof_covers_initially_and_names_the_formulas_that_it_leaves_out(
     tmp_path: Path, claim: str, proved: bool

@@ -24,6 +24,8 @@ from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.engine import Options, prove, prove_instance
 from tests.native.meanings import judged, violated
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 HEAD = """protocol forms
 sort Node
 ordered sort Rank

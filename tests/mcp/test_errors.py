@@ -13,6 +13,8 @@ pytest.importorskip("mcp")
 
 from mcp import Client, StdioServerParameters
 
+pytestmark = pytest.mark.processes
+
 ROOT = Path(__file__).resolve().parents[2]
 VALID = "protocol p\nvar x: 0..1 = 0\ninvariant low: x <= 1\n"
 

@@ -11,7 +11,7 @@ import pytest
 from tests.metamorphic.campaign import Tally, run_seed
 from tests.metamorphic.changes import CHANGES, Change
 
-pytestmark = pytest.mark.usefixtures("unoptimized")
+pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized")]
 
 FIRST_SEED = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 LONG_RUN = int(os.environ.get("PYSPEC_METAMORPHIC", "0"))

@@ -14,6 +14,8 @@ from itf_py import trace_from_json, trace_to_json
 
 import pyspec
 
+pytestmark = pytest.mark.library
+
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 
 

@@ -23,6 +23,7 @@ def test_a_failure_before_the_guard_is_found(tmp_path: Path, action: str, switch
     assert check(write(tmp_path, action, switch), engine="python").exit_code == 1
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize("engine", ["python", "auto"])
 def test_a_kept_action_is_not_expected_to_fire(tmp_path: Path, engine: str) -> None:
     path = write(tmp_path, "action stay: x = 0\naction a:\n    assert x == 0")

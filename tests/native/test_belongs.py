@@ -11,6 +11,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 TEXT = """protocol typed
 type V = 0..99
 record Row(key: V, log: seq[V, 9])

@@ -14,6 +14,8 @@ from pyspec.native.search import engine
 from pyspec.prove.engine import Options, prove
 from tests.native.meanings import judged, violated
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 VOTES = """protocol votes
 message Vote from Voter
 byzantine role Voter:

@@ -11,6 +11,8 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import build, code, engine
 from pyspec.native.search.library import Search
 
+pytestmark = pytest.mark.compiler
+
 START = Search.start
 
 SPEC = """protocol p

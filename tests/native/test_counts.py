@@ -8,6 +8,8 @@ from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 SPECS = Path(__file__).parents[2] / "specs"
 
 

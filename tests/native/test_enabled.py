@@ -12,6 +12,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from tests.native.meanings import violated
 
+pytestmark = pytest.mark.compiler
+
 SPECS = sorted((Path(__file__).parents[2] / "specs").glob("*.pspec"))
 LOCK = """protocol lock
 sort Client

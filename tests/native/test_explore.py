@@ -2,10 +2,14 @@
 
 from pathlib import Path
 
+import pytest
+
 from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search.explore import explore
+
+pytestmark = pytest.mark.compiler
 
 SPEC = Path(__file__).parents[2] / "specs" / "two_phase_commit.pspec"
 

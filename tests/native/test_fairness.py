@@ -6,6 +6,8 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
 from tests.native.meanings import violated
 
+pytestmark = pytest.mark.compiler
+
 #: `one` and `two` are enabled in turn: neither for ever, and one of them always.
 IN_TURN = """protocol in_turn
 var side: 0..1 = 0

@@ -7,6 +7,8 @@ from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
 from tests.native.meanings import judged, violated
 
+pytestmark = pytest.mark.compiler
+
 
 def test_a_value_depends_on_what_is_chosen() -> None:
     text = """protocol p

@@ -81,6 +81,7 @@ model ci
 """
 
 
+@pytest.mark.compiler
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
 @pytest.mark.parametrize("text", [COMPUTED, LISTED, GROWING], ids=["computed", "listed", "growing"])
 def test_runs_natively(text: str) -> None:

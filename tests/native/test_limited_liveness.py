@@ -10,6 +10,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
 from tests.native.meanings import judged
 
+pytestmark = pytest.mark.compiler
+
 #: A job that is `stuck` retries forever, and so leaves the limit. Any other job finishes.
 JOB = """protocol job
 var tries: 0..9 = 0

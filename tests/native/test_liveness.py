@@ -17,6 +17,8 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search import engine, fairgraph, liveness
 
+pytestmark = pytest.mark.compiler
+
 #: Specifications, with eight properties each; more where more random ones are asked for at all.
 COUNT = int(os.environ.get("PYSPEC_RANDOM_LIVENESS", "200" if "PYSPEC_RANDOM" in os.environ else "20"))
 KINDS = (

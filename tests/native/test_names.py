@@ -36,6 +36,8 @@ from pyspec.native.codegen.model import generate
 from pyspec.native.search import engine
 from tests.random_specs import write_spec
 
+pytestmark = pytest.mark.compiler
+
 EVERY_NAME = Path(__file__).with_name("names.pspec").read_text()
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM_SPECS", "6")))

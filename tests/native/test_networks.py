@@ -1,6 +1,10 @@
 """What networks and crashes do to messages: by hand, in both engines."""
 
+import pytest
+
 from tests.native.meanings import violated
+
+pytestmark = pytest.mark.compiler
 
 NODE = "role Node:\n    stable sent: bool = false\n    action go:\n        when not sent\n        sent = true\n"
 

@@ -6,6 +6,8 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
 from tests.native.meanings import judged, violated
 
+pytestmark = pytest.mark.compiler
+
 PAIRS = """protocol pairs
 sort Node
 record Span(low, high: 0..3, open: bool)

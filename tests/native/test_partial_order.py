@@ -19,6 +19,8 @@ from pyspec.native.search import engine
 from pyspec.native.search.library import Search
 from tests.native import random_processes, random_specs
 
+pytestmark = pytest.mark.compiler
+
 SEEDS = range(int(os.environ.get("PYSPEC_RANDOM", "6")))
 RING = Path(__file__).with_name("ring.pspec")
 REDUCED = SearchOptions(partial_order=True, draft=True, keep_going=True)

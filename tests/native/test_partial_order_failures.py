@@ -15,7 +15,7 @@ FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM", "18")))
 REDUCED = SearchOptions(partial_order=True, draft=True, threads=1)
 
-pytestmark = pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
+pytestmark = [pytest.mark.compiler, pytest.mark.skipif(not engine.available(), reason="there is no C compiler")]
 
 
 def failures(result):

@@ -14,6 +14,8 @@ from pyspec.native.search import engine
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
+pytestmark = pytest.mark.compiler
+
 COUNT = int(os.environ.get("PYSPEC_RANDOM", "60"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
 CHUNK = 20

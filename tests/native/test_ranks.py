@@ -20,6 +20,8 @@ from pyspec.native.search.levels import Levels
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 SPECS = Path(__file__).parents[2] / "specs"
 RING = Path(__file__).with_name("ring.pspec")
 

@@ -10,6 +10,8 @@ from pyspec.native.codegen.model import generate
 from pyspec.native.search.engine import check
 from tests.native.summaries import summary
 
+pytestmark = pytest.mark.compiler
+
 SPECS = Path(__file__).parents[2] / "specs"
 QUICK = [("paxos", "ci", 0), ("zab", "ci_four", None), ("voting", "mc", 1)]
 EVERY = [pytest.param(p.stem, "ci", 0, marks=pytest.mark.slow) for p in sorted(SPECS.glob("*.pspec"))]

@@ -20,6 +20,8 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import build, compiled, engine
 
+pytestmark = pytest.mark.compiler
+
 SPECS = Path(__file__).parents[2] / "specs"
 SEVEN = (296_448, 2_744_706)
 EIGHT = (1_745_408, 18_507_778)

@@ -11,6 +11,8 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 #: After the first step, one node is the owner. `slot[n]!` is defined for it alone, and `spare[n]!` for the others.
 OWNER = """protocol owner
 sort Node

@@ -7,6 +7,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import Model
 from tests.native.meanings import judged
 
+pytestmark = pytest.mark.compiler
+
 HEAD = """protocol unbuilt
 union Shape: Dot | Line(size: 0..2) | Box(depth: 0..2, size: 0..2)
 union Other: Left(n: 0..2) | Right

@@ -46,6 +46,7 @@ def said(result: CheckResult) -> object:
     return result.verdict, result.distinct, result.generated, result.actions, properties
 
 
+@pytest.mark.compiler
 def test_each_variant_is_searched_like_the_instance_alone() -> None:
     every = instances()
     made = [one for one in every if alike(one, every[0])]

@@ -14,6 +14,8 @@ from pyspec.native.search.walks import simulate
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
+pytestmark = pytest.mark.compiler
+
 
 def decided(result):
     return {p.name for p in result.properties if p.trace is not None}

@@ -35,6 +35,7 @@ def _logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("bad").write_text("1 2 2")
 
 
+@pytest.mark.processes
 def test_it_works_from_a_wheel(installed: Path) -> None:
     make(Path("my-system"))
     command = [sys.executable, "-P", "-m", "pyspec", "observe", "my-system/", "good", "bad", "--json"]

@@ -15,6 +15,8 @@ import pytest
 
 from pyspec.cli.main import guarded
 
+pytestmark = pytest.mark.library
+
 HERE = Path(__file__).parent / "recorded"
 Said = pytest.CaptureFixture[str]
 

@@ -16,6 +16,8 @@ from pyspec.observe.cluster import HOST, Cluster, free_ports, until
 from pyspec.observe.mariadb import drive as mariadb
 from tests.impl.live import running
 
+pytestmark = pytest.mark.processes
+
 
 def linearizable(path, recorded):
     record(path, recorded, seconds=1)

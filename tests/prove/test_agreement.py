@@ -18,6 +18,8 @@ from pyspec.model.instances.instance import instantiate
 from tests.prove.pinned import PREDICATES, Pinned, walk
 from tests.random_specs import random_spec
 
+pytestmark = pytest.mark.solver
+
 COUNT = int(os.environ.get("PYSPEC_RANDOM_PROOFS", "24"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 CHUNK = 6

@@ -22,6 +22,8 @@ from tests.prove.closed import SPECS, Closed
 from tests.prove.pinned import walk
 from tests.random_specs import random_spec
 
+pytestmark = pytest.mark.solver
+
 COUNT = int(os.environ.get("PYSPEC_RANDOM_PROOFS", "24"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 

@@ -11,6 +11,8 @@ from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 SPEC = """protocol q
 sort Node
 quorum Q of Node: {kind}

@@ -35,6 +35,8 @@ from pyspec.prove.encoding.structure import equal, fits
 from pyspec.prove.encoding.values import Val
 from tests.random_specs import write_spec
 
+pytestmark = pytest.mark.solver
+
 COUNT = int(os.environ.get("PYSPEC_RANDOM_BOUNDED", "16"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 CHUNK = 4

@@ -17,6 +17,8 @@ from pyspec.prove.engine import Options, prove
 from pyspec.run.search.runner import Request
 from pyspec.run.verbs.prove.searching import search_for
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 ROOT = Path(__file__).parents[2]
 LOCK = ROOT / "tests/prove/protocols/ticket_lock.pspec"
 

@@ -14,6 +14,8 @@ from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import Hypotheses
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, SELECTIVE
 
+pytestmark = [pytest.mark.library, pytest.mark.solver]
+
 ROOT = Path(__file__).parents[2]
 LISTED = " ".join(re.findall(r"^(?:PROVED|LOGS) *:= (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)).split()
 PROVED = [*(ROOT / f"specs/{name}.pspec" for name in LISTED), *sorted(ROOT.glob("specs/proofs/*.pspec"))]

@@ -16,6 +16,8 @@ from pyspec.prove.engine import Options, prove
 from tests.prove.closed import Closed
 from tests.prove.pinned import walk
 
+pytestmark = pytest.mark.solver
+
 VOTES = """protocol votes
 sort Node, Value
 var cast: set[(Node, Value?)] = {}

@@ -17,6 +17,8 @@ from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import GUIDED, Task, solve
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 OPTIONS = Options(seconds=20, cti_seconds=5)
 #: One counterexample to induction is enough where something is not to be proved.

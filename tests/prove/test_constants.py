@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import PropertyProof
+
+pytestmark = pytest.mark.solver
 
 #: With an empty set among QUORUMS anything is decided; the model has none.
 VOTES = """protocol votes

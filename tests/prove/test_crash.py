@@ -18,6 +18,8 @@ from pyspec.prove.conditions import solve
 from pyspec.prove.conditions.solve import Outcome, Task
 from pyspec.run.workers.isolated import Tell, apart
 
+pytestmark = [pytest.mark.processes, pytest.mark.solver]
+
 TASKS = [Task(f"task {number}", "", (), 1.0) for number in range(6)]
 
 

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
+
+pytestmark = pytest.mark.solver
 
 OPTIONS = Options(seconds=2.0, threads=1, use_cache=False)
 #: `one` is defined if `two` holds, and `two` if `one` holds.

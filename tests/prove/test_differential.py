@@ -12,6 +12,8 @@ from pyspec.prove.conditions import smtlib, solve
 from pyspec.prove.encoding import equals
 from tests.prove.differential.cases import run
 
+pytestmark = pytest.mark.solver
+
 #: `make nightly` runs 2,000 seeds.
 COUNT, BATCH = int(os.environ.get("PYSPEC_RANDOM_SPECS", "50")), 25
 

@@ -9,6 +9,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.encoding.equals import is_congruence
 from pyspec.prove.engine import Options, prove, prove_instance
 
+pytestmark = pytest.mark.solver
+
 TEXT = """protocol equals
 sort S
 var a: map[S, set[S]] = {{s: {{}} for s in S}}

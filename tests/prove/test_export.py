@@ -56,6 +56,7 @@ def answer(path):
     return str(solver.check())
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("model", [None, "ci"])
 def test_each_obligation_has_a_script_that_is_unsat(prove, tmp_path, model):
     prove(model=model)  # a cached result must not skip the export
@@ -67,6 +68,7 @@ def test_each_obligation_has_a_script_that_is_unsat(prove, tmp_path, model):
     assert {answer(path) for path in files} == {"unsat"}
 
 
+@pytest.mark.solver
 def test_a_script_has_only_the_hypotheses_that_the_index_lists(prove, tmp_path):
     prove(export=tmp_path)
     for one in json.loads((tmp_path / "p/index.json").read_text())["obligations"]:
@@ -74,6 +76,7 @@ def test_a_script_has_only_the_hypotheses_that_the_index_lists(prove, tmp_path):
         assert comments[1:] == [*one["uses"], "the goal is false"]
 
 
+@pytest.mark.solver
 def test_a_failed_proof_replaces_an_earlier_export(prove, tmp_path):
     prove(export=tmp_path)
     (tmp_path / "p/mine.smt2").write_text("(check-sat)")

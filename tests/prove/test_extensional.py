@@ -6,6 +6,8 @@ import pytest
 
 from pyspec import run
 
+pytestmark = pytest.mark.solver
+
 SPEC = """protocol p
 sort Node
 quorum Q of Node

@@ -13,6 +13,8 @@ from pyspec.run.reports.report import Report
 from pyspec.run.search.runner import Request, run
 from pyspec.run.verbs.prove.proving import Asked, prove_file
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 SPEC = """protocol counter
 sort Node
 const MAX: int = 3

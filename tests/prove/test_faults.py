@@ -8,6 +8,8 @@ from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import ProofResult
 
+pytestmark = pytest.mark.solver
+
 SPEC = """protocol servers
 role Server:
     KEPT busy: bool = false

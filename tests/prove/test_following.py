@@ -11,6 +11,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove, prove_instance
 from pyspec.prove.result import PropertyProof
 
+pytestmark = pytest.mark.solver
+
 QUICK = Options(seconds=2, cti_seconds=1, threads=1)
 
 

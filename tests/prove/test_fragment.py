@@ -14,6 +14,8 @@ from pyspec.cli.main import cli
 from pyspec.lang import load_text
 from pyspec.prove.conditions.fragment import EXISTS, Arc, Arithmetic, Explanation, cycles, explain, found_in, spelled
 
+pytestmark = pytest.mark.solver
+
 HEAD = "protocol p\nsort Node\nordered sort Round\n"
 ENDING = "\nmodel ci: Node = 2 Round = 2\n"
 

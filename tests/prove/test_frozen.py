@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove, prove_instance
+
+pytestmark = pytest.mark.solver
 
 QUICK = Options(seconds=5, threads=1)
 CHOSEN = """protocol chosen

@@ -13,6 +13,8 @@ from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Task, solve
 from pyspec.prove.encoding.ground import grounded
 
+pytestmark = pytest.mark.solver
+
 #: The argument of voting in ballots: from nodes to numbers (`joined`), to quorums (`choosable`), to nodes.
 CHOICE = """protocol choice
 const LAST: int = 2

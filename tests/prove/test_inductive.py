@@ -8,6 +8,8 @@ import pytest
 
 from tests.prove.inductive import KNOWN, SPECS, TEXTS, properties, section, sections
 
+pytestmark = [pytest.mark.library, pytest.mark.solver]
+
 SHOWN = sections()
 #: Those that are proved again in seconds.
 QUICK = ("consensus", "redis_lock", "redlock", "two_phase_commit")

@@ -7,6 +7,8 @@ import pytest
 from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 OPTIONS = Options(seconds=2.0, threads=1, use_cache=False)
 TEXT = """protocol p
 sort A

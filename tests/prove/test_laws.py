@@ -8,6 +8,8 @@ from pyspec.lang import load_spec, load_text
 from pyspec.prove.engine import Options, prove
 from tests.prove.closed import SPECS
 
+pytestmark = pytest.mark.solver
+
 QUICK = Options(seconds=5, cti_seconds=8, threads=1)
 HEAD = """protocol laws
 sort Replica

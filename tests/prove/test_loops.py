@@ -9,6 +9,8 @@ from pyspec.lang import load_text
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 HEAD = """protocol p
 sort Node
 message Hello(to_whom: Node)

@@ -13,6 +13,8 @@ from pyspec.prove.counterexamples.along import first_break
 from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.engine import Options, prove_instance
 
+pytestmark = pytest.mark.solver
+
 SPECS = Path(__file__).parents[2] / "specs"
 
 TOKENS = """protocol tokens

@@ -16,6 +16,8 @@ from pyspec.prove.engine import Options, prove, prove_instance
 from pyspec.prove.needed import Need, needs
 from pyspec.prove.result import ProofResult
 
+pytestmark = pytest.mark.solver
+
 SPEC = """protocol counters
 sort Node
 var seen: map[Node, int] = {n: 0 for n in Node}

@@ -11,6 +11,8 @@ from pyspec import run
 from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 VOTES = """protocol votes
 sort Node
 const F: int = 1

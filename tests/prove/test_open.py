@@ -12,6 +12,8 @@ from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Outcome, Task
 from pyspec.prove.engine import Options, prove_instance
 
+pytestmark = pytest.mark.solver
+
 ELECTION = """protocol election
 sort Node
 quorum Quorum of Node

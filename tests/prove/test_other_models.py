@@ -8,6 +8,8 @@ import pytest
 
 from pyspec import run
 
+pytestmark = pytest.mark.solver
+
 SHELF = """protocol shelf
 const LOW: int = 1
 const HIGH: int = 4

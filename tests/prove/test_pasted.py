@@ -13,6 +13,8 @@ from pyspec.prove.engine import Options, prove
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.suggest import Suggestions
 
+pytestmark = pytest.mark.solver
+
 OPTIONS = Options(threads=1, use_cache=False)
 VOTES = Source(
     "votes.pspec",

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove_instance
+
+pytestmark = pytest.mark.solver
 
 COUNTER = """protocol counter
 network set

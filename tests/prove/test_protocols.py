@@ -11,6 +11,8 @@ from pyspec.lang import core, load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove, prove_instance
 
+pytestmark = pytest.mark.solver
+
 QUICK = Options(seconds=10, cti_seconds=15, threads=1)
 #: Refuted is refuted: the first counterexample ends the proof.
 FIRST = replace(QUICK, first_only=True)

@@ -9,6 +9,8 @@ from pyspec.lang import load_spec
 from pyspec.prove.conditions.faults import never_disconnect
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 ZAB = Path(__file__).parents[2] / "specs/proofs/zab_agreement.pspec"
 NUMBERS = """protocol numbers
 const MAX: int = 3

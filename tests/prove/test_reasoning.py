@@ -17,6 +17,8 @@ from pyspec.prove import engine
 from pyspec.prove.lemmas.spell import lemma_line
 from tests.prove import lemma_table
 
+pytestmark = pytest.mark.solver
+
 PUBLISHED = {path.stem: path.read_text() for path in sorted((Path(__file__).parent / "published").glob("*.pspec"))}
 
 

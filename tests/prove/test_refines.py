@@ -10,6 +10,8 @@ from pyspec import run
 from pyspec.lang import load_spec
 from pyspec.prove.engine import Options, prove
 
+pytestmark = pytest.mark.solver
+
 OPTIONS = Options(seconds=5, cti_seconds=8, threads=1)
 ABSTRACT = """protocol seats
 sort Guest

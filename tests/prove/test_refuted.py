@@ -22,6 +22,8 @@ from pyspec.prove.result import ProofResult
 from pyspec.run.search.runner import bounds
 from pyspec.run.verbs.prove.proving import Asked, prove_file
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 PROVED = (
     "fenced_lock",

@@ -30,6 +30,8 @@ from pyspec.prove.lemmas.relational.walks import Walker
 from pyspec.prove.lemmas.spell import lemma_line
 from tests.prove import lemma_table
 
+pytestmark = pytest.mark.solver
+
 MIXED = """protocol mixed
 ordered sort Round
 enum Mode: idle, asking, leading

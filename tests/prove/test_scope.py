@@ -11,6 +11,8 @@ from pyspec import run
 from pyspec.base.deadline import OutOfTime
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 
+pytestmark = pytest.mark.solver
+
 LAMP = """protocol lamp
 sort Room
 const TOP: int = 2

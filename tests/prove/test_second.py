@@ -61,6 +61,7 @@ def test_a_script_that_it_does_not_accept_is_unknown() -> None:
     assert cvc5_solver.solve("(declare-nothing)", [("a0", "true")], "cvc5", 1.0) == ("unknown", ())
 
 
+@pytest.mark.solver
 def test_without_it_proofs_go_on(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cvc5_solver, "_module", lambda: None)
     assert solve.solver_version().count(",") == 0

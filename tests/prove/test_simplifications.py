@@ -33,6 +33,8 @@ from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.witnesses import witnessed
 from tests.prove.differential.specs import Generator
 
+pytestmark = pytest.mark.solver
+
 UNDEFINED = "undefined"
 
 

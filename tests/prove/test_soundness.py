@@ -14,6 +14,8 @@ from tests.cli.conftest import pyspec_command  # noqa: F401  a fixture
 from tests.prove.differential.names import POOL
 from tests.prove.differential.oracle import search
 
+pytestmark = pytest.mark.solver
+
 OPTIONS = Options(threads=1, use_cache=False)
 NO_SEARCH = Options(seconds=2.0, cti_seconds=0.0, threads=1, use_cache=False)
 

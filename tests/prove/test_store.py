@@ -11,6 +11,8 @@ from pyspec.lang import load_text
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import ObligationResult, ProofResult
 
+pytestmark = pytest.mark.solver
+
 SPEC = """protocol p
 sort Node
 var seen: set[Node] = {}

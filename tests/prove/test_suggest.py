@@ -17,6 +17,8 @@ from pyspec.prove.lemmas.vocabulary import templates
 from pyspec.prove.result import ProofResult
 from tests.prove import lemma_table
 
+pytestmark = pytest.mark.solver
+
 LOCK_SERVER = '''protocol lock_server
 """Clients ask, the server grants to one at a time."""
 sort Client

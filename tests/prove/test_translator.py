@@ -12,6 +12,8 @@ from pyspec.model.instances.instance import instantiate
 from tests.bench.lemmas.logic import Untranslatable
 from tests.bench.lemmas.protocols import Published
 
+pytestmark = pytest.mark.solver
+
 #: Lamps are lit in order. Testing a lit lamp may mark it, and a lamp that is marked stays so.
 MYPYVY = """
 sort lamp

@@ -12,6 +12,8 @@ from pyspec.prove.counterexamples.induction import Target, find
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import ProofResult
 
+pytestmark = pytest.mark.solver
+
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 HEAD = """protocol two_phase
 sort RM

@@ -27,6 +27,8 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 from tests.random_specs import random_spec, write_spec
 
+pytestmark = pytest.mark.compiler
+
 USUAL = range(1860, 1920)
 COUNT = int(os.environ.get("PYSPEC_RANDOM_SPECS", len(USUAL)))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", USUAL.start))

@@ -20,6 +20,8 @@ from pyspec.prove.encoding.structure import lift
 from tests.prove.pinned import REFUSED, Pinned
 from tests.random_specs.seeds import seeds
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 HEAD = """protocol random_action
 network {network}
 message M from Node to Node

@@ -21,6 +21,8 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.persistent.machine import FastModel
 from pyspec.native.search import engine
 
+pytestmark = pytest.mark.compiler
+
 COUNT = int(os.environ.get("PYSPEC_RANDOM", "12"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
 DEPTH = 3

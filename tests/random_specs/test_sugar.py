@@ -19,6 +19,8 @@ from tests.random_specs.role_specs import RandomProtocol
 from tests.random_specs.seeds import seeds
 from tests.random_specs.semantics import Message, Protocol, Semantics, State
 
+pytestmark = pytest.mark.compiler
+
 MOST_STATES = 300
 FAULTS = ("forge", "lose", "duplicate")
 either = pytest.mark.parametrize("byzantine", [False, True], ids=["correct", "byzantine"])

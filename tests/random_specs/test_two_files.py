@@ -20,6 +20,8 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 from tests.random_specs.protocols import Protocol, surroundings
 
+pytestmark = pytest.mark.compiler
+
 FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM_SPECS", "40")))
 MOST_STATES = 600

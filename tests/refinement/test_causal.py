@@ -7,6 +7,8 @@ from tests.impl.mutants import causal_crdt as accounts
 from tests.impl.mutants import crdt_op as maps
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 MUTANTS = {crdt_op.MAPPING: maps.MUTANTS, causal_crdt.MAPPING: accounts.MUTANTS}
 BUGS = [pytest.param(m, one, id=f"{m.protocol.name}-{one.name}") for m in MUTANTS for one in MUTANTS[m]]
 

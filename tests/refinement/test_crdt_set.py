@@ -6,6 +6,8 @@ from refinement.crdt_set import MAPPING
 from tests.impl.mutants.crdt_set import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

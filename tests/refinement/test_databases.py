@@ -17,6 +17,8 @@ from tests.impl.mutants import galera as certifying
 from tests.impl.mutants import replica_set as pulling
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 MUTANTS = {replica_set.MAPPING: pulling.MUTANTS, binlog.MAPPING: shipping.MUTANTS, galera.MAPPING: certifying.MUTANTS}
 BUGS = [pytest.param(m, one, id=f"{m.protocol.name}-{one.name}") for m in MUTANTS for one in MUTANTS[m]]
 

@@ -23,6 +23,8 @@ from refinement.raft import MAPPING as RAFT
 from refinement.redis_lock import MAPPING as LOCKS
 from tests.impl.mutants import Mutant, crdt_set, multi_paxos, raft, redis_lock
 
+pytestmark = pytest.mark.mutants
+
 
 class WatchedPaxos(PaxosMapping):
     """With every property, also those that are about messages."""

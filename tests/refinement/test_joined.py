@@ -14,6 +14,8 @@ from tests.impl.mutants import crdt_register as registers
 from tests.impl.mutants import xdcr as documents
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 MAPPINGS: dict[str, JoinedMapping] = {
     "counter": crdt_counter.MAPPING,
     "map": crdt_map.MAPPING,

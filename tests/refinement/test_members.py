@@ -15,6 +15,8 @@ from pyspec.runtime.simulator import Operation, Simulation
 from refinement.raft import MAPPING, members
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 
 def quorum_of_everyone(s: State) -> int:
     """Learners count."""

@@ -15,6 +15,8 @@ from refinement.multi_paxos import MAPPING
 from tests.impl.mutants.multi_paxos import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

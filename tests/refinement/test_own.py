@@ -11,6 +11,8 @@ import pytest
 
 from tests.wheel import ROOT, examples
 
+pytestmark = pytest.mark.processes
+
 
 @pytest.fixture
 def project(tmp_path: Path) -> Path:

@@ -24,6 +24,8 @@ from refinement.pbft import MAPPING
 from tests.impl.mutants.pbft import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

@@ -52,6 +52,8 @@ from refinement.__main__ import find, main, protocols
 from tests.impl.mutants import edited
 from tests.refinement import runs
 
+pytestmark = [pytest.mark.mutants, pytest.mark.processes]
+
 
 def phased(mapping, which, seeds, most=300, calls=(), **options):
     """The cluster, and the first phased walk in it that is rejected."""

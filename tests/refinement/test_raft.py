@@ -13,6 +13,8 @@ from refinement.raft import MAPPING, RaftMapping
 from tests.impl.mutants.raft import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

@@ -28,6 +28,8 @@ from refinement import binlog, causal_crdt, crdt_counter, galera, multi_paxos, p
 from tests.impl.mutants import edited
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 PROVED, SOUND, PIECES = Pbft.proved, Pbft.sound, compaction.pieces
 FORGEABLE = {
     "evidence without a contradiction": (votes, "convicts", lambda keys, m: keys.genuine(m.one)),

@@ -17,6 +17,8 @@ from refinement.redis_lock import MAPPING
 from tests.impl.mutants.redis_lock import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

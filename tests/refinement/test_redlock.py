@@ -26,6 +26,8 @@ from tests.impl.mutants.redlock import MUTANTS
 from tests.impl.redlock_rules import OUTSIDE_THE_SPECIFICATION
 from tests.refinement import runs
 
+pytestmark = [pytest.mark.mutants, pytest.mark.processes]
+
 
 def test_the_clients_take_steps_of_the_specification():
     assert runs.walks(MAPPING, runs.seeds(12)) is None

@@ -9,6 +9,8 @@ from impl.replica_set.documents.store import Store
 from refinement.replica_set import MAPPING
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 
 @pytest.mark.parametrize("part", ["sessions", "inserted", "indexes"])
 @pytest.mark.sampled(3)

@@ -16,6 +16,8 @@ from refinement.shared.ordered import SHORT_LOGS
 from tests.impl.mutants import edited
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BUGS = {
     "is not answered within": edited("waits_for_a_pull", ReplicaSet, "order", "self.feed(turn)", "pass"),
     "is refused": edited("never_writes", ReplicaSet, "request", "turn.s.role == PRIMARY", "False"),

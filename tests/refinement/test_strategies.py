@@ -28,6 +28,8 @@ from tests.impl.mutants import crdt_set, raft
 from tests.impl.redlock_rules import OUTSIDE_THE_SPECIFICATION
 from tests.refinement import runs
 
+pytestmark = [pytest.mark.mutants, pytest.mark.processes]
+
 ROOT = Path(__file__).resolve().parents[2]
 BUGS = {mutant.name: mutant for mutant in (*raft.MUTANTS, *crdt_set.MUTANTS)}
 

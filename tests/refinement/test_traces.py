@@ -15,6 +15,8 @@ from pyspec.refine.strategies.traces import Traced
 from pyspec.runtime.trace import packed, unpacked
 from refinement.__main__ import find
 
+pytestmark = [pytest.mark.mutants, pytest.mark.processes]
+
 ROOT = Path(__file__).resolve().parents[2]
 #: A seed with a short pause and then a kill, before which clients have written something.
 SOON_KILLED = 289

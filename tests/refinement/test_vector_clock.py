@@ -15,6 +15,8 @@ from tests.impl.mutants import Mutant
 from tests.impl.mutants.vector_clock import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 
 def test_walks_and_simulated_clusters_take_steps_of_the_specification() -> None:
     assert runs.walks(MAPPING, runs.seeds(8)) is None

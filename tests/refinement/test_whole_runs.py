@@ -27,6 +27,8 @@ from tests.impl.mutants import pbft as byzantine
 from tests.impl.mutants import zab as broadcast
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 KNOWN = {one.name: one for one in (*byzantine.MUTANTS, *broadcast.MUTANTS)}
 STALE = edited("stale_wins", Core, "on_request_vote", " or m.last < s.oplog[-1]", "")
 CASES = [

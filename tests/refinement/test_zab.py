@@ -16,6 +16,8 @@ from refinement.zab import MAPPING, ZabMapping
 from tests.impl.mutants.zab import MUTANTS
 from tests.refinement import runs
 
+pytestmark = pytest.mark.mutants
+
 BY_NAME = {mutant.name: mutant for mutant in MUTANTS}
 
 

@@ -137,6 +137,7 @@ def test_flaws(agree: Any, name: str, verdict: str) -> None:
     assert [(one.name, one.verdict) for one in result.flaws] == [("skips", verdict)]
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize(("name", "verdict"), [("holds", "proved"), ("type", "error")])
 def test_prove(agree: Any, name: str, verdict: str) -> None:
     CASES[name].write(Path())
@@ -145,6 +146,7 @@ def test_prove(agree: Any, name: str, verdict: str) -> None:
     assert [one.verdict for one in result.proofs] == [verdict]
 
 
+@pytest.mark.processes
 def test_mutate(agree: Any) -> None:
     Path("p.pspec").write_text(HOLDS)
     result = agree("mutate p.pspec --threshold 100", 1, run.mutate, "p.pspec", threshold=100)
@@ -176,6 +178,7 @@ def test_observe(agree: Any) -> None:
     agree("observe redis-lock gone", 2, run.observe, "redis-lock", "gone")
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("verb", ["check", "flaws", "prove", "mutate", "simulate"])
 @pytest.mark.parametrize("spec", ["gone", "gone.pspec"])
 def test_a_missing_specification_is_a_failed_result(agree: Any, verb: str, spec: str) -> None:
@@ -227,6 +230,7 @@ def test_a_result_is_a_value(tmp_path: Path) -> None:
     assert result.to_json()["properties"] and pickle.loads(pickle.dumps(result)) == result
 
 
+@pytest.mark.processes
 def test_diagrams_and_mappings_take_a_library_name() -> None:
     from pyspec import draw
     from pyspec.conform import load_mapping

@@ -21,6 +21,8 @@ from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 
 def test_work_without_end_is_ended() -> None:
     with pytest.raises(OutOfTime), limited(0.01):

@@ -13,6 +13,8 @@ from pyspec import run
 from tests.cli.endings import HOLDS
 from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
 
+pytestmark = pytest.mark.processes
+
 
 def test_only_the_entry_point_imports_the_command_line() -> None:
     wrong = [

@@ -103,12 +103,14 @@ def test_properties_left_open_beyond_an_expected_violation_are_no_pass(write, mo
     assert "--keep-going" in result.text
 
 
+@pytest.mark.compiler
 def test_an_expected_violation_that_is_not_decided_is_no_failure(write):
     path = write(SAFE + "invariant far: rung < 99\nmodel ci: expect violated far\n")
     assert check(path).exit_code == 1
     assert run.check(path, bitstate=True, memory=1 << 20).exit_code == 3
 
 
+@pytest.mark.compiler
 def test_counts_without_symmetry_are_compared_in_a_saved_search_too(write, tmp_path):
     text = "protocol pair\nsort P\nvar up: set[P] = {}\naction rise(p: P): up += {p}\n"
     path = write(text + "model ci:\n    P = 2\n    expect 3 symmetric\n    expect 99 states\n")

@@ -28,6 +28,8 @@ import pytest
 from pyspec.sim import Conditions, Host, Simulation, Step
 from tests.sim.helpers import Chat, simulated
 
+pytestmark = pytest.mark.processes
+
 SHARED = random.Random()
 PARTIAL = partial(time.monotonic)
 

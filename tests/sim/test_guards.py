@@ -37,6 +37,7 @@ REFUSED: dict[str, tuple[Callable[[], Any], str]] = {
 }
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("name", REFUSED)
 def test_the_program_cannot_hide_a_refusal(name: str) -> None:
     action, text = REFUSED[name]

@@ -21,7 +21,7 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.run.reports.report import exit_code
 from pyspec.run.search.runner import Request, run
 
-pytestmark = pytest.mark.usefixtures("unoptimized")
+pytestmark = [pytest.mark.compiler, pytest.mark.library, pytest.mark.usefixtures("unoptimized")]
 FOLDER = Path(__file__).parent / "examples"
 SPECS = sorted(FOLDER.glob("*.pspec"))
 SLOW_IN_PYTHON = {"readers_writers", "key_value_store", "klotski", "disruptor"}

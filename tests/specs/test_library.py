@@ -21,7 +21,7 @@ SPECS = sorted(FOLDER.glob("*.pspec"))
 MODULES = sorted((FOLDER / "lib").glob("*.pspec"))
 
 load_spec = cache(lang.load_spec)
-pytestmark = pytest.mark.usefixtures("unoptimized")
+pytestmark = [pytest.mark.compiler, pytest.mark.library, pytest.mark.usefixtures("unoptimized")]
 every_spec = pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 
 

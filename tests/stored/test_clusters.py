@@ -34,6 +34,7 @@ def change(client: redis.Redis, name: str) -> None:
         assert client.set("new", "value", nx=True, px=10**9)
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("name", NAMES)
 def test_a_stored_cluster_has_everything_and_goes_on(name: str, tmp_path: Path) -> None:
     folder, known = files.unpacked(name, tmp_path), files.known(name)

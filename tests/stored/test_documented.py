@@ -11,6 +11,8 @@ import pytest
 
 from tests.stored import files
 
+pytestmark = [pytest.mark.compiler, pytest.mark.processes]
+
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = """
 pyspec.SpecError pyspec.load pyspec.stateful pyspec.base.diagnostics.Diagnostic pyspec.base.diagnostics.SpecError

@@ -14,6 +14,8 @@ from pyspec.native.search.engine import check
 from tests.conform.walks import write
 from tests.stored import files
 
+pytestmark = [pytest.mark.compiler, pytest.mark.library]
+
 SPECS = Path(__file__).resolve().parents[2] / "specs"
 #: Claims that correct systems break; the changelog names them.
 WITHDRAWN = {"redlock": {"unlock_frees"}, "zab_core": {"leaders_have_it_all"}}

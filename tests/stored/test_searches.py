@@ -18,6 +18,8 @@ from pyspec.native.search import build, engine
 from pyspec.native.search.saved import sum_of
 from tests.stored import files
 
+pytestmark = pytest.mark.compiler
+
 WHOLE = (10_399, 15_796)
 
 

@@ -32,6 +32,7 @@ def pyspec(*words: str) -> Result:
     return CliRunner().invoke(cli, words, standalone_mode=False)
 
 
+@pytest.mark.compiler
 def test_stored_counts_are_those_of_today(folder: Path) -> None:
     done = pyspec("check", "depot.pspec", "--snapshot", "counts.txt")
     assert done.return_value == 0, done.output

@@ -22,6 +22,8 @@ from pyspec.runtime.storage import backup
 from tests.impl.live import Live, until
 from tests.stored import releases
 
+pytestmark = pytest.mark.processes
+
 
 @pytest.fixture(scope="module")
 def first(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -12,6 +12,8 @@ from pyspec import run
 from pyspec.codecheck.processes import Command
 from pyspec.sim import Simulation
 
+pytestmark = pytest.mark.processes
+
 EXAMPLES = Path(__file__).parents[3] / "docs/examples/processes"
 BUILDS = {
     "node": None,

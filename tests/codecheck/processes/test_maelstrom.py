@@ -80,6 +80,7 @@ def command(mode: str, *options: str) -> int:
     return guarded(["refine", "maelstrom", "lin-kv", *options, "--", *node])
 
 
+@pytest.mark.processes
 def test_a_node_that_refuses_everything_does_not_pass(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     history = tmp_path / "history.jsonl"
     assert command("refuses", "--seconds", "0.2", "--nodes", "1", "--json", "--history", str(history)) == 3
@@ -88,6 +89,7 @@ def test_a_node_that_refuses_everything_does_not_pass(tmp_path: Path, capfd: pyt
     assert result["verdict"] == "unknown" and kinds.count("fail") == result["operations"]["fail"]
 
 
+@pytest.mark.processes
 def test_the_command_reports_a_node_that_exits(capfd: pytest.CaptureFixture[str]) -> None:
     assert command("exits", "--nodes", "1") == 2
     assert "exited with status 3" in capfd.readouterr().err
@@ -99,6 +101,7 @@ def test_exit_codes(mode: str, code: int) -> None:
     assert command(mode, "--seconds", "3", "--rate", "500", "--partitions", "0") == code
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize(
     ("mode", "options", "text"),
     [

@@ -11,6 +11,8 @@ import pytest
 from pyspec.codecheck.processes import Command, NodeExited, ProcessNode
 from pyspec.sim import Simulation, SimulationError, Step
 
+pytestmark = pytest.mark.processes
+
 WRITE = {"type": "write", "key": 1, "value": "x" * 200_000}  # more than a pipe holds
 
 

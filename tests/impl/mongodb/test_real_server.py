@@ -14,6 +14,8 @@ from tests.impl import real_servers
 from tests.impl.live import Live, running
 from tests.impl.mongodb import scripts
 
+pytestmark = pytest.mark.processes
+
 PASSWORD = "sésame,\u00a0ouvre=toi"
 """SASLprep changes its space."""
 

@@ -16,6 +16,8 @@ from tests.impl import real_servers
 from tests.impl.live import running
 from tests.impl.zookeeper import scripts
 
+pytestmark = pytest.mark.processes
+
 PASSWORD = "open sesame"
 AUTH = [("digest", f"me:{PASSWORD}")]
 

@@ -9,6 +9,8 @@ import pytest
 from pyspec import run
 from tests.observe.etcd.files import compared
 
+pytestmark = pytest.mark.library
+
 HERE = Path(__file__).parents[1] / "recorded"
 
 

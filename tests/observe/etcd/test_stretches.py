@@ -11,6 +11,8 @@ from pyspec.observe.etcd import stretches, wal
 from pyspec.observe.systems import system
 from pyspec.run.verbs.observe import observing
 
+pytestmark = pytest.mark.library
+
 HERE = Path(__file__).parents[1] / "recorded"
 
 

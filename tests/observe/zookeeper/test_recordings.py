@@ -24,6 +24,8 @@ from pyspec.observe.zookeeper.snapshot import Tree
 from tests.observe.scenarios.zookeeper_servers import class_path
 from tests.observe.zookeeper.files import compared
 
+pytestmark = pytest.mark.library
+
 FORMS = {"data": ("*/data", "*/txlog"), "text": ("*/logs/*",), "both": ("*",)}
 
 

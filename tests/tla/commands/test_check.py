@@ -26,6 +26,7 @@ Small == x < 2
 Real == x < 1.5"""
 
 
+@pytest.mark.compiler
 def test_a_model_has_the_counts_and_verdicts_of_tlc(command: Command) -> None:
     found = command("check Commit.tla --json")
     assert (found.code, found.json["distinct"], found.json["generated"]) == (0, 99, 287)
@@ -55,6 +56,7 @@ def test_sequences_count_from_one(command: Command) -> None:
     assert 'queue[2]: (undefined) -> [id |-> 10, kind |-> "data"]' in found.out
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_guess_that_is_too_small_is_widened(command: Command, monkeypatch: pytest.MonkeyPatch, engine: str) -> None:
     monkeypatch.setattr(sampling, "WORK", 8)
@@ -114,6 +116,8 @@ def test_the_guess_is_the_same_each_time(command: Command) -> None:
     assert first == second and max(first.capacities.values()) >= 12
 
 
+@pytest.mark.compiler
+@pytest.mark.solver
 @pytest.mark.parametrize("verb", ["check --engine python", "simulate --runs 2", "import", "prove", "diagram --map"])
 def test_what_is_not_translated_is_named_and_fails_the_command(command: Command, verb: str) -> None:
     write("Partly", PARTLY, PLAIN + "INVARIANTS Small Real")
@@ -171,6 +175,7 @@ def test_a_folder_is_searched_for_specifications_only(command: Command) -> None:
     assert found.code == 2 and "there is no .pspec file" in found.err
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("verb", ["check --engine python", "import --max-states 0", "prove --no-search --threads 1"])
 def test_commands_warn_of_a_comparison_that_tlc_refuses(command: Command, verb: str) -> None:
     write("Kinds", 'VARIABLE x\nInit == x = 0\nNext == x # "done" /\\ x\' = 1')

@@ -54,6 +54,7 @@ def test_a_line_of_the_configuration(command: Command, line: str, code: int, sai
     assert said in done.out + done.err
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize(
     "words", ["simulate M.tla --runs 1", "prove M.tla --threads 1 --no-search", "import M.tla --max-states 0 --force"]
 )
@@ -155,6 +156,7 @@ def test_a_constant_on_the_command_line_reaches_every_use(command: Command, opti
     assert command(f"{CHECK} -c {option}").code == code
 
 
+@pytest.mark.solver
 def test_other_commands_translate_for_a_given_constant(command: Command) -> None:
     write("M", SIZED, BASIC + "CONSTANTS N = 2 Node = {a, b}")
     assert command("simulate M.tla --runs 1 -c N=4").code == 1
@@ -163,6 +165,7 @@ def test_other_commands_translate_for_a_given_constant(command: Command) -> None
     assert pyspec.load("M.tla").check(engine="python").ok
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize(
     ("start", "step", "claim", "proved"),
     [
@@ -180,6 +183,7 @@ def test_a_proof_for_a_model_has_no_capacities(
     assert done.code in ((0,) if proved else (1, 3))
 
 
+@pytest.mark.solver
 def test_a_proof_names_the_constraint_that_it_does_not_use(command: Command) -> None:
     write("M", DIAL, BASIC + "CONSTRAINT Low")
     done = command("prove M.tla --threads 1 --no-search")

@@ -6,6 +6,8 @@ import pytest
 
 from tests.tla.commands.conftest import Command, write
 
+pytestmark = pytest.mark.solver
+
 PROVE = "prove M.tla --threads 1 --no-search"
 CONSENSUS = r"""EXTENDS Naturals, FiniteSets
 CONSTANTS Node, Value, Quorum

@@ -11,6 +11,8 @@ import pyspec
 from tests.codecheck.conftest import checked
 from tests.tla.commands.conftest import MODEL, Command, write
 
+pytestmark = [pytest.mark.compiler, pytest.mark.solver]
+
 MAPPING = """
 [[event]]
 name = "prepare"

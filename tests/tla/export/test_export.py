@@ -57,6 +57,7 @@ def exported(case: str, folder: Path) -> Export:
     return to_tla(loaded(CASES[case][0], folder))
 
 
+@pytest.mark.library
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(occurring, "MOST_STATES", 1500)  # saves time; the types then serve for fairness

@@ -12,6 +12,8 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from tests.tla.export.cases import CASES, written
 
+pytestmark = pytest.mark.library
+
 SMALL = ["two_phase_commit", "transaction_commit", "fenced_lock", "atomic_broadcast", "lww_register", "replicated_log"]
 
 #: The cases that the round trip cannot decide, with the reason.

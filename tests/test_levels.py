@@ -1,0 +1,54 @@
+"""`make test` runs the tests without a need and those of the short list, and `make test-long` runs the others."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.levels import STALE_NAMES
+
+ROOT = Path(__file__).resolve().parent.parent
+CONFTEST = """import pytest
+from tests import levels
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    levels.assign_levels(config, items)
+    print("stale:", *config.stash[levels.STALE_NAMES])
+"""
+TESTS = """import pytest
+
+def test_plain(): pass
+
+@pytest.mark.solver
+def test_listed(): pass
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("case", [1, 2])
+def test_sweep(case): pass
+
+@pytest.mark.slow
+def test_slow(): pass
+"""
+
+
+def test_every_name_of_the_short_list_selects_a_test(pytestconfig: pytest.Config) -> None:
+    assert pytestconfig.stash[STALE_NAMES] == []
+
+
+@pytest.mark.processes
+def test_needs_and_the_short_list_decide_the_level(tmp_path: Path) -> None:
+    stale = ["test_a.py::test_renamed", "test_a.py::test_slow", "test_a.py::test_sweep[3]", "test_gone.py"]
+    listed = ["test_a.py::test_listed", "test_a.py::test_sweep[1]"]
+    (tmp_path / "tests").mkdir()
+    (tmp_path / "tests/short_list.txt").write_text("\n".join(["# a comment", "", *listed, *stale]))
+    (tmp_path / "tests/test_a.py").write_text(TESTS)
+    (tmp_path / "conftest.py").write_text(CONFTEST)
+    environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-q", "-rA", "-m", "not long and not slow"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
+    assert re.findall(r"PASSED \S+::(\S+)", done.stdout) == ["test_plain", "test_listed", "test_sweep[1]"]
+    assert f"stale: {' '.join(stale)}\n" in done.stdout
