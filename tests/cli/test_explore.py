@@ -14,6 +14,7 @@ from click.testing import CliRunner
 
 from pyspec.cli.main import cli
 from tests.explorer.specs import VOTES
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
@@ -31,10 +32,10 @@ def test_it_serves_until_it_is_interrupted(path: Path) -> None:
         try:
             link = running.stdout.readline().strip()
             assert link.startswith("http://127.0.0.1:") and "#token=" in link
-            with urllib.request.urlopen(link.partition("#")[0], timeout=60) as answer:
+            with urllib.request.urlopen(link.partition("#")[0], timeout=WAIT_LIMIT) as answer:
                 assert b"Enabled steps" in answer.read()
             running.send_signal(signal.SIGINT)
-            assert running.wait(60) == 0 and running.stderr.read() == ""
+            assert running.wait(WAIT_LIMIT) == 0 and running.stderr.read() == ""
         finally:
             running.kill()  # after a failed assertion, leaving the `with` would wait for the server forever
 

@@ -12,6 +12,7 @@ import pytest
 
 from pyspec.draw.output import layout
 from tests.cli.conftest import Done
+from tests.waiting import WAIT_LIMIT
 
 ROOT = Path(__file__).resolve().parents[2]
 Run = Callable[..., Done]
@@ -50,7 +51,7 @@ def test_a_system_without_a_source(pyspec_command: Run, system: str, said: str) 
 def program(folder: Path, *words: str) -> str:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     command = [sys.executable, "-m", "pyspec", *words]
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=WAIT_LIMIT)
     assert "Traceback" not in done.stderr
     return done.stdout + done.stderr
 
@@ -97,7 +98,7 @@ def test_a_cluster_whose_reader_has_gone_is_stopped(tmp_path: Path) -> None:
     with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE) as up:
         assert up.stdout is not None and up.stdout.readline()
         up.stdout.close()
-        up.wait(60)
+        up.wait(WAIT_LIMIT)
     try:
         assert program(tmp_path, "cluster", "status").count("down") == 3
     finally:

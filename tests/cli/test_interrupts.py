@@ -14,6 +14,7 @@ import pytest
 
 from pyspec.run.reports import exits
 from tests.cli.interrupts import heed_interrupts
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
@@ -122,7 +123,7 @@ def interrupted(delay: float) -> tuple[int, str]:
     try:
         time.sleep(delay)
         child.send_signal(signal.SIGINT)
-        out, err = child.communicate(timeout=60)
+        out, err = child.communicate(timeout=WAIT_LIMIT)
     finally:
         child.kill()
     return child.returncode, out + err

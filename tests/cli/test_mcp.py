@@ -18,6 +18,7 @@ from mcp.server.mcpserver.exceptions import ToolError
 
 from pyspec.mcp.places import Places
 from pyspec.mcp.server import Tools
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
@@ -164,7 +165,7 @@ def test_a_cancelled_search_ends(folder: Path) -> None:
             assert not search.done()
             await asyncio.sleep(0.05)
         search.cancel()
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(WAIT_LIMIT):
             while at_work(mark) > idle:
                 await asyncio.sleep(0.05)
         assert "holds" in await call("check", text=GATE)

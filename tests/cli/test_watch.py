@@ -17,6 +17,7 @@ from click.testing import CliRunner
 from pyspec.cli.commands import watch
 from pyspec.run.search.runner import Request
 from tests.cli.interrupts import heed_interrupts
+from tests.waiting import WAIT_LIMIT
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 SPEC = """protocol steps
@@ -47,7 +48,7 @@ class Watcher:
 
     def says(self, text: str, times: int = 1) -> None:
         """Waits until a text was printed (so often)."""
-        for _ in range(600):
+        for _ in range(int(WAIT_LIMIT / 0.1)):
             if self.log.read_text().count(text) >= times:
                 return
             time.sleep(0.1)
@@ -81,7 +82,7 @@ def test_each_save_is_checked(watcher: Watcher) -> None:
     watcher.save("sizes.pspec", "0..5", "0..2")  # the module, not the file itself
     watcher.says("E0601")
     watcher.process.send_signal(signal.SIGINT)
-    assert watcher.process.wait(timeout=20) == 0
+    assert watcher.process.wait(timeout=WAIT_LIMIT) == 0
     assert "Traceback" not in watcher.log.read_text()
 
 

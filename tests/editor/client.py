@@ -12,6 +12,8 @@ from typing import Any
 from lsprotocol import types as lsp
 from pygls.lsp.client import LanguageClient
 
+from tests.waiting import WAIT_LIMIT
+
 
 class Editor(LanguageClient):
     """The state of an editor: the diagnostics of each file, and the documents it was asked to open."""
@@ -30,7 +32,7 @@ class Editor(LanguageClient):
         async with self.heard:
             self.heard.notify_all()
 
-    async def until(self, condition: Any, seconds: float = 60) -> Any:
+    async def until(self, condition: Any, seconds: float = WAIT_LIMIT) -> Any:
         """Waits until something is true, and returns it."""
         async with asyncio.timeout(seconds), self.heard:
             await self.heard.wait_for(condition)

@@ -20,6 +20,7 @@ from pyspec.explorer.session import Session
 from pyspec.lang.modules.link import read
 from tests.explorer.runs import MAP, SILENT
 from tests.explorer.specs import VOTES
+from tests.waiting import WAIT_LIMIT
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +37,7 @@ def request(server: Explorer, way: str, path: str, body: str = "", **headers: st
     """A request as a browser sends it, `headers` changed."""
     given = {"Host": f"127.0.0.1:{server.server_port}", "X-Pyspec-Token": server.token}
     given |= {name.replace("_", "-"): value for name, value in headers.items()}
-    connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=60)
+    connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=WAIT_LIMIT)
     try:
         connection.request(way, path, body.encode(), {name: value for name, value in given.items() if value})
         answer = connection.getresponse()

@@ -2,8 +2,7 @@
 
 import contextlib
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +11,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from pyspec.runtime.processes import cluster, plan
+from tests.waiting import WAIT_LIMIT, until
 
 
 class Live:
@@ -53,9 +53,9 @@ class Live:
         """Stop all nodes, and wait for their processes."""
         cluster.stop(self.folder)
         for child in self.children:
-            child.wait(timeout=10)
+            child.wait(timeout=WAIT_LIMIT)
 
-    def leader(self, seconds: float = 10.0) -> str:
+    def leader(self) -> str:
         """The node that leads, once there is exactly one that all running nodes agree on."""
         found: list[str] = []
 
@@ -65,7 +65,7 @@ class Live:
             found[:] = [view["node"] for view in views if view["role"] == "leader"]
             return len(found) == 1 and leaders == set(found)
 
-        until(agreed, seconds)
+        until(agreed)
         return found[0]
 
     def kill(self, node: str) -> None:
@@ -80,14 +80,6 @@ class Live:
     def log(self, node: str) -> str:
         """What a node has written to its log."""
         return (self.folder / node / "log.jsonl").read_text(encoding="utf-8")
-
-
-def until(condition: Callable[[], bool], seconds: float = 120.0) -> None:
-    """Wait until a condition holds, and fail after `seconds`."""
-    limit = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < limit, "timed out waiting for a condition"
-        time.sleep(0.03)
 
 
 @contextlib.contextmanager

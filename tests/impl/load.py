@@ -6,7 +6,8 @@ from typing import Any
 
 import redis
 
-from tests.impl.live import Live, until
+from tests.impl.live import Live
+from tests.waiting import until
 
 ASYNCHRONOUS = frozenset(
     ("redis_lock", "crdt_set", "crdt_map", "crdt_counter", "crdt_register", "crdt_op", "causal_crdt", "xdcr")

@@ -18,8 +18,8 @@ from typing import Any
 import pytest
 
 from pyspec.runtime.processes.cluster import free_ports
-from tests.impl.live import until
 from tests.observe.scenarios.harness import installations
+from tests.waiting import until
 
 JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 QUIET = '<configuration><root level="OFF"/></configuration>'

@@ -15,7 +15,8 @@ from typing import Any
 import redis
 
 from pyspec.runtime.processes import cluster
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
 
 LOST = (redis.ConnectionError, redis.TimeoutError, redis.ResponseError, OSError)
 """Errors after which a call's outcome is unknown. The same holds for a WatchError that redis-py raises for one."""

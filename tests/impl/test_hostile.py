@@ -17,7 +17,8 @@ from impl.shared import sessions
 from impl.shared.sessions import Batch
 from pyspec.runtime.processes import certs, cluster, plan
 from tests.impl import fuzz
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import WAIT_LIMIT, until
 
 pytestmark = pytest.mark.processes
 
@@ -63,13 +64,13 @@ def memory_kb(live: Live, node: str) -> int:
 
 def dial(live: Live, node: str, context: ssl.SSLContext | None) -> socket.socket:
     """A connection to the port for peers; `context` None speaks no TLS."""
-    raw = socket.create_connection(plan.parse_address(live.plan.peers[node]), timeout=5)
+    raw = socket.create_connection(plan.parse_address(live.plan.peers[node]), timeout=WAIT_LIMIT)
     return raw if context is None else context.wrap_socket(raw)
 
 
 def hung_up(connection: socket.socket) -> bool:
     """Whether the other side ends the connection, and says nothing before."""
-    connection.settimeout(5)
+    connection.settimeout(WAIT_LIMIT)
     try:
         return connection.recv(1) == b""
     except TimeoutError:
@@ -171,7 +172,7 @@ def test_random_bytes_of_clients_do_no_harm(live: Live) -> None:
     random = Random(2)
     greetings = [b"", b"*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\n" % (len(PASSWORD), PASSWORD.encode())]
     for number in range(60):
-        with socket.create_connection(address, timeout=5) as connection:
+        with socket.create_connection(address, timeout=WAIT_LIMIT) as connection:
             connection.sendall(greetings[number % 2])
             try:
                 for _ in range(5):

@@ -19,7 +19,8 @@ from pyspec.runtime.core.packing import Unreadable, pack
 from pyspec.runtime.processes import cluster
 from tests.impl import later_version
 from tests.impl.later_version import NEW
-from tests.impl.live import Live, until
+from tests.impl.live import Live
+from tests.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -13,6 +13,7 @@ from pyspec.runtime.core.journal import Journal
 from pyspec.runtime.processes import certs
 from pyspec.runtime.processes.cluster import free_ports
 from pyspec.runtime.processes.wire import Wire
+from tests.waiting import WAIT_LIMIT
 
 
 @dataclass(frozen=True)
@@ -62,7 +63,7 @@ class End:
 
 async def until(condition: Callable[[], bool]) -> None:
     """Wait until a condition holds."""
-    async with asyncio.timeout(20):
+    async with asyncio.timeout(WAIT_LIMIT):
         while not condition():
             await asyncio.sleep(0.01)
 

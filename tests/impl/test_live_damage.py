@@ -13,7 +13,8 @@ from redis.exceptions import ResponseError
 
 from impl.__main__ import main
 from pyspec.runtime.processes import cluster, plan
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 

@@ -12,7 +12,8 @@ from pyspec.runtime.core import protocol
 from pyspec.runtime.processes import cluster
 from pyspec.runtime.processes.options import options_of
 from pyspec.runtime.processes.plan import PlanError
-from tests.impl.live import running, until
+from tests.impl.live import running
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 

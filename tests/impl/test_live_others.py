@@ -10,7 +10,8 @@ import pytest
 import redis
 
 from pyspec.runtime.processes import cluster, plan
-from tests.impl.live import running, until
+from tests.impl.live import running
+from tests.waiting import WAIT_LIMIT, until
 
 pytestmark = pytest.mark.processes
 
@@ -22,11 +23,11 @@ def test_locks_survive_failover_with_growing_tokens(tmp_path: Path) -> None:
             leader = live.leader()
             with live.client(leader) as client:
                 lock = client.lock("lock", timeout=1.0)
-                assert lock.acquire(blocking_timeout=5)
+                assert lock.acquire(blocking_timeout=WAIT_LIMIT)
                 tokens.append(client.execute_command("FENCE", "lock", lock.local.token))
                 assert lock.extend(0.1)
                 lock.release()
-                assert lock.acquire(blocking_timeout=5)
+                assert lock.acquire(blocking_timeout=WAIT_LIMIT)
                 tokens.append(client.execute_command("FENCE", "lock", lock.local.token))
             live.kill(leader)
             live.leader()
@@ -35,7 +36,7 @@ def test_locks_survive_failover_with_growing_tokens(tmp_path: Path) -> None:
         for node in live.nodes:
             with live.client(node) as client:
                 lock = client.lock("lock", timeout=1.0)
-                assert lock.acquire(blocking_timeout=5)
+                assert lock.acquire(blocking_timeout=WAIT_LIMIT)
                 tokens.append(client.execute_command("FENCE", "lock"))
                 lock.release()
         assert tokens == sorted(set(tokens))
@@ -89,7 +90,7 @@ def test_a_port_in_use_is_a_message_and_starts_nothing(tmp_path: Path) -> None:
         port = squatter.getsockname()[1]
         command = [sys.executable, "-m", "impl", "up", "crdt_set", "--nodes", "1", "--port", str(port), "--detach"]
         done = subprocess.run(
-            [*command, "--folder", str(tmp_path / "c")], capture_output=True, text=True, timeout=60, check=False
+            [*command, "--folder", str(tmp_path / "c")], capture_output=True, text=True, timeout=WAIT_LIMIT, check=False
         )
     assert done.returncode == 2
     assert f"127.0.0.1:{port}" in done.stderr and "is in use" in done.stderr  # the next port may be, too

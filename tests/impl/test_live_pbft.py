@@ -13,7 +13,8 @@ from pyspec.refine.strategies.live import LIAR
 from pyspec.refine.strategies.live import live as lived
 from pyspec.runtime.processes import cluster
 from refinement.__main__ import find
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 
@@ -90,7 +91,7 @@ def test_a_process_that_contradicts_itself_is_replaced_and_another_one_may_fail(
         assert cluster.status(tmp_path)["n5"]["role"] == "spare"
         live.kill("n1")
         live.children.append(cluster.start(tmp_path, "n1", LIAR))
-        until(lambda: answers.append(client.execute("INCR", "n")) or '"replaced"' in live.log("n5"), 90)
+        until(lambda: answers.append(client.execute("INCR", "n")) or '"replaced"' in live.log("n5"))
         for node in live.nodes:
             live.kill(node)
         for node in ("n3", "n4", "n5"):

@@ -14,7 +14,8 @@ from redis.exceptions import LockError, LockNotOwnedError
 from redis.retry import Retry
 
 from pyspec.runtime.processes import cluster, plan
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import WAIT_LIMIT, until
 
 pytestmark = pytest.mark.processes
 
@@ -65,7 +66,7 @@ def test_keys_expire(client: redis.Redis) -> None:
     assert client.pttl("missing") == -2
     assert client.persist("b")
     assert client.ttl("b") == -1
-    until(lambda: client.get("a") is None, 5)
+    until(lambda: client.get("a") is None)
     assert client.keys("*") == [b"b"]
 
 
@@ -141,14 +142,17 @@ def test_tools_of_redis(live: Live) -> None:
     port = str(plan.parse_address(live.plan.clients["n2"])[1])
     access = ["-p", port, "-a", PASSWORD]
     said = subprocess.run(
-        ["redis-cli", *access, "--no-auth-warning", "set", "tool", "cli"], capture_output=True, text=True, timeout=20
+        ["redis-cli", *access, "--no-auth-warning", "set", "tool", "cli"],
+        capture_output=True,
+        text=True,
+        timeout=WAIT_LIMIT,
     )
     assert said.stdout.strip() == "OK"
     said = subprocess.run(
         ["redis-benchmark", *access, "-t", "set,get,incr", "-n", "2000", "-P", "10", "-q", "--csv"],
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=WAIT_LIMIT,
     )
     assert [line.split(",")[0] for line in said.stdout.splitlines()[1:]] == ['"SET"', '"GET"', '"INCR"']
 

@@ -9,7 +9,8 @@ import pytest
 import redis
 
 from pyspec.runtime.processes import cluster, plan
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 

@@ -12,11 +12,14 @@ import pytest
 
 from impl.zab.front import jute
 from pyspec.runtime.processes import plan
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
 
 kazoo = pytest.importorskip("kazoo.client", reason="kazoo is not installed: pip install kazoo")
 from kazoo import exceptions as errors  # noqa: E402
 from kazoo.security import make_digest_acl  # noqa: E402
+
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
@@ -171,7 +174,7 @@ def test_restored_watches_fire_for_missed_changes(live: Live, connect: Callable[
     client = connect("n1")
     client.create("/missed", b"1")
     seen = client.set("/missed", b"2").mzxid
-    with socket.create_connection(plan.parse_address(live.plan.clients["n1"]), timeout=10) as link:
+    with socket.create_connection(plan.parse_address(live.plan.clients["n1"]), timeout=WAIT_LIMIT) as link:
         spoken(link, struct.pack("!iqiqi", 0, 0, 10_000, 0, 0))
         missed, gone = jute.text("/missed"), jute.text("/gone")
         lists = (missed, gone), (missed, gone), ()
@@ -185,7 +188,7 @@ def test_restored_watches_fire_for_missed_changes(live: Live, connect: Callable[
 
 @pytest.mark.parametrize("data", [b"\0\0\0\3abc", b"\0\0\0\0", b"\0\xff\xff\xff", b"\0" * 44 + b"\xff" * 60])
 def test_a_malformed_frame_closes_only_its_connection(live: Live, data: bytes) -> None:
-    with socket.create_connection(plan.parse_address(live.plan.clients["n1"]), timeout=10) as link:
+    with socket.create_connection(plan.parse_address(live.plan.clients["n1"]), timeout=WAIT_LIMIT) as link:
         link.sendall(data)
         while link.recv(100):
             pass

@@ -24,8 +24,9 @@ from pyspec.runtime.processes import cluster, plan, replacement
 from pyspec.runtime.storage import backup
 from pyspec.runtime.storage.store import Write
 from pyspec.runtime.storage.volumes import Volumes
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
 from tests.impl.load import ASYNCHRONOUS, Writer, missing
+from tests.waiting import until
 
 NODES = ("n1", "n2", "n3")
 SNAPSHOTS = {"compact_entries": 20, "keep_entries": 5}
@@ -127,7 +128,7 @@ def test_a_cluster_of_two_is_repaired_while_it_is_stopped(name: str, tmp_path: P
 def test_two_damaged_nodes_of_five_are_replaced(tmp_path: Path) -> None:
     with running(tmp_path, "replica_set", 5) as live, Writer(live) as writer:
         writer.more()
-        victims = [live.leader(120)]
+        victims = [live.leader()]
         victims.append(next(node for node in live.nodes if node not in victims))
         for node in victims:
             destroy(live, node)

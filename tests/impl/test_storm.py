@@ -12,8 +12,8 @@ from redis.exceptions import LockError
 
 from pyspec.histories.linear import MODELS, check_history
 from pyspec.histories.linear.history import make_history
-from tests.impl.live import until
 from tests.impl.storm import Client, storm
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 
@@ -141,7 +141,7 @@ def test_a_set_converges_and_loses_nothing_in_a_storm(nodes: int, seconds: float
         def views() -> set[tuple[str, ...]]:
             return {tuple(run.ask(node, lambda server: server.smembers("s"))) for node in run.live.nodes}
 
-        until(lambda: len(views()) == 1, 20)
+        until(lambda: len(views()) == 1)
         (last,) = views()
     tried: dict[str, set[str]] = defaultdict(set)
     sure: dict[str, set[str]] = defaultdict(set)

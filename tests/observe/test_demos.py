@@ -15,6 +15,7 @@ import pytest
 from pyspec.cli.main import guarded
 from pyspec.observe.cluster import missing
 from pyspec.observe.systems import system
+from tests.waiting import WAIT_LIMIT
 
 VERDICTS = {
     "redis-lock": ["rejected", "accepted"],
@@ -63,7 +64,7 @@ def test_an_interruption_stops_the_servers(tmp_path: Path) -> None:
         time.sleep(0.1)
     started = servers_in(kept)
     process.send_signal(signal.SIGINT)
-    assert process.wait(60) == 3
+    assert process.wait(WAIT_LIMIT) == 3
     assert len(started) == 2 and not servers_in(kept)
 
 

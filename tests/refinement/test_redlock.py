@@ -25,6 +25,7 @@ from tests.impl.mutants import unheld
 from tests.impl.mutants.redlock import MUTANTS
 from tests.impl.redlock_rules import OUTSIDE_THE_SPECIFICATION
 from tests.refinement import runs
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = [pytest.mark.mutants, pytest.mark.processes]
 
@@ -50,7 +51,7 @@ def test_the_seed_decides_what_clients_do_and_none_is_left_behind():
     one, other = ([(call.invoked, call.returned) for call in run(MAPPING.cluster, scenario).history] for _ in range(2))
     assert one == other and len(one) > 5
     for thread in set(threading.enumerate()) - before:
-        thread.join(10)
+        thread.join(WAIT_LIMIT)
         assert not thread.is_alive()
 
 

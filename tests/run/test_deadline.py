@@ -20,6 +20,7 @@ from pyspec.check import search
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
@@ -102,7 +103,9 @@ print(len(sorted("done")), (lambda: "done")())
 
 def test_a_debugger_goes_on_afterwards() -> None:
     """The interpreter must not be left looking for an interruption that was taken back."""
-    done = subprocess.run([sys.executable, "-c", TRACED], capture_output=True, text=True, timeout=30, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", TRACED], capture_output=True, text=True, timeout=WAIT_LIMIT, check=True
+    )
     assert done.stdout == "4 done\n"
 
 

@@ -15,9 +15,10 @@ from pyspec.runtime.processes import cluster, plan
 from pyspec.runtime.processes.certs import Signers
 from pyspec.runtime.simulator import Simulation
 from pyspec.runtime.storage import backup
-from tests.impl.live import Live, until
+from tests.impl.live import Live
 from tests.impl.load import ASYNCHRONOUS, Writer, read_of, write_of
 from tests.stored import files, releases
+from tests.waiting import until
 
 NAMES = (
     *("binlog", "causal_crdt", "crdt_counter", "crdt_map", "crdt_op", "crdt_register", "crdt_set", "galera"),

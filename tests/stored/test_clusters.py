@@ -12,8 +12,9 @@ from impl.runtime.processes import cluster, plan
 from impl.runtime.storage.disk import FileDisk
 from impl.runtime.storage.store import Store, frame
 from impl.runtime.trace import packed, unpacked
-from tests.impl.live import Live, until
+from tests.impl.live import Live
 from tests.stored import files
+from tests.waiting import WAIT_LIMIT, until
 
 NAMES = ("raft", "redis_lock", "crdt_set")
 
@@ -64,7 +65,7 @@ def test_a_stored_cluster_has_everything_and_goes_on(name: str, tmp_path: Path) 
     finally:
         cluster.stop(folder)
         for child in live.children:
-            child.wait(timeout=10)
+            child.wait(timeout=WAIT_LIMIT)
 
 
 @pytest.mark.parametrize("name", NAMES)

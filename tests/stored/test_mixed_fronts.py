@@ -11,9 +11,9 @@ from pymongo.errors import WriteError
 
 from impl.zab.tree import Code
 from pyspec.runtime.processes import cluster
-from tests.impl.live import until
 from tests.impl.zookeeper.client import OPEN, Client
 from tests.stored.releases import SECOND, Rolling, checkout
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -28,7 +28,7 @@ def mixed(folder: Path, protocol: str) -> Iterator[Rolling]:
             live.change(node, old=node == "n3")
         until(lambda: cluster.status(live.folder)["n1"].get("machine_version") == 1)
         cluster.order(live.folder, "n1", "FAULT", "ADMIN", "campaign")
-        until(lambda: live.leader(120) == "n1")
+        until(lambda: live.leader() == "n1")
         yield live
     finally:
         live.stop()

@@ -19,8 +19,9 @@ from impl.runtime.storage.volumes import Volumes
 from impl.shared.keys import KEYS
 from impl.shared.sessions import Replica
 from pyspec.runtime.storage import backup
-from tests.impl.live import Live, until
+from tests.impl.live import Live
 from tests.stored import releases
+from tests.waiting import WAIT_LIMIT, until
 
 pytestmark = pytest.mark.processes
 
@@ -129,7 +130,7 @@ class Writer:
     def more(self, count: int = 20) -> None:
         """Wait until it goes on."""
         before = len(self.acknowledged)
-        until(lambda: len(self.acknowledged) >= before + count, 30)
+        until(lambda: len(self.acknowledged) >= before + count)
 
     def missing(self, client: redis.Redis) -> list[int]:
         """What was acknowledged and is not there."""
@@ -153,7 +154,7 @@ def rolling(first: Path, tmp_path: Path, request: pytest.FixtureRequest) -> Iter
     finally:
         cluster.stop(tmp_path)
         for child in live.children:
-            child.wait(timeout=10)
+            child.wait(timeout=WAIT_LIMIT)
 
 
 def everybody_leads(live: Rolling) -> None:

@@ -20,9 +20,9 @@ from pyspec.runtime.core.packing import pack
 from pyspec.runtime.processes import cluster
 from refinement.replica_set import documents
 from refinement.shared import redis_model
-from tests.impl.live import until
 from tests.impl.load import Writer
 from tests.stored import corpus, files, releases
+from tests.waiting import until
 
 CREATE = """
 import json, sys

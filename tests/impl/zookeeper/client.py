@@ -5,6 +5,7 @@ import struct
 from typing import Any
 
 from pyspec.runtime.processes.plan import parse_address
+from tests.waiting import WAIT_LIMIT
 
 OPEN = [(31, "world", "anyone")]
 #: Each operation's opcode, and the formats of its request and reply: `s` string, `b` bytes, `i` int, `q` long,
@@ -97,7 +98,7 @@ class Client:
     """One connection. `events` collects the watch events that arrive before a reply."""
 
     def __init__(self, address: str, timeout: int = 40_000, session: int = 0, password: bytes = bytes(16)) -> None:
-        self.link = socket.create_connection(parse_address(address), timeout=60)
+        self.link = socket.create_connection(parse_address(address), timeout=WAIT_LIMIT)
         self.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.events: list[list[Any]] = []
         self.zxid = 0
