@@ -17,6 +17,7 @@ from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import Long, Pool, concat, long, plain
 from pyspec.model.persistent.vector import Vector
 from tests.conform.successors import fast_steps, runs, slow_steps
+from tests.library import library_spec
 
 pytestmark = pytest.mark.library
 
@@ -27,7 +28,7 @@ SPECS = sorted(path for path in (ROOT / "specs").glob("*.pspec"))
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 @pytest.mark.sampled(3)
 def test_same_steps_as_the_interpreter(path: Path) -> None:
-    spec = load_spec(path)
+    spec = library_spec(path)
     instance = instantiate(dataclasses.replace(spec, properties=(), refines=()))
     machine, model, dice = Machine(instance), FastModel(instance), random.Random(1)
     state = dice.choice(model.initial())

@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from pyspec.lang import core, load_spec
+from pyspec.lang import core
 from pyspec.refine.loading import protocols
+from tests.library import library_spec
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -67,7 +68,7 @@ def by_system() -> dict[str, Specs]:
     for path in sorted((ROOT / "specs").rglob("*.pspec"), key=lambda path: (len(path.parts), path)):
         if path.parent.name != "lib":
             system = next(system for system, names in SYSTEMS.items() if re.fullmatch(names, path.stem))
-            systems[system][path.relative_to(ROOT / "specs").with_suffix("").as_posix()] = load_spec(str(path))
+            systems[system][path.relative_to(ROOT / "specs").with_suffix("").as_posix()] = library_spec(path)
     return systems
 
 

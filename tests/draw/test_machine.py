@@ -10,12 +10,13 @@ from pyspec.draw.analysis.observed import Observed, observe
 from pyspec.draw.api import machines_of
 from pyspec.draw.diagrams.machine import machine, mode_vars, moves
 from pyspec.draw.measures.graph import Graph
-from pyspec.lang import core, load_spec, load_text
+from pyspec.lang import core, load_text
 from pyspec.model.instances.instance import instantiate
 from tests.draw.specs import LIFT, QUEUE
+from tests.library import library_spec
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
-WITH_ENUMS = [path.stem for path in sorted(SPECS.glob("*.pspec")) if mode_vars(load_spec(path))]
+WITH_ENUMS = [path.stem for path in sorted(SPECS.glob("*.pspec")) if mode_vars(library_spec(path))]
 
 
 def pairs(spec: core.Spec, name: str, sure: bool | None = None) -> set[tuple[str, str, str]]:
@@ -29,7 +30,7 @@ def pairs(spec: core.Spec, name: str, sure: bool | None = None) -> set[tuple[str
 def test_every_step_that_occurs_is_a_transition(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Sound: what the engines do is among what the text was read to allow."""
     monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 10_000)
-    spec = load_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(SPECS / f"{name}.pspec")
     instance = instantiate(spec)
     found = mode_vars(spec)
     met = observe(instance, [var.name for var in found], {var.name: {("", "", "never")} for var in found})
@@ -51,7 +52,7 @@ def test_every_flaw_is_sound_as_well() -> None:
 
 
 def test_raft() -> None:
-    sure = pairs(load_spec(SPECS / "raft.pspec"), "Server.mode", sure=True)
+    sure = pairs(library_spec(SPECS / "raft.pspec"), "Server.mode", sure=True)
     assert sure == {
         ("follower", "candidate", "timeout"),
         ("candidate", "candidate", "timeout"),
@@ -68,7 +69,7 @@ def test_raft() -> None:
 
 def test_guards_over_the_members_of_a_quorum() -> None:
     """`self in members` and `all m in members: mode[m] == looking` speak of the node itself."""
-    allowed = pairs(load_spec(SPECS / "zab.pspec"), "Server.mode")
+    allowed = pairs(library_spec(SPECS / "zab.pspec"), "Server.mode")
     assert {one for one in allowed if one[2] == "elect"} == {
         ("looking", "leading", "elect"),
         ("looking", "following", "elect"),
@@ -76,7 +77,7 @@ def test_guards_over_the_members_of_a_quorum() -> None:
 
 
 def test_a_doubtful_transition_needs_to_be_seen() -> None:
-    spec = load_spec(SPECS / "two_phase_commit.pspec")
+    spec = library_spec(SPECS / "two_phase_commit.pspec")
     var = next(var for var in mode_vars(spec) if var.name == "phase")
     assert ("working", "committed", "learn_commit") in pairs(spec, "phase", sure=False)
 
@@ -91,7 +92,7 @@ def test_a_doubtful_transition_needs_to_be_seen() -> None:
 
 @pytest.mark.compiler
 def test_native_and_interpreter_observe_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
-    instance = instantiate(load_spec(SPECS / "two_phase_commit.pspec"))
+    instance = instantiate(library_spec(SPECS / "two_phase_commit.pspec"))
     everything = {"phase": {("", "", "never")}}
     interpreted = observe(instance, ["phase"], everything)
     monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 10)

@@ -5,11 +5,12 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.lang import load_spec, load_text
+from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
+from tests.library import library_spec
 from tests.native.meanings import violated
 
 pytestmark = pytest.mark.compiler
@@ -92,7 +93,7 @@ model ci: Node = 2
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 @pytest.mark.sampled(4)
 def test_it_agrees_with_the_steps_of_every_specification(path: Path) -> None:
-    names = [a.name for a in load_spec(path).actions if a.kind != "fault"]
+    names = [a.name for a in library_spec(path).actions if a.kind != "fault"]
     asked = "\n".join(f"reachable asked_{i}: enabled({name})" for i, name in enumerate(names))
     machine = Machine(instantiate(load_text(f"{path.read_text()}\n{asked}\n", str(path)), "ci"))
     actions = {runner.name for runner in machine.runners} & set(names)

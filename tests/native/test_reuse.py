@@ -4,10 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.lang import load_spec, load_text
+from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import generate
 from pyspec.native.search.engine import check
+from tests.library import library_spec
 from tests.native.summaries import summary
 
 pytestmark = pytest.mark.compiler
@@ -19,7 +20,7 @@ EVERY = [pytest.param(p.stem, "ci", 0, marks=pytest.mark.slow) for p in sorted(S
 
 @pytest.mark.parametrize(("name", "model", "flaw"), QUICK + EVERY)
 def test_the_same_with_and_without(name, model, flaw, monkeypatch):
-    spec = load_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(SPECS / f"{name}.pspec")
     instance = instantiate(spec, model, flaws=() if flaw is None else (spec.flaws[flaw].name,))
     quick = (name, model, flaw) in QUICK
     assert generate(instance).em.calls or not quick

@@ -17,8 +17,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from pyspec.lang import load_spec
 from pyspec.run.verbs.prove.proving import Asked, prove_file, tell
+from tests.library import library_spec
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "site" / "inductive.txt"
@@ -91,7 +91,7 @@ def write(found: dict[str, Section]) -> None:
 
 def properties(name: str) -> list[str]:
     """What the proof of a specification is of."""
-    return [prop.name for prop in load_spec(SPECS[name]).properties if prop.kind in KINDS]
+    return [prop.name for prop in library_spec(SPECS[name]).properties if prop.kind in KINDS]
 
 
 def main(names: list[str]) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.lang import core, load_spec, load_text
+from pyspec.lang import core, load_text
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.obligations import Obligations
@@ -16,6 +16,7 @@ from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import GUIDED, Task, solve
 from pyspec.prove.engine import Options, prove
+from tests.library import library_spec
 
 pytestmark = pytest.mark.solver
 
@@ -59,7 +60,7 @@ SLOW = {
 
 
 def _spec(name: str, refinement: bool = False) -> core.Spec:
-    spec = load_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(SPECS / f"{name}.pspec")
     kept = tuple(prop for prop in spec.properties if refinement or prop.kind != "refines")
     return core.Spec(**{**vars(spec), "properties": kept})
 
@@ -205,7 +206,7 @@ def test_without_a_lemma_it_is_not_proved(name: str, lemma: str) -> None:
 
 
 def _laws() -> dict[str, core.Spec]:
-    found = {path.stem: load_spec(path) for path in sorted(SPECS.glob("*.pspec"))}
+    found = {path.stem: library_spec(path) for path in sorted(SPECS.glob("*.pspec"))}
     return {name: spec for name, spec in found.items() if any(prop.kind == "law" for prop in spec.properties)}
 
 

@@ -8,17 +8,18 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.lang import core, load_spec
+from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, walks
 from pyspec.run.reports.exits import BUDGET, OK
 from pyspec.run.reports.report import exit_code
 from pyspec.run.search.runner import Request, run
+from tests.library import library_spec
 
 SPECS = sorted((Path(__file__).parents[2] / "specs").rglob("*.pspec"))
 PROTOCOLS = [path for path in SPECS if path.parent.name != "lib"]
-MODELS = [(path, model.name) for path in PROTOCOLS for model in load_spec(path).models]
+MODELS = [(path, model.name) for path in PROTOCOLS for model in library_spec(path).models]
 #: No model that pins its count has more states; the others are searched up to this budget.
 ENOUGH = 11_000_000
 #: Random runs reach deeper states than a breadth-first search that is cut off.
@@ -36,7 +37,7 @@ def test_a_model_is_as_declared(path: Path, model: str) -> None:
         assert exit_code(report) == BUDGET
         assert report["distinct"] >= 10_000_000
         assert not pinned, "a count is pinned that no nightly run can compare"
-        sampled = walks.simulate(instantiate(load_spec(path), model), runs=RUNS, steps=STEPS, seed=1)
+        sampled = walks.simulate(instantiate(library_spec(path), model), runs=RUNS, steps=STEPS, seed=1)
         assert sampled.verdict != "violated", str(sampled)
     else:
         assert exit_code(report) == OK, (report["verdict"], report["expectations"])
@@ -48,7 +49,7 @@ def test_a_model_is_as_declared(path: Path, model: str) -> None:
 @pytest.mark.parametrize("path", PROTOCOLS, ids=lambda path: path.stem)
 def test_goals_have_a_value_in_every_state(path: Path) -> None:
     """A search stops evaluating a goal once it is reached, which could hide an evaluation error in later states."""
-    instance = instantiate(load_spec(path), "ci")
+    instance = instantiate(library_spec(path), "ci")
     goals = [one for one in instance.spec.properties if one.kind == "reachable"]
     always = [core.Property("lemma", one.name, core.Op(BOOL, "or", (one.body, core.Lit(BOOL, True)))) for one in goals]
     result = engine.check(replace(instance, spec=replace(instance.spec, properties=tuple(always))))

@@ -4,30 +4,28 @@
 """
 
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 
 import pytest
 
-from pyspec import lang
 from pyspec.base.diagnostics import SpecError
 from pyspec.model.instances.instance import instantiate
 from pyspec.run.reports.report import exit_code
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import Request, run
+from tests.library import library_spec
 
 FOLDER = Path(__file__).parents[2] / "specs"
 SPECS = sorted(FOLDER.glob("*.pspec"))
 MODULES = sorted((FOLDER / "lib").glob("*.pspec"))
 
-load_spec = cache(lang.load_spec)
 pytestmark = [pytest.mark.compiler, pytest.mark.library, pytest.mark.usefixtures("unoptimized")]
 every_spec = pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 
 
 @every_spec
 def test_it_has_a_description_a_property_and_the_standard_models(path: Path) -> None:
-    spec = load_spec(path)
+    spec = library_spec(path)
     assert spec.name == path.stem
     assert spec.doc is not None
     assert len(spec.doc.splitlines()) > 1, "a description, then its source"
@@ -38,7 +36,7 @@ def test_it_has_a_description_a_property_and_the_standard_models(path: Path) -> 
 @every_spec
 @pytest.mark.sampled(3)
 def test_every_model_is_finite(path: Path) -> None:
-    spec = load_spec(path)
+    spec = library_spec(path)
     for model in spec.models:
         instantiate(spec, model)
     for flaw in spec.flaws:
@@ -63,7 +61,7 @@ PUBLISHED = {
 
 @pytest.mark.parametrize(("stem", "model"), PUBLISHED)
 def test_published_sizes_are_pinned(stem: str, model: str) -> None:
-    (found,) = [one for one in load_spec(FOLDER / f"{stem}.pspec").models if one.name == model]
+    (found,) = [one for one in library_spec(FOLDER / f"{stem}.pspec").models if one.name == model]
     assert [e.number for e in found.expects if e.kind != "generated"] == [PUBLISHED[stem, model]]
 
 

@@ -14,12 +14,13 @@ import tree_sitter_tlaplus
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.nodes import tree_node
-from pyspec.lang import core, load_spec
+from pyspec.lang import core
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.model.instances import evaluate, runs
 from pyspec.tla.export import Export, expressions, occurring, operators, statements, to_tla
 from pyspec.tla.export.names import identifier, model_value, module_name
+from tests.library import library_spec
 from tests.native import random_specs
 from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, NOT_FOR_TLC, UP, loaded
 
@@ -61,7 +62,7 @@ def exported(case: str, folder: Path) -> Export:
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(occurring, "MOST_STATES", 1500)  # saves time; the types then serve for fairness
-    spec = load_spec(path)
+    spec = library_spec(path)
     export = to_tla(spec)
     assert_valid(export)
     laws = {f"property {one.name}" for one in spec.properties if one.kind == "law"}
@@ -81,7 +82,7 @@ def test_random_specifications_give_valid_modules(seed: int) -> None:
 
 
 def test_an_action_reads_as_tla(root: Path) -> None:
-    files = to_tla(load_spec(root / "specs" / "two_phase_commit.pspec"), flaws=("commits_early",)).files
+    files = to_tla(library_spec(root / "specs" / "two_phase_commit.pspec"), flaws=("commits_early",)).files
     assert r"""
 prepare(r) ==
     /\ phase[r] = "working"
