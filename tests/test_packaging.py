@@ -7,8 +7,6 @@ import tomllib
 from importlib.metadata import PackageNotFoundError, requires
 from pathlib import Path
 
-import pytest
-
 ROOT = Path(__file__).resolve().parent.parent
 
 
@@ -48,6 +46,6 @@ def test_every_dependency_is_pinned() -> None:
     assert wanted - pins() == set()
 
 
-@pytest.mark.parametrize("line", (ROOT / "requirements.lock").read_text().splitlines())
-def test_lock_lines_are_pins(line: str) -> None:
-    assert line.startswith("#") or re.fullmatch(r"[A-Za-z0-9._-]+==[A-Za-z0-9.]+", line)
+def test_lock_lines_are_pins() -> None:
+    lines = (ROOT / "requirements.lock").read_text().splitlines()
+    assert [line for line in lines if not re.fullmatch(r"#.*|[A-Za-z0-9._-]+==[A-Za-z0-9.]+", line)] == []
