@@ -108,8 +108,7 @@ def losses(protocol: str, certificates: Path, seed: int) -> list[object]:
         return client.lost
 
 
-@pytest.mark.sampled(40)
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 20))])
 @pytest.mark.parametrize("protocol", ["raft", "multi_paxos"])
 def test_no_acknowledged_write_is_lost(protocol: str, seed: int, certificates: Path) -> None:
     assert losses(protocol, certificates, seed) == []
