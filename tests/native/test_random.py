@@ -40,5 +40,6 @@ def compare(seed: int, symmetry: bool) -> bool:
 @pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
 @pytest.mark.sampled(2)
 def test_native_and_python_agree(first: int) -> None:
-    compared = sum(compare(seed, seed % 2 == 0) for seed in range(first, min(first + CHUNK, FIRST + COUNT)))
-    assert compared > 0
+    seeds = range(first, min(first + CHUNK, FIRST + COUNT))
+    too_large = [seed for seed in seeds if not compare(seed, seed % 2 == 0)]
+    assert len(too_large) <= len(seeds) // 10, "too few specifications were compared"
