@@ -13,13 +13,11 @@ import pytest
 from impl.zab.front import jute
 from pyspec.runtime.processes import plan
 from tests.impl.live import Live, running
-from tests.waiting import until
+from tests.waiting import WAIT_LIMIT, until
 
 kazoo = pytest.importorskip("kazoo.client", reason="kazoo is not installed: pip install kazoo")
 from kazoo import exceptions as errors  # noqa: E402
 from kazoo.security import make_digest_acl  # noqa: E402
-
-from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
