@@ -6,7 +6,6 @@
 import json
 import lzma
 import shutil
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +18,7 @@ from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.model.instances.instance import instantiate
 from pyspec.run.verbs.diagrams import Wanted, draw
+from tests.library import library_spec
 from tests.stored.write_library import list_module_names, list_names
 
 SPECS = Path(__file__).resolve().parents[2] / "specs"
@@ -33,7 +33,7 @@ WITHDRAWN = {
     ("419b15f", "zab_core.pspec"): {"property leaders_have_it_all"},
 }
 
-load_once = cache(load_spec)
+pytestmark = pytest.mark.library
 
 
 def each_protocol(field: str) -> Any:
@@ -62,7 +62,7 @@ def test_every_release_is_recorded() -> None:
 
 @each_protocol("names")
 def test_the_names_of_a_protocol_still_exist(release: str, file: str, names: list[str]) -> None:
-    assert set(names) - set(list_names(load_once(SPECS / file))) == WITHDRAWN.get((release, file), set())
+    assert set(names) - set(list_names(library_spec(SPECS / file))) == WITHDRAWN.get((release, file), set())
 
 
 @pytest.mark.parametrize("release", RELEASES)
