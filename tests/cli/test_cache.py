@@ -134,7 +134,7 @@ def test_another_checkout_finds_the_verdict_with_its_own_paths(
     assert '"cached": true' in again.out and again.code == fresh.code
     moved = fresh.out.replace(str(tmp_path / "first"), str(tmp_path / "second"))
     assert again.out.replace('"cached": true', '"cached": false') == moved.replace('"cached": true', '"cached": false')
-    assert not any(str(tmp_path) in record.read_text() for record in (tmp_path / "cache/verdicts").iterdir())
+    assert not any(str(tmp_path) in record.read_text() for record in (tmp_path / ".cache/verdicts").iterdir())
 
 
 def test_a_verdict_on_an_older_text_is_not_kept_for_the_new_one(pyspec_command: Any) -> None:
