@@ -15,6 +15,8 @@ import pytest
 
 from pyspec.base.processes import ChildDied, as_they_finish, call_in_child, call_with_progress
 
+pytestmark = pytest.mark.processes
+
 
 @pytest.fixture(autouse=True)
 def _no_child_is_left() -> Iterator[None]:
