@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from pyspec import draw, load
-from pyspec.draw.measures.metrics import width
 from pyspec.draw.output import scene as sc
+from tests.draw.extents import sides
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 NAMES = ("raft", "two_phase_commit", "paxos", "galera", "redis_lock", "zab")
@@ -41,6 +41,7 @@ def diagrams() -> list[draw.Diagram]:
     return [*found, draw.refinement_chain(SPECS), *charts()]
 
 
+@pytest.mark.processes
 def test_svg_is_xml_and_the_same_twice(diagrams: list[draw.Diagram]) -> None:
     for diagram in diagrams:
         text = diagram.svg()
@@ -50,6 +51,7 @@ def test_svg_is_xml_and_the_same_twice(diagrams: list[draw.Diagram]) -> None:
         assert "Graphviz" not in text
 
 
+@pytest.mark.processes
 def test_dot_is_read_by_graphviz(diagrams: list[draw.Diagram]) -> None:
     from pyspec.draw.output.layout import run
 
@@ -64,18 +66,13 @@ def test_the_program_and_the_wheel_read_the_same_dot(diagrams: list[draw.Diagram
     assert "follower" in done.stdout
 
 
+@pytest.mark.processes
 def test_png(diagrams: list[draw.Diagram]) -> None:
     for diagram in (diagrams[0], diagrams[-1]):
         content = diagram.png()
         assert content.startswith(b"\x89PNG")
         wide = int.from_bytes(content[16:20], "big")
         assert abs(wide - 2 * diagram.scene().width) < 8, "two dots for each pixel, nothing cut off"
-
-
-def sides(text: sc.Text) -> tuple[float, float]:
-    long = width(text.text, text.size, text.bold)
-    left = text.x - {"start": 0.0, "middle": long / 2, "end": long}[text.anchor]
-    return left, left + long
 
 
 def test_no_text_is_clipped(diagrams: list[draw.Diagram]) -> None:
