@@ -156,7 +156,9 @@ def _without_recurrence(formula: Formula) -> Formula:
     parts = [_without_recurrence(part) for part in formula.args]
     if formula.op == "until":
         return ltl.until(*parts)
-    return ltl.joined(formula.op, parts) if parts else formula
+    if formula.op == "atom" or formula.op == "not atom":
+        return formula
+    return ltl.joined(formula.op, parts)
 
 
 def _release(left: Formula, right: Formula) -> Formula:
