@@ -35,6 +35,13 @@ WRONG = {
             inside += {n}
         invariant empty: inside == {}
         model shows: Node = 1"""),
+    "a parameter named like a variable of its caller": ("small", """
+        sort Node
+        var on: set[Node] = {}
+        def few(n: 0..5) -> bool: sum(1 for i in [k for k in 0..n]) <= 2 and exists m in Node: m in on
+        action go(m: Node): on += {m}
+        invariant small: all n in 0..1: len(on) < 2 or few(n + 3)
+        model shows: Node = 2"""),
     "equals before the step": ("same", """
         sort Node
         var at: map[Node, bool] = {n: false for n in Node}

@@ -126,7 +126,8 @@ class Opaque:
                     name: item
                     for (name, _), item in zip(function.params, shape.build(tuple(variables)).items, strict=True)
                 }
-                body = self.encoder.value(function.body, replace(env, locals=names, next=None))
+                # The definition serves every call, so it must not inherit what this caller knows about its own names.
+                body = self.encoder.value(function.body, replace(env, locals=names, next=None, types={}))
         finally:
             u.bound = kept
         head = u.apply(symbol, tuple(variables), ty.Bool())
