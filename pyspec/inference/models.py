@@ -60,12 +60,12 @@ class Models:
             self._monitors[key] = Monitor(self.instances.instance(self._with_properties, sizes), self.stepper(needs))
         return self._monitors[key]
 
-    def replay(self, witness: Witness, needs: Mapping[str, int], goals: bool) -> Replay:
+    def replay(self, witness: Witness, needs: Mapping[str, int], goals: bool, start_shown_at: int | None) -> Replay:
         """Evaluate the properties on a run, in larger instances if hidden variables need them. Raises TooSmall."""
         least = LEAST_ENUMERATED
         while True:
             try:
-                return self.monitor(needs, least).replay(witness, goals)
+                return self.monitor(needs, least).replay(witness, goals, start_shown_at)
             except TooSmall:
                 if least >= MOST_ENUMERATED:
                     raise

@@ -72,7 +72,7 @@ class Violation(NamedTuple):
     """A false property. It is `between_views` if a state in which it is false lies within a step of the program."""
 
     predicate: Predicate
-    step: Step
+    observation: int
     lines: list[str]
     between_views: bool = False
 
@@ -125,12 +125,21 @@ class Monitor:
         following = tuple(param.removeprefix(_NEXT) for param, _ in function.params)
         return Predicate(name, kind, function.body, holds, reads.union(following), following)
 
-    def replay(self, witness: Witness, goals: bool) -> Replay:
-        """Evaluate step properties on each step, and the others after those of each observation. Raises TooSmall."""
+    def replay(self, witness: Witness, goals: bool, start_shown_at: int | None) -> Replay:
+        """Evaluate step properties on each step, and the others after those of each observation. Raises TooSmall.
+
+        `start_shown_at` is the observation that shows the initial state, if one does.
+        """
         found, state = Replay(), self._start(witness.initial)
         for one in self._at_start if witness.steps else ():
-            self._decided(one, state, witness.steps[0], found)
+            self._decided(one, state, witness.steps[0].observation, found)
         left = [one for one in self._on_states if goals or not one.is_goal]
+        if start_shown_at is not None:
+            # That observation has no steps, so the loop below passes over it.
+            due = self._on_states if witness.steps else [*self._at_start, *self._on_states, *self.at_end]
+            for one in due:
+                if not one.is_goal and self._decided(one, state, start_shown_at, found) and one in left:
+                    left.remove(one)
         on_steps, slots = list(self._on_steps), self._model.attributes
         for number, (_, group) in enumerate(groupby(witness.steps, key=lambda step: step.observation)):
             taken = []
@@ -144,22 +153,22 @@ class Monitor:
                     on_steps.remove(one)
             changed = changed.union(*[row[3] for row in taken])
             for one in [one for one in left if not number or not one.reads.isdisjoint(changed)]:
-                if self._decided(one, state, step, found):
+                if self._decided(one, state, step.observation, found):
                     left.remove(one)
         for one in self.at_end if witness.steps else ():
             if goals or not one.is_goal:
-                self._decided(one, state, witness.steps[-1], found)
+                self._decided(one, state, witness.steps[-1].observation, found)
         return found
 
     def _broken_by(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], found: Replay) -> bool:
         """Record the first of an observation's steps that violates a step property, and return whether one does."""
         for step, before, after, _ in taken:
-            if self._decided(predicate, before, step, found, after):
+            if self._decided(predicate, before, step.observation, found, after):
                 found.violations[-1] = found.violations[-1]._replace(between_views=len(taken) > 1)
                 return True
         return False
 
-    def _decided(self, predicate: Predicate, state: Any, step: Step, found: Replay, after: Any = None) -> bool:
+    def _decided(self, predicate: Predicate, state: Any, observation: int, found: Replay, after: Any = None) -> bool:
         """Record a goal that is reached or a property that is violated, and return whether there is one."""
         following = [getattr(after, self._model.attributes[name]) for name in predicate.following]
         try:
@@ -175,7 +184,7 @@ class Monitor:
         if predicate.is_goal:
             found.goals.add(predicate.name)
         else:
-            found.violations.append(Violation(predicate, step, lines))
+            found.violations.append(Violation(predicate, observation, lines))
         return True
 
     def _why(self, predicate: Predicate, state: Any, after: Any) -> list[str]:

@@ -86,7 +86,7 @@ class Run:
         prefix, repairs = None, 1
         while True:
             failed, greedy = self.follow(prefix=prefix)
-            before = self._with_properties(greedy.witness())
+            before = self._with_properties(greedy.witness(), failed)
             if failed is None or before.verdict == "violated":
                 return before
             undone, unnoticed = self._after_rollback(failed)
@@ -180,17 +180,25 @@ class Run:
                     return f"`{shown.name}` needs {name} = {size} or more, and it is {limit}"
         return None
 
-    def _with_properties(self, witness: Witness) -> Outcome:
-        """Return the verdict on a run that the specification explains."""
+    def _find_shown_start(self, witness: Witness, failed: Change | None) -> int | None:
+        """Return the first observation with a view if it needs no step, and so shows the initial state."""
+        first = next((change for change in self.changes if not change.unseen), None)
+        if first is None or (failed is not None and failed.index <= first.index):
+            return None
+        return None if witness.steps and witness.steps[0].observation <= first.index else first.index
+
+    def _with_properties(self, witness: Witness, failed: Change | None) -> Outcome:
+        """Return the verdict on the part of the run that the specification explains: all before `failed`."""
+        start_shown_at = self._find_shown_start(witness, failed)
         try:
-            replay = self._models.replay(witness, self._needs, self._budget.goals)
+            replay = self._models.replay(witness, self._needs, self._budget.goals, start_shown_at)
         except TooSmall as problem:
             line = f"no verdict: the properties cannot be evaluated on this run: {problem}"
             return Outcome("unknown", len(self._observations) - 1, (line,), steps=witness.steps)
         outcome = Outcome("accepted", steps=witness.steps, goals=frozenset(replay.goals))
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
-        for predicate, step, lines, between_views in replay.violations:
+        for predicate, observation, lines, between_views in replay.violations:
             visible = predicate.reads <= shown and not between_views
             if not visible and stepper.model.instance.flaws:
                 continue  # an inferred run may use a tolerated flaw where the program does not
@@ -198,9 +206,7 @@ class Run:
             kind = {"step": "step property", "initially": "initial condition"}.get(predicate.kind, "invariant")
             reason = (f"the {kind} {predicate.name} is false{where}", *lines)
             if visible or not stepper.network.single:
-                return replace(
-                    outcome, verdict="violated", index=step.observation, reason=reason, invariant=predicate.name
-                )
+                return replace(outcome, verdict="violated", index=observation, reason=reason, invariant=predicate.name)
             line = "no verdict: that run may skip a message or answer it twice, which the network does not allow"
-            outcome = replace(outcome, verdict="unknown", index=step.observation, reason=(*reason, line))
+            outcome = replace(outcome, verdict="unknown", index=observation, reason=(*reason, line))
         return outcome

@@ -353,3 +353,23 @@ def test_a_list_that_grows_is_read_like_a_new_one():
         log.append(entry)
         (found,), (fresh,) = (one.snapshot("n1", {"log": log}) for one in (growing, checker()))
         assert (found.pattern, found.exact, dict(found.needs)) == (fresh.pattern, fresh.exact, dict(fresh.needs))
+
+
+BAD_START = """
+protocol bad_start
+var x: 0..1 in 0..1
+action repair: x = 1
+invariant one: x == 1
+"""
+
+
+@pytest.mark.parametrize(("values", "verdict"), [([0], "violated"), ([0, 1], "violated"), ([1, 1], "accepted")])
+def test_invariants_are_evaluated_in_an_initial_state_that_is_shown(make, values, verdict):
+    checker = make(text=BAD_START, roles={"Program": ["p"]})
+    outcome = check(checker, *[("p", {"x": value}, ()) for value in values])
+    assert (outcome.verdict, outcome.index) == (verdict, 0 if verdict == "violated" else None)
+
+
+def test_a_first_view_that_fits_no_state_does_not_show_the_initial_one(make):
+    checker = make(text=BAD_START.replace("var x: 0..1 in 0..1", "var x: 0..2 = 0"), roles={"Program": ["p"]})
+    assert check(checker, ("p", {"x": 2}, ())).verdict == "rejected"
