@@ -1,4 +1,7 @@
-"""Static analysis of which variables each action reads and writes, and whether only those of its own node."""
+"""Static analysis of which variables each action reads and writes, and whether only those of its own node.
+
+Counting a use as foreign is always safe: the variable then becomes shared, and every node's steps see its real value.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +53,7 @@ class Analysis:
             if self._carrier[action.message].network == "fifo":
                 body = _after_receive(body, self._carrier[action.message].var)
             else:
+                # The last parameter is the message. Taking it from the network is receiving, not reading.
                 domains.pop()
         for part in (*domains, *body):
             self._visit(part, me)
@@ -88,6 +92,7 @@ class Analysis:
 
     def _call(self, node: core.Call, me: frozenset[str]) -> None:
         function = self._functions[node.name]
+        # The node stays known inside a function under the name of each parameter that it is passed as.
         inside = frozenset(name for (name, _), arg in zip(function.params, node.args, strict=True) if _is_me(arg, me))
         if (node.name, inside) not in self._called:
             self._called.add((node.name, inside))

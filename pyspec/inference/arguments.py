@@ -1,4 +1,7 @@
-"""The arguments of an action, the likeliest first."""
+"""The arguments of an action, the likeliest first.
+
+Hints leave arguments out, so only the fast search gives any: it never concludes that there is no step.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Instantiate a specification without the bounds and fault budgets that make its models finite."""
+"""Instantiate a specification without the bounds and fault budgets that make its models finite.
+
+A real run goes beyond any model, and a step that only a model's bound forbids is no fault of the program.
+"""
 
 from __future__ import annotations
 
@@ -56,6 +59,8 @@ def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[st
             yield from _other_uses(other, off)
     elif isinstance(node, core.Op):
         for at, part in enumerate(node.args):
+            # A sum or product with the constant, or a difference from it, is taken to grow with it, and so to be a
+            # limit too.
             grows = node.op in ("add", "mul") or (node.op, at) == ("sub", 0)
             yield from _other_uses(part, off, (limit and grows) or _UPPER_LIMITS.get(node.op) == at)
     else:

@@ -1,4 +1,7 @@
-"""Explain why no step of the specification leads to a view: which guard is false, or what the nearest step does."""
+"""Explain why no step of the specification leads to a view: which guard is false, or what the nearest step does.
+
+This runs after the verdict, and only words it. So its limits and guesses cannot change one.
+"""
 
 from __future__ import annotations
 

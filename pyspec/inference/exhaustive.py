@@ -3,6 +3,12 @@
 The exact form finds a run that explains the views. The relaxed form follows each node alone, lets it receive whatever
 any state of another node could have sent, and merges states that differ only in messages. It has far fewer states, and
 what it rejects the exact form rejects too.
+
+The invariant: after each change, every state that a run can reach while it shows the views so far, within the limit on
+detours, is covered by a kept state. So if none is left, there is no such run. Whatever drops a state for another reason
+must set `_gave_up`, which turns the rejection into "unknown".
+
+The relaxed form keeps states that no run reaches, so it never accepts.
 """
 
 from __future__ import annotations
@@ -21,6 +27,7 @@ from pyspec.inference.views import View
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
 #: again after each message that does not come closer either.
+#: This limit is part of the definition of the check (docs/your-code.md), so reaching it is not giving up.
 DETOURS = 2
 #: The most states that the exact form visits for one change, and that it keeps afterwards.
 VISITS, WIDTH = 3000, 200
@@ -52,6 +59,7 @@ class _State(NamedTuple):
 
     def covers(self, other: _State) -> bool:
         """Return whether everything that can follow another state with the same variables can follow this one."""
+        # More messages sent and fewer gone take no step away, because actions cannot read tracked messages.
         return self.detours <= other.detours and not other.sent & ~self.sent and not self.gone & ~other.gone
 
 
@@ -79,6 +87,8 @@ class Exhaustive:
         self._tokens, self._targets = tokens, Targets(stepper)
         self._actors = {actor: at for at, actor in enumerate(stepper.private)}
         written = set(stepper.shared) & stepper.written
+        # If one actor can change what another reads, and no view shows when, their steps must be interleaved. Influence
+        # then also travels without messages, so the clocks do not bound it.
         self._coupled = bool(hidden & written) or bool(stepper.foreign_writes) or stepper.has_environment
         self._clocks = None if self._coupled else clocks
         # Another node's silent steps matter at once if it shares state with us, or if we do not see when it sends.
@@ -201,6 +211,7 @@ class Exhaustive:
 
     def _keep(self, node: str, states: list[_State]) -> None:
         if not self._relaxed and len(states) > WIDTH:
+            # Those that have sent the most are the likeliest to explain later changes.
             states = sorted(states, key=lambda state: -state.sent.bit_count())[:WIDTH]
             self._gave_up = TOO_MANY
         self._groups[self._group(node)] = states
@@ -236,6 +247,7 @@ class Exhaustive:
         if self._relaxed and alike:
             old = alike[0]
             detours = min(state.detours, old.detours)
+            # The merged state covers both. It may allow more than either, which is safe for rejecting.
             state = state._replace(sent=state.sent | old.sent, gone=state.gone & old.gone, detours=detours)
         alike[:] = [state, *[other for other in alike if not state.covers(other)]]
         return state
@@ -265,6 +277,7 @@ class Exhaustive:
             if not heap or self._exhausted(visits):
                 break
             state = heapq.heappop(heap)[-1]
+            # A state that was covered while it waited has nothing to add.
             if any(other is state for other in table[state.owns, state.shared, state.must_crash]):
                 larger = self._with_sends(state, actors)
                 state = self._add(table, larger) or state if larger is not state else state
@@ -290,6 +303,8 @@ class Exhaustive:
                     state = self._filled(state, actor)
                 position, available = self._position(state, actor), self._available(state, actor)
                 edges = self._tokens.edges(position, available)
+                # Sending at once loses nothing: the larger state covers this one, and nobody has to receive the
+                # message.
                 sent = edges.sends
                 for answer, requests in edges.answers.items():
                     if requests & available:
@@ -335,6 +350,7 @@ class Exhaustive:
                 matching = not far and not state.must_crash
                 if distance(after) == far and (matching or target.values(after.owns[at], after.shared) == shown):
                     yield after
+                # A silent step must leave the view as it is. A variable that only grows cannot come back to its target.
                 elif silent or (self._bounded and target.is_past(after.owns[at], after.shared, after.must_crash)):
                     continue
                 elif distance(after) < far:
@@ -377,6 +393,7 @@ class Exhaustive:
 
     def _witness(self, trail: Any) -> Witness:
         """Return the steps of a trail. Of the steps that only send, it keeps those whose messages were received."""
+        # The trail runs backwards, so each message is known to be needed before the step that sends it is reached.
         steps: list[Step] = []
         needed = 0
         while isinstance(trail, _Trail):

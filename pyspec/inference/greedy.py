@@ -2,6 +2,11 @@
 
 It can show that a run is correct, but not that it is wrong. Steps that change no view are inserted only when a later
 step needs them, and the messages that the program really delivered are tried first.
+
+For each change it searches best first, by the distance from the view, for steps that reach it. The invariant: the steps
+taken so far are steps of the specification, each received message has a step that sent it, and the run shows the views
+so far. The constants below only order and limit the search: a poor value costs time, or leaves the change to the
+exhaustive search.
 """
 
 from __future__ import annotations
@@ -127,6 +132,7 @@ class Greedy:
         self.mail.deliver(change)
         self._targets.of(change)
         for _, actor, move in steps:
+            # A step that only sends is shared between positions, so its own values mean nothing (`Stepper.sends`).
             if not move.rule.writes:
                 move = move._replace(own=self.owns[actor], shared=self.shared)
             self._take(change, [(actor, move, self.mail.letter_of(move.received))])
@@ -176,6 +182,7 @@ class Greedy:
 
     def _take(self, change: Change, taken: Sequence[Taken]) -> None:
         for actor, move, letter in taken:
+            # Steps have even places. The odd place before each is for the steps that `consume` inserts.
             time = (change.index, 2 * len(self._steps) + 2)
             if letter is not None:
                 self.mail.consume(letter, (change.index, time[1] - 1))
@@ -212,6 +219,7 @@ class Greedy:
         if not change.crash:
             return self._best_first(change, target, False, self._tries)
         # A program that recovers more than the specification requires need not take its `crash`.
+        # Both are tried briefly first, so that the wrong one does not use up the budget.
         for tries in (self._tries // 16, self._tries // 2):
             for crash in (True, False):
                 if (taken := self._best_first(change, target, crash, tries)) is not None:

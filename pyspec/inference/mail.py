@@ -1,4 +1,8 @@
-"""The messages that the fast search may use: those that its steps sent, and those that a node could have sent."""
+"""The messages that the fast search may use: those that its steps sent, and those that a node could have sent.
+
+It may overlook a message, since the fast search never rejects. It must not invent one: each comes with the step that
+sends it, unless that step is already in the run.
+"""
 
 from __future__ import annotations
 
@@ -94,6 +98,7 @@ class Mail:
 
     def available(self, letter: Letter, also_used: Sequence[Letter | None]) -> bool:
         """Return whether the network can still deliver a letter after the run so far and these further ones."""
+        # A step that only sends can be repeated for each receipt, so its message is never used up.
         name = letter.message._name
         if letter.serial is None or name not in self._network.single:
             return True
@@ -118,6 +123,7 @@ class Mail:
         if letter.request is not None:
             self._insert(letter.request, now)
         if letter.step is not None:
+            # The step changes no variable, so it can be inserted into the past without changing any later step.
             self.inserted.append((min(letter.time, now), letter.step))
         elif letter.serial is not None and letter.message._name in self._network.single:
             self._consumed.add(letter.serial)

@@ -1,4 +1,8 @@
-"""Find the integer variables that no action decreases, such as a term. A step past their target cannot be undone."""
+"""Find the integer variables that no action decreases, such as a term. A step past their target cannot be undone.
+
+The exhaustive search rejects on the strength of this, so a variable is listed only if every assignment is seen to keep
+or raise it. Whatever is not understood counts as a decrease.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +54,7 @@ class _Known:
                 yield from _Known(self._names, self._facts).decreases(one.other)
             elif not isinstance(one, core.Assign) or not self._grows(one):
                 yield from assigned([one])
+            # What was known of a variable's old value says nothing about its new one.
             self._forget(assigned([one]))
 
     def _forget(self, variables: set[str]) -> None:
@@ -68,6 +73,7 @@ class _Known:
             return []
         if cond.op == "and":
             return [fact for part in cond.args for fact in self._facts_of(part)]
+        # A strict inequality is kept as a weak one, which is all that `_grows` needs.
         below = [(cond.args[0], cond.args[1])] if cond.op in ("lt", "le", "eq") else []
         return [*below, *([(cond.args[1], cond.args[0])] if cond.op in ("gt", "ge", "eq") else [])]
 

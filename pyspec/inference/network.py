@@ -1,4 +1,8 @@
-"""Messages that actions only send and receive, which are tracked outside the state."""
+"""Messages that actions only send and receive, which are tracked outside the state.
+
+If no action reads the network, a handler depends only on its one message. So it can be run on a state that has no
+other, and the result holds for every content of the network.
+"""
 
 from __future__ import annotations
 

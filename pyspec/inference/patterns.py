@@ -1,4 +1,7 @@
-"""Values with unknown parts, and how far a value of a specification is from one."""
+"""Values with unknown parts, and how far a value of a specification is from one.
+
+A verdict depends on whether a distance is 0, which is exact. Its size orders the searches and defines a detour.
+"""
 
 from __future__ import annotations
 

@@ -98,6 +98,8 @@ class Monitor:
         network, analysis = stepper.network, Analysis(instance.spec)
         functions = [one for one in instance.spec.functions if one.name.startswith(_PREFIX)]
         every = [self._predicate(one, frozenset(analysis.of_expression(one.body).reads)) for one in functions]
+        # The searches do not decide when a message leaves a bag or a channel, so the replay's content of those is not
+        # real.
         inexact = {info.var for info in network.tracked.values() if info.network != "set"}
         #: The properties that are not evaluated, each with the reason.
         self.skipped = {
@@ -152,6 +154,7 @@ class Monitor:
                 if self._broken_by(one, [row for row in taken if not one.reads.isdisjoint(row[3])], found):
                     on_steps.remove(one)
             changed = changed.union(*[row[3] for row in taken])
+            # After the first evaluation, a property keeps its value until a variable that it reads changes.
             for one in [one for one in left if not number or not one.reads.isdisjoint(changed)]:
                 if self._decided(one, state, step.observation, found):
                     left.remove(one)
@@ -176,6 +179,7 @@ class Monitor:
                 return False
             lines = [] if predicate.is_goal else self._why(predicate, state, after)
         except EvaluationError as problem:
+            # The instance's bounds may be the cause, so this is no violation. The caller tries a larger one.
             if problem.kind in ("range", "capacity", "key"):
                 raise TooSmall(problem.message) from None
             if predicate.is_goal:

@@ -45,6 +45,7 @@ def _resending(action: core.Action, sets: set[str]) -> core.Action:
     pool, added = writes[0].value.args
     if not isinstance(added, core.SetLit) or len(added.items) != 1:
         return action
+    # With the guard the action would read the network, and all its messages would have to stay in the state.
     absent = core.Op(ty.Bool(), "not", (core.Op(ty.Bool(), "set.in", (added.items[0], pool)),))
 
     def without(cond: core.Expr) -> core.Expr:

@@ -2,6 +2,9 @@
 
 A state is split into the variables that only their node uses and the shared rest. Messages that are only sent and
 received are not part of it: the searches keep track of them.
+
+No action reads a private variable of another node (access.py), so a node's steps depend only on its `Position`. That is
+why they can be cached, and computed in a state whose other nodes are still at their initial values.
 """
 
 from __future__ import annotations
@@ -353,6 +356,7 @@ class Stepper:
             for after in self.model.run(rule.action.name)(state, *args):
                 own, shared = self._after(position, state, after) if rule.writes else (position.own, position.shared)
                 found.append(Move(rule, args, own, shared, self.network.sent(after), got))
+        # A step that fails has no successor. If a bound may be the cause, the search must not reject for want of it.
         except EvaluationError as problem:
             if problem.kind in ("range", "capacity", "key"):
                 position.overflow = f"{rule.action.name}: {problem.message}"

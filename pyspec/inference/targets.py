@@ -38,6 +38,7 @@ class Targets:
         """Return the target of the next change."""
         if not self._stepper.foreign_writes:
             return Target(self._stepper, change.node, change.view)
+        # A node's steps may write what another node showed. That value must stay until the other node shows a new one.
         pinned = self._pinned = {place: one for place, one in self._pinned.items() if one[0] != change.node}
         own = {(shown.variable, shown.key): shown for shown in change.view}
         others = tuple([shown for place, (_, shown) in pinned.items() if place not in own])

@@ -10,6 +10,7 @@ from pyspec.inference.stepper import Move, Position, Stepper, Values
 from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.
+#: That allows more runs, so it cannot cause a rejection, and it keeps the number of bits finite.
 MOST_COPIES = 8
 TOO_MANY = "too many states of the specification fit the views"
 
@@ -103,12 +104,15 @@ class Tokens:
             self.single |= bit
             if message._name in self._network.ordered:
                 channel = self._network.channel(message)
+                # Receiving this one discards what earlier observations sent on the channel. Within one observation the
+                # bits are shared by different runs, so their order is not that of sending.
                 self._earlier[number] = self._channels.get(channel, 0) & self._before_observation
                 self._channels[channel] = self._channels.get(channel, 0) | bit
         return bit
 
     def choices(self, usable: int) -> Iterator[tuple[int, int]]:
         """Yield each message worth receiving among some with one effect, and the messages that are gone afterwards."""
+        # All have the same effect, so one that is not used up is at least as good as any other.
         free = usable & ~self.single
         if free:
             yield free.bit_length() - 1, 0

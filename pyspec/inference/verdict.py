@@ -1,4 +1,8 @@
-"""Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones."""
+"""Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones.
+
+Each search is trusted for one thing. A run from the fast or the exact search proves acceptance. Only an exhaustive
+search that cut nothing off proves rejection. Everything else is "unknown".
+"""
 
 from __future__ import annotations
 
@@ -114,6 +118,8 @@ class Run:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
         if not self._budget.effort:
             return Stuck(failed, "only the fast search ran", [])
+        # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
+        # nothing.
         found = self._exhaustive(until, relaxed=True)
         if not isinstance(found, Stuck) or found.gave_up is not None:
             found = self._exhaustive(until, relaxed=False)
@@ -133,6 +139,7 @@ class Run:
         last = next((one.view for one in earlier), ())
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
         lines = self._diagnosis(stuck, greedy, last) if self._budget.effort else []
+        # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
         gave_up = self._too_small(change) or stuck.gave_up
         if gave_up is None:
             reason = (f"no steps of {name} explain {what}", *lines)
@@ -199,6 +206,8 @@ class Run:
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
         for predicate, observation, lines, between_views in replay.violations:
+            # The views fix the variables that they show. Others are those of one explanation, perhaps not the
+            # program's.
             visible = predicate.reads <= shown and not between_views
             if not visible and stepper.model.instance.flaws:
                 continue  # an inferred run may use a tolerated flaw where the program does not

@@ -83,6 +83,7 @@ class Views:
         last = self._last[node]
         for name, value in view.items():
             if name not in last or last[name][0] != value:
+                # The copy is for the next comparison: the program may change its own object in place.
                 shown = self._shown(node, name, value)
                 last[name] = (_copied(value), shown)
         made = tuple([last[name][1] for name in view])

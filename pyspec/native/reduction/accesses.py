@@ -40,9 +40,13 @@ READING = (Mode.READ, Mode.TAKE, Mode.HEAD, Mode.ROOM, Mode.HAS)
 #: Removing an item earlier can hide an overflow, which search/overflow.py checks for.
 COMMUTING = {
     *((one, other) for one in READING for other in READING),
+    # Additions commute, and leave every element there. Not the reverse pairs: an addition gives a handler a new message
+    # to take, and so a step that it does not have yet.
     *((Mode.ADD, other) for other in (Mode.ADD, Mode.TAKE, Mode.REMOVE)),
+    # A guard says that the sequence has a first item, and appending changes only the other end.
     *((Mode.APPEND, other) for other in (Mode.HEAD, Mode.POP)),
     *((one, Mode.APPEND) for one in (Mode.HEAD, Mode.POP)),
+    # These guards are true and stay true, since the other step only makes room or adds elements.
     *((Mode.ROOM, Mode.POP), (Mode.POP, Mode.ROOM), (Mode.HAS, Mode.ADD), (Mode.ADD, Mode.HAS)),
 }
 
@@ -59,6 +63,8 @@ class Place(NamedTuple):
 
     def overlaps(self, other: Place) -> bool:
         """Whether the two places may be the same."""
+        # They are apart only if some part of a key is known in both, with different values. `zip` stops at the shorter
+        # place, which contains all below it.
         both = (mine | theirs for mine, theirs in zip(self.levels, other.levels))
         return self.var == other.var and all(len(dict(level)) == len(level) for level in both)
 
@@ -139,6 +145,7 @@ class Accesses:
             depth += 1
         if not isinstance(of, ty.Seq | ty.Set | ty.Bag) or of.capacity is None:
             return None
+        # A set with room for every value of its type cannot overflow.
         roomy = isinstance(of, ty.Set) and bound(of.capacity) >= cardinality(of.item)
         return None if roomy else Place(place.var, place.levels[:depth])
 
@@ -156,6 +163,7 @@ class Accesses:
         if place := self.place(expr, names):
             yield from ((Mode.READ, place), *self.keys(expr, names))
         elif first and (place := self.place(first[0], names)) and place in self.fronts:
+            # Only exact places are in `fronts`, so their keys read nothing.
             yield Mode.HEAD, place
         elif (args := operands(expr, "set.in", "bag.in")) and (place := self.place(args[1], names)):
             yield Mode.READ, place.below(self.facts(args[0], names))
@@ -169,6 +177,7 @@ class Accesses:
     def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
         if function.cycle:
             return self._in_cycle(function.cycle)
+        # `fronts` decides between HEAD and READ in the body, so it is part of the key.
         key = (function.name, frozenset(self.fronts), *[frozenset(one.items()) for one in args])
         if key not in self._calls:
             given = {name: facts for (name, _), facts in zip(function.params, args)}
@@ -195,6 +204,7 @@ class Accesses:
                 names = {**names, one.name: self.facts(one.value, names)}
             before = self.grown
             for inner, more in self._blocks(one, names):
+                # Branches are alternatives, and each starts from `before`. The iterations of a loop follow each other.
                 earlier, self.grown = self.grown, self.grown if isinstance(one, core.For) else before
                 yield from self.block(inner, {**names, **more})
                 self.grown = self.grown | earlier
@@ -206,6 +216,7 @@ class Accesses:
             known = self.facts(one.cond, names).get(())
             return [(block, {}) for block, never in ((one.then, False), (one.other, True)) if known is not never]
         if isinstance(one, core.For):
+            # An iteration may follow one that wrote, so what the guards established is forgotten before the body.
             for var in {node.var for node in nodes(one) if isinstance(node, core.Assign)}:
                 self._written(Place(var))
             values = self.facts(one.domain, names).get(())
@@ -227,6 +238,7 @@ class Accesses:
                 target = core.Field(dict(target.type.fields)[step.name], target, step.name)
         place = self.place(target, names)
         assert place is not None
+        # An index into a sequence is not a level. Such an assignment counts as a write of the whole sequence.
         changes = len(place.levels) == len(one.path) and list(self._change(place, target, one.value, names))
         yield from changes or ((Mode.WRITE, place), *self.reads(one.value, names))
         self._written(place)
@@ -246,6 +258,7 @@ class Accesses:
             yield Mode.APPEND, place
             return
         items = args[1].items if isinstance(args[1], core.SetLit | core.BagLit) else ()
+        # A removal commutes with an addition only if the element is known to be there: the message that this step took.
         mode = Mode.WRITE if value.op.endswith("diff") else Mode.ADD
         only = items[0] if len(items) == 1 else None
         if value.op == "bag.diff" and isinstance(only, core.Local) and self.taken.get(only.name) == place:

@@ -1,4 +1,8 @@
-"""Finds the guards of a transition that can be tested on their own. If one is false, it can neither run nor fail."""
+"""Finds the guards of a transition that can be tested on their own. If one is false, it can neither run nor fail.
+
+Any false guard shows that a transition is disabled, and the search prefers one that few transitions can make true. But
+it may skip the statements before that guard only if they cannot fail, or it would put off an error.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +48,8 @@ class Guards:
 
     def _passed(self, cond: core.Expr) -> Iterator[core.Expr]:
         reads = set(self.accesses.reads(cond, self.names))
+        # The guard is tested in the state before the step, outside the action. So it may not depend on a choice, on
+        # what the action has written, or on an earlier guard (as HEAD does).
         if not locals_in(cond) & self._unknown and all(
             m is Mode.READ and at.var not in self._written for m, at in reads
         ):
@@ -98,4 +104,5 @@ def may_fail(expr: core.Expr) -> bool:
         return needs_check(args[0].type.key) or not isinstance(args[0].type.key, ty.Sort | ty.Enum | ty.Tuple)
     if isinstance(expr, core.Op):
         return bool(error_kinds(expr)) and (bool(OPERATORS[expr.op].fails) or not is_ruled_out(expr))
+    # A kind of node that is not listed counts as failing, which only ends the scan sooner.
     return not isinstance(expr, _TOTAL)

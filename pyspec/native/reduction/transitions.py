@@ -2,6 +2,9 @@
 
 Stubborn sets (Valmari, The State Explosion Problem, 1998, section 7.4): with an enabled transition, the set contains
 all transitions that do not commute with it; with a disabled one, all that could make one of its false guards true.
+
+The invariant: no sequence of steps outside the set can enable or disable a member, or change what it does. So a member
+can be taken first, and no run is lost but for its order.
 """
 
 from __future__ import annotations
@@ -22,8 +25,11 @@ from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts,
 from pyspec.native.reduction.guards import Guards, conjuncts, may_fail, not_empty
 
 #: The maximum number of transitions of one action.
+#: A parameter that would give more stays a choice inside the transition, which only makes its places less exact.
 MOST = 400
+#: The most later guards of one action that are tested on their own. Dropping one only removes an alternative.
 MOST_OTHERS = 8
+#: Local names that no specification can have, since they contain a space.
 NUMBER, RECEIVER = "the transition", "the receiver"
 INT = ty.Int()
 
@@ -113,6 +119,7 @@ class _Parts:
         self.fixed: dict[str, ty.Type] = {}
         self.rows: list[dict[str, Value]] = [{}]
         params = list(action.params)
+        # Only a prefix is fixed, since a later domain may read an earlier parameter.
         while params and self._fix(params[0]):
             params.pop(0)
         self.free = [core.Any(param.name, param.domain, None) for param in params]
@@ -197,12 +204,17 @@ class _Parts:
             if isinstance(one, core.Let):
                 names[one.name] = accesses.facts(one.value, names)
             else:
+                # While this guard is false, the transition stays disabled. It can still begin to fail, in a statement
+                # before it.
                 found.append(reads | earlier)
                 if accesses.facts(one.cond, names).get(()) is False:
+                    # The guard is false in every state, so the rest of the action never runs.
                     return [*found, whole]
                 if (queue := accesses.place(not_empty(one.cond), names)) and queue.exact:
                     accesses.fronts.add(queue)
                     reads = {(Mode.HEAD, queue)}
+                # The weaker modes hold only for a guard that is true. The entry for the false guard, above, has the
+                # plain reads.
                 reads = self._lasting(one.cond, names) or reads
             whole |= reads
             earlier |= reads if isinstance(one, core.Let) or any(map(may_fail, expressions(one))) else set()

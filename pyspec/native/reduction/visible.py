@@ -1,4 +1,8 @@
-"""Determines which steps are visible to properties and limits."""
+"""Determines which steps are visible to properties and limits.
+
+An invisible step changes the truth of no property and no limit, so moving it earlier hides no violation. Calling a step
+visible is always safe.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,7 @@ def visible(instance: Instance) -> tuple[frozenset[str], tuple[core.Expr, ...]]:
     """Returns the variables whose every change is visible, and step conditions for the others. A variable that is only
     compared with constants, as in `pc[p] == done`, is visible only when it changes from or to one of them."""
     spec = instance.spec
+    # `terminal` properties are evaluated only in states without a successor, and stubborn sets keep all of those.
     todo: list[object] = [*instance.limits, *(p.body for p in spec.properties if p.kind not in ("terminal", "hint"))]
     todo += [p.second for p in spec.properties if p.kind == "leads_to" and p.second]
     functions = {function.name: function.body for function in spec.functions}
@@ -53,6 +58,7 @@ def _changes(var: core.StateVar, value: core.Expr) -> core.Expr:
 
     if not isinstance(var.type, ty.Map):
         return of(var)
+    # Which cell a property reads may depend on the state, so a change of any cell counts.
     key = core.Local(var.type.key, "the key")
     cell = core.Op(var.type.value, "map.at", (var, key))
     return core.Quant(BOOL, "exists", key.name, core.Domain(ty.Set(key.type), key.type), of(cell))

@@ -3,6 +3,8 @@
 A solver's running time changes by orders of magnitude with the order of its input. Each declaration is described by its
 structure, with references in place of names. Declarations of equal structure are distinguished by colour refinement: by
 what they refer to, and by what refers to them.
+
+Only the order of the declarations changes, and no reference to them. A poor rank can cost time, but not soundness.
 """
 
 from __future__ import annotations

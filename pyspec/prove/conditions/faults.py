@@ -17,6 +17,7 @@ from pyspec.model.instances.given import all_settings
 
 def never_crash(spec: core.Spec) -> tuple[str, ...]:
     """The roles for which the specification never mentions crashes."""
+    # Leaving an action out weakens what is proved, so `excluded_faults` names each one for the report.
     budgets = {setting.name for setting in all_settings(spec) if setting.kind == "budget"}
     roles = [action.role for action in spec.actions if is_crash(action)]
     return tuple(role for role in roles if role is not None and not mentions_crashes(role, spec.vars, budgets))

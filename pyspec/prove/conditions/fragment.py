@@ -5,6 +5,8 @@ an arc from A to B if each element of A gives a term of sort B: through a functi
 through an existential quantifier inside a universal one. If the graph is acyclic, the terms are finite. Enumerations
 and Booleans never add arcs, nor do functions of fixed terms such as the action's parameters. Integers that are only
 compared count as an ordinary sort; any other arithmetic is outside the fragment.
+
+The analysis only explains why a solver may not finish. No obligation is decided by it.
 """
 
 from __future__ import annotations

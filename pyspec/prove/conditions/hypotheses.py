@@ -1,4 +1,7 @@
-"""Selects the hypotheses for a proof attempt. A proof from a subset is valid; a failure with a subset shows nothing."""
+"""Selects the hypotheses for a proof attempt. A proof from a subset is valid; a failure with a subset shows nothing.
+
+So the scores and weights here are heuristics, and none of them needs to be right.
+"""
 
 from __future__ import annotations
 
@@ -140,6 +143,7 @@ class Selection:
         """The indices of the selected hypotheses and of the goal."""
         if self.everything:
             return list(range(len(given.labels)))
+        # A fixed seed, so that the same obligation gets the same attempts in every run.
         toss = random.Random(str(self.seed))
         first = list(dict.fromkeys(map(property_of, given.ranked)))[: self.neighbours or None]
         near = {label for label in given.near if property_of(label) in first}

@@ -83,6 +83,7 @@ def _interrupt_if_late(number: int, frame: FrameType | None) -> None:
 
 def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: float = math.inf) -> Any:
     """Asks z3. The answer is unknown after the work of `seconds`, or when `cpu_time` reaches `until`."""
+    # z3 takes 0 to mean no limit.
     solver.set("rlimit", max(1, int(min(WORK * seconds, _MOST_WORK))))
     done = threading.Event()
     watchdog = threading.Thread(target=_watch, args=(solver, min(until, cpu_time() + SLACK * seconds), done))

@@ -1,4 +1,10 @@
-"""Builds the proof obligations: the initial states satisfy each conjunct, and every action preserves it."""
+"""Builds the proof obligations: the initial states satisfy each conjunct, and every action preserves it.
+
+The method is induction over the steps of a run. Each obligation about a step may assume all conjuncts in the state
+before it, so the conjuncts are proved together: if one fails, so may every proof that used it. Step properties are
+proved from the state before the step, and may then be assumed of it. No obligation assumes anything about the state
+after a step, unless its caller rules out a cycle (`relative`) or nothing else rests on it (`_both_sides`).
+"""
 
 from __future__ import annotations
 
@@ -77,6 +83,7 @@ class Obligations:
         return [replace(part, body=TRUE) if self._is_certain(part.body) else part for part in several]
 
     def _is_certain(self, body: core.Expr) -> bool:
+        # A congruence whose sides can fail is not true, but an error.
         return is_congruence(body, self.functions) and is_total(self.encoder, body)
 
     def near(self, obligation: Obligation) -> tuple[str, ...]:
@@ -99,6 +106,7 @@ class Obligations:
                     self.encoder.truth(part.body, scope)
             except SpecError as problem:
                 found[part.prop.name] = problem.diagnostics[0]
+        # They are then neither goals nor hypotheses, so no other proof rests on them.
         self.parts = [part for part in self.parts if part.prop.name not in found]
         self.step_parts = [part for part in self.step_parts if part.prop.name not in found]
         self.law_parts = [part for part in self.law_parts if part.prop.name not in found]
@@ -111,6 +119,7 @@ class Obligations:
         if label not in self._assumed:
             with self.encoder.u.collecting() as facts:
                 formula = make()
+            # The facts stay with their formula, so that a selection of hypotheses has both or neither.
             self._assumed[label] = conj((*facts, formula))
         return label, self._assumed[label]
 
@@ -349,10 +358,12 @@ class Obligations:
         env, steps = Env(run.state), Env(self.before, run.state)
         if only in (None, ""):
             yield from self._safe(name, run, given, action.span)
+        # The run has no successor. Its errors were checked above, since they may precede the false guard.
         if False in run.conds:
             return
         also = self._step_hypotheses(steps) if only is None else []
         for part in self.parts:
+            # A conjunct that reads no changed variable is the same formula after the step, and is already a hypothesis.
             if only in (None, part.label, part.prop.name) and self.reads(part.body) & changed:
                 yield from self._goal("step", name, part, [*given, *also], partial(self._claim, part, env))
         both_sides = cache(partial(self._both_sides, run, given))  # encodes every conjunct, so only once and if needed
@@ -411,6 +422,7 @@ class Obligations:
         with e.u.collecting() as facts:
             found = execute(e, action, self.before)
         for one in found:
+            # Side facts only define fresh symbols, so those of the action's other runs do no harm.
             run = replace(one, facts=tuple(facts))
             step = (STEP, conj((*facts, *run.conds)))
             yield run, [*self.assumptions(), *self.types(), *self.induction(), step]

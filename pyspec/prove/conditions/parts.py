@@ -83,6 +83,8 @@ _WITHOUT_A_STEP = {"implied": "from the others", "follows": "from the lemmas", "
 
 def conjuncts(expr: core.Expr) -> list[core.Expr]:
     """Splits a condition into conjuncts, distributing over `all`, `implies` and `let`."""
+    # The conjunction of the parts is equivalent to the whole. Each is a smaller goal, and a hypothesis that an attempt
+    # can leave out. `exists` and `or` do not distribute over `and`.
     if isinstance(expr, core.Op) and expr.op == "and":
         return [one for part in expr.args for one in conjuncts(part)]
     if isinstance(expr, core.Quant) and expr.kind == "all":

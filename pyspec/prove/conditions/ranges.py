@@ -18,6 +18,8 @@ def inhabited(spec: core.Spec) -> list[tuple[str, core.Expr]]:
 
 
 def _conditions(of: ty.Type) -> Iterator[tuple[str, core.Expr]]:
+    # Options, sets, bags and sequences have an empty value, and a union may use another case. So their parts give
+    # nothing.
     if isinstance(of, ty.Range):
         yield f"{type_text(of)} is not empty", core.Op(BOOL, "le", (_number(of.lo), _number(of.hi)))
     elif isinstance(of, ty.Seq) and of.capacity is not None:

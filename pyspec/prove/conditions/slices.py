@@ -26,6 +26,7 @@ def without_clamping(spec: core.Spec) -> core.Spec:
     are not changed.
     """
     graph = call_graph(spec.functions)
+    # A strict slice equals the clamped one wherever it is defined. So it may stand only where that is an obligation.
     starts = (*((var.init, var.choices) for var in spec.vars), spec.init_where)
     kept = reachable(callees(starts) | {f.name for f in spec.functions if f.in_constants}, graph)
     functions = tuple(f if f.name in kept else changed(f, _strict) for f in spec.functions)

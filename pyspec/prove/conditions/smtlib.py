@@ -72,6 +72,7 @@ class Writer:
         key = formula.get_id()
         if key not in self._texts:
             body = formula.sexpr()
+            # The entry keeps the formula alive, or z3 would give its id to another one.
             self._texts[key] = (formula, body, frozenset(TOKEN.findall(body)))
         return self._texts[key][1:]
 
@@ -108,6 +109,7 @@ def anonymous(declarations: Sequence[str], assertions: Sequence[str]) -> tuple[s
     numbers: dict[str, str] = {}
 
     def numbered(found: re.Match[str]) -> str:
+        # Different symbols get different numbers, so the script stays equally satisfiable.
         if found[0] not in numbers:
             numbers[found[0]] = f"|{numbered_symbol(found[0], len(numbers))}|"
         return numbers[found[0]]

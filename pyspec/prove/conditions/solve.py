@@ -1,4 +1,10 @@
-"""Solves obligations in parallel. Each goes through a list of attempts until one decides it."""
+"""Solves obligations in parallel. Each goes through a list of attempts until one decides it.
+
+Every attempt asserts the negated goal and some of the hypotheses, as they are or weakened. So "unsat" from any attempt
+is a proof. "sat" refutes the obligation only if nothing was left out or weakened; otherwise the next attempt follows.
+The order and the shares of the attempts therefore decide how soon an answer comes and whether one comes, but never
+which.
+"""
 
 from __future__ import annotations
 
@@ -209,6 +215,7 @@ def _try(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[st
         found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
     if found == z3.unsat:
         return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
+    # Instances and clauses may be weaker than their formulas, so a model of them need not be a counterexample.
     whole = attempt.uses.everything and not attempt.ground and not attempt.clauses
     return ("refuted" if found == z3.sat and whole else "unknown"), ()
 

@@ -35,6 +35,8 @@ def load(task: Task) -> Outcome | None:
 
 def _from_fewer(task: Task) -> Outcome | None:
     """A cached proof of the goal from a subset of the task's hypotheses."""
+    # The goal and the cached core are unsatisfiable together, and more assertions keep them so. A digest covers the
+    # text of an assertion and its declarations, so it does not matter what the symbols stood for then.
     try:
         labels = dict(zip(task.digests, task.labels, strict=True))
         for kept in _alternatives(task):

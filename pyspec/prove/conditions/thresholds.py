@@ -53,6 +53,7 @@ def law_of_sizes(spec: core.Spec, decl: core.ConstDecl) -> core.Spec | None:
     counted = [counter.attempt(part, name) for part in conjuncts(system.cond or TRUE)]
     allowed = _op("and", TRUE, *filter(None, counted))
     sizes = [core.Local(INT, size) for size in ("one size", "another size")]
+    # The domain of the comprehension is ignored: any subset of the sort may be a quorum, which again admits more.
     premises = [_op("le", core.Lit(INT, 0), size) for size in sizes]
     premises += [_op("le", size, counter.total) for size in sizes]
     premises += [core.LetExpr(BOOL, name, size, allowed) for size in sizes]

@@ -26,8 +26,10 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
         return None
     keys, queue, item = parts
     fixed = [*keys, inner.domain] if inner else keys
+    # All items are now computed in the state before the loop. They are the same only if none sees an earlier append.
     if any(append.var in reads(expr, functions) for expr in (*fixed, item, domain)):
         return None
+    # Every iteration must append to the same queues, and exchanging the two loops must not capture a name.
     if any(_names(expr, loop.var) for expr in fixed) or (
         inner and (inner.var == loop.var or _names(domain, inner.var))
     ):
@@ -35,6 +37,7 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     numbers = replace(domain, op="range.seq", type=ty.Seq(domain.args[0].type))
     items = core.SeqComp(queue.type, core.Gen(loop.var, numbers), None, item, span=loop.span)
     longer = replace(append, value=core.Op(queue.type, "seq.concat", (queue, items), span=loop.span))
+    # An empty loop evaluates neither the key nor the receivers, so it must not get their errors.
     any_at_all = core.Op(ty.Bool(), "le", domain.args, span=loop.span)
     return core.If(any_at_all, (replace(inner, body=(longer,)) if inner else longer,), (), span=loop.span)
 

@@ -35,6 +35,8 @@ def _has_cases(u: Universe, claim: core.Expr) -> bool:
 
 
 def _prenex(u: Universe, formula: Truth, bound: tuple[Term, ...], guards: tuple[Truth, ...]) -> Iterator[Truth]:
+    # `all` distributes over `and`, and moves out of a conclusion. Each variable is named by its depth, so it differs
+    # from those that the guards mention.
     if z3.is_quantifier(formula) and formula.is_forall():
         more = [z3.Const(f"%{len(bound) + at}", formula.var_sort(at)) for at in range(formula.num_vars())]
         yield from _prenex(u, z3.substitute_vars(formula.body(), *reversed(more)), (*bound, *more), guards)

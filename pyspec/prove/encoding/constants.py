@@ -41,6 +41,7 @@ def constant(e: Encoder, name: str) -> Val:
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     """Encodes a quorum system: constrained by the assumptions that mention it, or else by the axioms of its kind."""
     sort = e.spec.types[decl.quorum_of or ""]
+    # Majorities intersect by counting, so that needs no proof. An assumption or a listed system may mean other sets.
     if decl.quorum == "majority" and not is_assumed(e.spec, decl.name) and not is_listed(e.spec, decl.name):
         return majorities(e, sort)
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), decl.name)
@@ -99,6 +100,7 @@ def majorities(e: Encoder, sort: ty.Type) -> SetVal:
     name = f"majority of {sort.name}"
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), name)
     e.u.axiom(name, f"any two majorities of {sort.name} have an element in common", lambda: intersecting(system))
+    # The formula says less than its text: only that some majority exists. It is true because sorts are not empty.
     whole = f"all of {sort.name} are a majority"
     e.u.axiom(f"{INITIALLY}{sort.name}", whole, lambda: system.each("exists", lambda q: True))
     return system

@@ -1,4 +1,7 @@
-"""Decodes the z3 model of a finite problem into values of the language."""
+"""Decodes the z3 model of a finite problem into values of the language.
+
+A proof has no model to decode. So the limits here can lose an example, but cannot make a false proof.
+"""
 
 from __future__ import annotations
 

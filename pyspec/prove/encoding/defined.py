@@ -2,6 +2,9 @@
 
 The condition follows the order of evaluation: `and`, `or`, `implies` and `if` guard the operands that they skip. A
 quantifier's body must be defined for every element, although real evaluation may stop earlier.
+
+So the condition may be stricter than evaluation, and as a goal that is the safe side. The value of an undefined
+expression is arbitrary in encode.py; only this condition says whether it can be trusted.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ def defined(e: Encoder, expr: core.Expr, env: Env) -> Truth:
 
 def is_total(e: Encoder, expr: core.Expr) -> bool:
     """Whether an expression contains no operator that can fail."""
+    # By id, because hashing an expression visits all of it.
     known = e.total.get(id(expr))
     if known is None:
         known = e.total[id(expr)] = (not any(_partial(e, node) for node in nodes(expr)), expr)
@@ -167,6 +171,7 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
     found = domain.each("exists", test)
     tested = True
     if cond is not None and e.finite_sets:
+        # A typical choice is that of a greatest element, which exists only because the set is finite.
         found = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
     if cond is not None:
         tested = _all_of(e, domain, lambda x: defined(e, cond, env.bind(expr.var, x, of)))

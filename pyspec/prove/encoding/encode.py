@@ -51,6 +51,7 @@ class Env:
 
     def bind(self, name: str, value: Val, of: ty.Type | None = None) -> Env:
         """This environment with another local name. `of` is its narrowed type, if one is known."""
+        # A name that is bound again must lose its old type, since the type decides how far folds are unrolled.
         types = {known: one for known, one in {**self.types, name: of}.items() if one is not None}
         return replace(self, locals={**self.locals, name: value}, types=types)
 
@@ -70,6 +71,7 @@ class Encoder:
         self.recursive = recursive(spec.functions)
         self.consts: dict[str, Val] = {}
         self.total: dict[int, tuple[bool, core.Expr]] = {}  # `is_total` by id; keeps the expression alive
+        # An instance gives `int` a range, so only a proof for any size can meet an infinite set.
         self.infinite = not finite and has_infinite_sets(spec)
         self.finite_sets = not finite and not self.infinite  # whether `greatest.py` may add finiteness facts
         self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
@@ -93,6 +95,8 @@ class Encoder:
 
     def truth(self, expr: core.Expr, env: Env) -> Truth:
         """The value of a condition."""
+        # Under a quantifier, a fresh symbol takes the bound variables as arguments, so an encoding is tied to its
+        # place.
         return self.repeated.truth(expr, env) if self.finite and not self.u.bound else self.value(expr, env)
 
     def elements(self, domain: core.Expr, env: Env, what: str) -> list[Val]:
@@ -148,6 +152,8 @@ def _let(e: Encoder, expr: core.LetExpr, env: Env) -> Val:
 
 
 def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
+    # In a branch condition the solver must also find a value that satisfies the bound, and for that it needs a greatest
+    # element. The fact is true of all finite sets, so it may be added anywhere.
     if id(expr) in e.both_ways and (principle := last_exists(expr)) is not None:
         e.u.fact(e.truth(principle, env))
     domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
@@ -172,6 +178,7 @@ def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
         return _each(e, domain, kind, lambda x: walk(kind, known, at + 1, scope.bind(gen.var, x, of), last))
 
     def contains(x: Val) -> Truth:
+        # `exists v: f(v) == x` needs no quantifier for a variable that is a field of f: only that field of x can be v.
         known = _inverted(expr.body, x, variables) or {}
         exact = _is_pattern(expr.body, variables)
         return walk("exists", known, 0, env, lambda s: True if exact else equal(e.u, e.value(expr.body, s), x))
@@ -297,6 +304,7 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Val:
 
 def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth, Env]], Val]:
     """Unrolls a fold. Returns the guard and the body's scope for each possible element, and the result."""
+    # The elements come in the order of `values_of`. An absent one passes the accumulator on unchanged.
     acc, domain = e.value(expr.init, env), e.value(expr.domain, env)
     if isinstance(domain, SeqVal):
         items = [
@@ -326,6 +334,8 @@ def called(e: Encoder, function: core.Function, args: tuple[core.Expr, ...], env
         raise unsupported_recursion(declared_name(function.name), function.span)
     given = list(zip(function.params, args, strict=True))
     values = {name: e.value(part, env) for (name, _), part in given}
+    # The body is encoded anew for each call, so it may use the bounds of these arguments. Those of the caller's names
+    # go.
     return replace(env, locals=values, types={name: narrowed(part, env.types) for (name, _), part in given})
 
 

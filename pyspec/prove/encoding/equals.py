@@ -1,5 +1,10 @@
 """Recognizes congruences: `x == y implies f(x) == f(y)` holds for any `f`, but a solver may fail to prove it once `f`
-is expanded."""
+is expanded.
+
+The test is syntactic. It inlines both sides and replaces equals by equals, and neither changes a value where the
+premises hold. If the sides are then the same expression, they have the same value, provided that they have one: the
+caller also requires that the claim cannot fail.
+"""
 
 from __future__ import annotations
 

@@ -59,6 +59,7 @@ class Run:
         """This run with another check, guarded by its current conditions."""
         if cond is True:
             return self
+        # Only the conditions so far: a later guard that fails does not undo an error.
         return replace(self, checks=(*self.checks, Check(conj(self.conds), cond, what, span)))
 
 
@@ -129,6 +130,7 @@ def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
     yes, no = block(e, s.then, run.when(cond)), block(e, s.other, run.when(neg(cond)))
     if len(yes) == 1 and len(no) == 1:
         return [merged(e, cond, run, yes[0], no[0])]
+    # Alternatives of an `either` cannot be merged into one state. Each run keeps its branch's condition.
     return [*yes, *no]
 
 
@@ -136,6 +138,7 @@ def _named(e: Encoder, cond: Term) -> Truth:
     """Replaces a quantified condition by a fresh symbol, so that it is not copied into every term of the branches."""
     if e.finite or e.u.bound or not any(word in cond.sexpr() for word in ("(forall ", "(exists ")):
         return cond
+    # The symbol is new, so its definition excludes no state.
     name = e.u.element(ty.Bool(), "if")
     e.u.fact(name == cond)
     return name
@@ -143,6 +146,7 @@ def _named(e: Encoder, cond: Term) -> Truth:
 
 def merged(e: Encoder, cond: Truth, before: Run, yes: Run, no: Run) -> Run:
     """Merges the runs of the two branches of an `if`."""
+    # Both runs begin with the conditions of `before` and then the branch's own, and with the checks of `before`.
     start = len(before.conds) + 1
     conds = (implies(cond, conj(yes.conds[start:])), implies(neg(cond), conj(no.conds[start:])))
     state = {
@@ -185,6 +189,8 @@ def store(
     """Returns `old` with the cell at `path` replaced. Appends the store's range and index checks to `places`, and its
     capacity conditions to `rooms`."""
     if not path:
+        # A value outside its range is an error, and one beyond a capacity is no step. The implication below keeps the
+        # first from being dropped as the second.
         places.append((fits(e.u, uncapped(of), value), "a value outside the range of"))
         rooms.append(implies(places[-1][0], fits(e.u, of, value)))
         return value

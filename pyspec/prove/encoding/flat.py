@@ -2,6 +2,9 @@
 
 A map is flattened by key, a set by possible member, and a sequence into its length and items. Equal elements then have
 equal scalars, and need no ident.
+
+These limits choose between two encodings of the same value. The number of shapes multiplies that of the function
+symbols and of the cases of each quantifier.
 """
 
 from __future__ import annotations

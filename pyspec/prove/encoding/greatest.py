@@ -2,6 +2,9 @@
 
 The fact is instantiated where a goal needs it. To prove `exists m in S: P(m) and all x in T: R(x, m)`, one may assume:
 if some elements of S satisfy P, and R is total and transitive on them, then one of them is the greatest.
+
+Each added fact has its conditions as premises, so it is true for any P and R. The patterns below only decide where it
+is worth adding. What soundness needs is that the set is finite: see `_is_finite` and `has_infinite_sets`.
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ def with_greatest(goal: core.Expr) -> core.Expr:
     if isinstance(goal, core.Op) and goal.op in ("and", "or"):
         return replace(goal, args=tuple(map(with_greatest, goal.args)))
     if isinstance(goal, core.Op) and goal.op == "implies":
+        # A premise is assumed and not proved, so no witness is needed for it.
         return replace(goal, args=(goal.args[0], with_greatest(goal.args[1])))
     if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(goal)):
         return _op("implies", known, goal)
@@ -34,6 +38,7 @@ def _principle(goal: core.Quant) -> core.Expr | None:
     compares = any(isinstance(one, core.Call) or getattr(one, "op", "") in _ORDER for one in expressions(last.body))
     if getattr(last.domain.type, "item", None) != of.item or goal.var in locals_in(last.domain) or not compares:
         return None
+    # No name of a specification has a space, so these capture none.
     a, b, c = (core.Local(of.item, f"{goal.var} {number}") for number in range(3))
     true = core.Lit(BOOL, True)
     among = core.SetComp(
@@ -81,6 +86,7 @@ def last_exists(bound: core.Quant) -> core.Expr | None:
         case _:
             return None
     used = {name for one in (test, *own.values()) for name in locals_in(one)} | set(own)
+    # If P or a domain read `a`, the candidates would change with the bound, and none need be the greatest.
     if c.name not in own or a.name in used or not all(map(_is_finite, own.values())):
         return None
 

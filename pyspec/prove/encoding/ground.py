@@ -4,6 +4,8 @@ Given a map from nodes to numbers and a lemma that each number has a quorum, a s
 nodes to numbers to quorums to nodes. A proof usually needs only the numbers that occur in the goal, the action's
 parameters and the constants. Substituting these leaves only quantifiers over sets and their members. Every instance
 follows from its formula, so a proof from the instances is sound.
+
+The converse fails: the instances may have a model although the formulas have none. So "sat" means nothing here.
 """
 
 from __future__ import annotations
@@ -42,6 +44,8 @@ def skolemized(formula: Any, context: z3.Context) -> Any:
 
 def _several(formula: Any, numbers: Iterator[int]) -> list[Clause]:
     """The first MOST_INSTANCES + 1 clauses of a formula."""
+    # Dropping clauses weakens an asserted formula, which is sound. The extra one shows the caller that there are too
+    # many.
     return list(itertools.islice(clauses(formula, numbers), MOST_INSTANCES + 1))
 
 

@@ -26,6 +26,7 @@ def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
         return None
     sort, part, whole = compared
     items = e.value(part, env)
+    # A set has more than half of a sort exactly if it includes a majority. So it shares the axioms of `majority(q)`.
     if isinstance(whole, core.Domain):
         found = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
     else:
@@ -103,6 +104,8 @@ def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
         return implies(conj((most(p, c), within(p, q), within(d, c))), most(q, d))
 
     def meet(p: SetVal, c: SetVal, q: SetVal, d: SetVal) -> Truth:
+        # The larger set has n elements and includes the other, which has at least n - 1. Majorities of n and of n - 1
+        # have at least n + 1 elements between them, so they share one.
         differs = u.predicate(sort, lambda x: neg(same(c.contains(x), d.contains(x))))
         near = differs.each("all", lambda x: differs.each("all", lambda y: same(x, y)))
         return implies(conj((most(p, c), most(q, d), within(p, c), within(q, d), near)), p.each("exists", q.contains))

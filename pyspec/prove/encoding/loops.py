@@ -69,6 +69,8 @@ def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]
 
 
 def _at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
+    # An iteration that starts from an empty set ends with just what it adds. It cannot tell, since it may not read the
+    # set.
     blank = {name: literal_set(e.u, run.state[name].item, ()) for name, how in writes.items() if how == "added"}
 
     def iteration(x: Val) -> Run:
@@ -80,6 +82,8 @@ def _at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, 
         assert len(runs) == 1, "bodies that split were refused"
         return runs[0]
 
+    # The iterations' conditions are dropped. The body has no guards, so these are only capacities, and more steps are
+    # safe.
     state = dict(run.state)
     for name, how in writes.items():
         after = partial(_value_after, iteration, name)
@@ -124,6 +128,8 @@ def _writes(e: Encoder, s: core.For) -> Writes:
     allowed: set[int] = set()
     assigned = [node for statement in s.body for node in nodes(statement) if isinstance(node, core.Assign)]
     for node in (node for statement in s.body for node in nodes(statement)):
+        # A guard or a choice in one iteration would decide about the whole step, which a function of one element cannot
+        # say.
         if isinstance(node, core.When | core.Any | core.Either | core.For | core.Assert):
             raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
     for node in assigned:
@@ -137,6 +143,7 @@ def _writes(e: Encoder, s: core.For) -> Writes:
 
 def _how(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
     if node.path and isinstance(node.path[0], core.IndexStep):
+        # Different elements give different keys, so no two iterations meet in a cell.
         return _place(var, node.path[0].key)
     value = node.value
     if not node.path and isinstance(value, core.Op) and value.op == "set.union":
@@ -168,5 +175,6 @@ def _reads_its_own(e: Encoder, s: core.For, written: Writes, allowed: set[int]) 
     for node in (node for statement in s.body for node in nodes(statement)):
         if isinstance(node, core.StateVar) and node.name in written and id(node) not in allowed:
             raise unsupported(f"a `for` loop whose iterations read all of {node.name}", node.span, HINT)
+        # Which cells a function reads is not analyzed, so it may read none of a written variable.
         if isinstance(node, core.Call) and reads(e.functions[node.name].body, e.functions) & set(written):
             raise unsupported(f"a call of {node.name} in a `for` loop that writes what it reads", node.span, HINT)

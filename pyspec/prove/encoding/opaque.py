@@ -3,6 +3,9 @@
 A lemma such as "stored or dead" is then a simple clause, and the solver unfolds `dead` only where needed. A symbol
 stands for the function in one state, identified by the values that it reads, so an action that changes none of them
 keeps the same symbol.
+
+The symbol is new and its definition is an equivalence without recursion, so it excludes no state. An attempt may leave
+the definition out, which only forgets a fact.
 """
 
 from __future__ import annotations
@@ -93,6 +96,7 @@ class Opaque:
         return u.by_shape(kinds, Row(args), lambda label, leaves: u.apply(symbol + label, leaves, ty.Bool()))
 
     def _definition(self, function: core.Function, env: Env) -> Definition:
+        # States are compared by identity. Equal values in different objects get two symbols, which is only wasteful.
         read = tuple(env.state[name] for name in self._read_by(function))
         before = all(self.first.get(name) is value for name, value in zip(self._read_by(function), read, strict=True))
         if before:
@@ -117,6 +121,7 @@ class Opaque:
 
     def _meaning_for(self, function: core.Function, symbol: str, shape: Shape, env: Env) -> Truth:
         u = self.encoder.u
+        # The definition is closed, whichever quantifiers surround its first call.
         kept, u.bound = u.bound, []
         variables: list[Term] = [z3.Const(f"%{at}", u.sort(leaf)) for at, leaf in enumerate(shape.leaves)]
         u.bound += variables
@@ -136,6 +141,7 @@ class Opaque:
 
     def forget_run(self) -> None:
         """Drops the symbols of the current run's states before the next run is encoded."""
+        # The next run uses the same names for other states, so all obligations of this one must have been built by now.
         self._during = {}
 
     def definitions(self) -> list[tuple[str, Truth]]:

@@ -65,6 +65,7 @@ _AT_LEAST: dict[str, Callable[[int], tuple[int, bool]]] = {
 }
 _TURNED = {"ge": "le", "gt": "lt", "lt": "gt", "le": "ge", "eq": "eq", "ne": "ne"}
 #: The largest k for which `len(S) OP k` is encoded with quantifiers.
+#: "At least k" takes k nested quantifiers and a disequality for each pair of them.
 MOST = 4
 
 
@@ -141,6 +142,7 @@ def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
         if whole.of.name in e.u.counted:
             return order.size(order.with_positions(e.u, whole.of), whole.of)
         if not e.finite:
+            # The solver does not learn how this number relates to the elements, which can only lose a proof.
             return order.some_size(e.u, whole.of)
     items, total = e.value(expr.args[0], env), 0
     for x in e.elements(expr.args[0], env, "the size of a set"):
@@ -158,6 +160,7 @@ def _bag_size(e: Encoder, expr: core.Op, env: Env) -> Term:
 def _majority(e: Encoder, expr: core.Op, env: Env) -> Truth:
     items = e.value(expr.args[0], env)
     if not e.finite:
+        # A set is a majority exactly if it includes one. Of majorities the solver knows only that they intersect.
         return majorities(e, items.item).each("exists", lambda q: q.each("all", items.contains))
     return 2 * _size(e, expr, env) > cardinality(items.item)
 
@@ -171,6 +174,7 @@ def choose(
     ordered = isinstance(item, ty.Int | ty.Range | ty.Enum) or (isinstance(item, ty.Sort) and item.ordered)
     if e.infinite and isinstance(item, ty.Int):  # an infinite set of integers need not have a least one
         ordered = False
+    # An instance must agree with the interpreter, which takes the first in the order of values.
     if e.finite and not ordered:
         return _first(e, collection, env, domain, test)
     x = e.u.element(item, "chosen")
@@ -181,6 +185,7 @@ def choose(
         return implies(test(y), first)
 
     is_one = conj((domain.contains(x), test(x), domain.each("all", before) if ordered else True))
+    # The real choice satisfies this, so the fact excludes no state. Without `found` it would deny that a set is empty.
     e.u.fact(implies(found, is_one))
     return x
 
@@ -209,6 +214,8 @@ def _extreme(greatest: bool) -> Callable[..., Val]:
 def _div(e: Encoder, expr: core.Op, a: Term, b: Term) -> Term:
     if isinstance(a, int) and isinstance(b, int):
         return a // b if b else 0
+    # The language rounds down, and SMT-LIB so that the remainder is not negative. They agree for a positive divisor.
+    # Division by zero gives any value; defined.py reports it.
     if isinstance(b, int) and b > 0:
         return a / b
     a, b = e.u.term(a), e.u.term(b)
@@ -250,6 +257,7 @@ def _union(e: Encoder, expr: core.Op, a: SetVal, b: SetVal) -> SetVal:
 
     if a.items is not None and b.items is None:
         a, b = b, a
+    # Adding listed elements changes the set only at those, so `equal` and `subset` with the old set need no quantifier.
     root, touched = (None, ()) if b.items is None else (a.root or a, (*a.touched, *b.items))
     item = joined_item(a, b)
     return SetVal(item, contains, each, e.u.picker(item, contains), root=root, touched=touched)
@@ -303,6 +311,7 @@ def _flatten(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:
 def _interval(e: Encoder, expr: core.Op, env: Env) -> SetVal:
     """The set of the integers from one to another."""
     low, high = (e.value(part, env) for part in expr.args)
+    # A short range is listed, which spares the solver a quantifier over integers.
     if isinstance(low, int) and isinstance(high, int) and high - low < 8:
         return literal_set(e.u, ty.Int(), tuple(range(low, high + 1)))
     of = item_type(expr, env.types) if e.finite else ty.Int()

@@ -107,11 +107,13 @@ def end(u: Universe, of: ty.Sort, greatest: bool) -> Term:
     def bounds(x: Val) -> Truth:
         return until(u, of, x, found) if greatest else until(u, of, found, x)
 
+    # True because a sort is finite and not empty. The order axioms alone do not imply it.
     u.axiom(f"{name} of {of.name}", f"{of.name} has a {name} element", lambda: u.quantify("all", of, bounds))
     return found
 
 
 def _only_compared(u: Universe, of: ty.Type) -> bool:
+    # One sort must use one encoding throughout: nothing relates the order relation to the positions.
     return isinstance(of, ty.Sort) and not u.finite and of.name not in u.counted
 
 

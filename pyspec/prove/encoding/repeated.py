@@ -31,6 +31,8 @@ class Repeated:
         if id(expr) not in self._names:
             self._names[id(expr)] = expr, tuple(locals_in(expr)), tuple(reads(expr, e.functions))
         _, names, read = self._names[id(expr)]
+        # These are all that the condition's value depends on. Symbolic values never change, so identity implies
+        # equality.
         given = (expr, *map(env.locals.get, names), *map(env.state.get, read), *map((env.next or {}).get, read))
         key = tuple(map(id, given))
         if key in self._known:
@@ -39,6 +41,7 @@ class Repeated:
         found = e.value(expr, env)
         if len(self._known) >= MOST:
             self._known.clear()
+        # Side facts go to the current hypothesis. A later use from the cache would have the symbols without them.
         if len(e.u.facts) == facts:
             self._known[key] = found, given
         return found

@@ -31,6 +31,7 @@ def equal(u: Universe, a: Val, b: Val) -> Truth:
     have_idents = getattr(a, "ident", None) is not None and getattr(b, "ident", None) is not None
     # A small set of an instance is stored by its members, so they decide. Two idents might differ for equal sets.
     if have_idents and a.ident.sort().eq(b.ident.sort()) and not (isinstance(a, SetVal) and u.is_flattened(a.item)):
+        # In the intended interpretation each value has exactly one ident.
         return same(a.ident, b.ident)
     return _EQUAL.get(type(a), _scalars)(u, a, b)
 
@@ -59,6 +60,7 @@ def _sums(u: Universe, a: Sum, b: Sum) -> Truth:
 
 def common(a: SetVal | MapVal, b: SetVal | MapVal) -> tuple[Val, ...] | None:
     """The keys at which two collections may differ, if both are pointwise updates of the same one; else None."""
+    # Everywhere else both agree with their root, and so with each other.
     if (a.root or a) is not (b.root or b):
         return None
     return tuple({id(place): place for place in (*a.touched, *b.touched)}.values())
@@ -107,6 +109,7 @@ def each_key(u: Universe, kind: str, of: ty.Type, body: Callable[[Val], Truth]) 
 def within(u: Universe, kind: str, a: SeqVal, body: Callable[[Term], Truth]) -> Truth:
     """A quantifier over the positions of a sequence."""
     length, join = a.length, conj if kind == "all" else disj
+    # A short literal is written out, which spares the solver a quantifier over integers.
     if isinstance(length, int) and length <= 4:
         return join(body(at) for at in range(length))
     if u.finite and a.most is not None:
@@ -175,6 +178,7 @@ def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
 
 def joined_item(a: SetVal | BagVal, b: SetVal | BagVal) -> ty.Type:
     """The type of the elements of either of two sets or bags."""
+    # Each side's range may exclude elements of the other, and a quantifier over it would miss them.
     return a.item if a.item == b.item else value_type(a.item)
 
 
@@ -233,6 +237,7 @@ def _fits_set(u: Universe, of: ty.Set, value: SetVal) -> Truth:
 
 def _room(u: Universe, of: ty.Set | ty.Bag, count: Callable[[Val], Term]) -> Truth:
     """The condition that a set or bag is within its capacity. Only the finite setting can count its elements."""
+    # Without the condition, the proof also covers the states and steps beyond the capacity.
     if not u.finite or of.capacity is None or cardinality(of.item) > COUNTED:
         return True
     total: Term = 0

@@ -174,6 +174,8 @@ class Universe:
         last: list[tuple[object, ...]] = []
 
         def repeated(*args: Val) -> Val:
+            # A term made under some bound variables must not be reused under others: its own quantifiers are named by
+            # depth.
             asked = (*args, *self.bound)
             if last and len(last[0]) == len(asked) + 1 and all(map(operator.is_, asked, last[0])):
                 return last[0][-1]
@@ -197,6 +199,8 @@ class Universe:
     def fact(self, formula: Truth) -> None:
         """Records a side fact about fresh symbols, quantified over the currently bound variables."""
         if formula is not True:
+            # The guards of the enclosing quantifiers are left out. So a caller's fact must be satisfiable for all
+            # values of the variables, also those that the guards exclude.
             self.facts.append(self.close("all", tuple(self.bound), formula))
 
     def axiom(self, name: str, text: str, make: Callable[[], Truth]) -> None:
@@ -240,6 +244,8 @@ class Universe:
         leaves: list[Term] = []
         for leaf, value in zip(shape.leaves, row, strict=True):
             if value is None:
+                # Named by depth, so that it differs from every variable in scope, and equal formulas have equal text
+                # for the cache.
                 value = z3.Const(f"%{depth + len(variables)}", self.sort(leaf))
                 variables.append(value)
             leaves.append(value)
@@ -358,6 +364,7 @@ class Universe:
 
     def load(self, of: ty.Type, name: str, keys: tuple[Term, ...] = ()) -> Val:
         """The value at `keys` of the family of function symbols called `name`. Equal keys give the same object."""
+        # Keys are identified by their address in z3. The entry keeps them alive, so that no other term gets it.
         place = (name, of, tuple(key if isinstance(key, int) else (key.ast.value,) for key in keys))
         if place not in self._loaded:
             self._loaded[place] = (self._load(of, name, keys), keys)
@@ -441,6 +448,7 @@ class Universe:
         return self._skolem(of, name)
 
     def _skolem(self, of: ty.Type, name: str) -> Term:
+        # A constant would claim that one value serves for all values of the bound variables.
         return self.apply(name, tuple(self.bound), of)
 
     def rigid(self, of: ty.Type, ident: Term) -> Val:
@@ -459,6 +467,7 @@ class Universe:
         """The ident of a collection; a fresh one if it has none yet."""
         if value.ident is not None and value.ident.sort().eq(self.sort(of)):
             return value.ident
+        # Every value has an ident in the intended interpretation, so naming this one excludes no state.
         name = self._skolem(of, self.new(f"the {self.kind(of)}"))
         # No ident equals a set with elements that the type hides. Claiming one would make the hypotheses contradictory.
         has_ident = fits(self, of, value) if self.finite and _hides_elements(of) else True

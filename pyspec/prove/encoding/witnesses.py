@@ -37,6 +37,7 @@ def _inside(body: core.Expr, known: list[core.Expr]) -> core.Expr:
     if isinstance(body, core.LetExpr):
         return replace(body, body=_inside(body.body, known))
     if isinstance(body, core.Op) and body.op == "or":
+        # Only positive positions are changed: under a negation, a stronger part would weaken the claim.
         return replace(body, args=tuple(_chosen(one, known) for one in body.args))
     return body
 
@@ -66,6 +67,7 @@ def _item(param: core.Quant) -> ty.Type | None:
 def _bound(params: list[core.Quant], way: tuple[core.Expr, ...], body: core.Expr) -> core.Expr:
     for param, term in reversed(list(zip(params, way, strict=True))):
         name = core.Local(term.type, param.var)
+        # The witness has the parameter's type, but need not lie in its domain.
         within = core.Op(BOOL, "set.in", (name, param.domain), span=param.span)
         both = core.Op(BOOL, "and", (within, body), span=param.span)
         body = core.LetExpr(BOOL, param.var, term, both, span=param.span)
