@@ -40,15 +40,18 @@ class Analysis:
 
     def of_expression(self, expr: core.Expr) -> Access:
         """Return what an expression reads."""
-        self._found, self._called = Access(), set()
+        self._found = Access()
+        self._called = set()
         self._visit(expr, frozenset())
         return self._found
 
     def of_action(self, action: core.Action, own: bool) -> Access:
         """Return what an action uses. Unless it is `own`, the action of a known node, every use is foreign."""
-        self._found, self._called = Access(), set()
+        self._found = Access()
+        self._called = set()
         me = frozenset([_self_name(action)] if own else [])
-        domains, body = [param.domain for param in action.params], action.body
+        domains = [param.domain for param in action.params]
+        body = action.body
         if action.kind == "handler" and action.message is not None:
             if self._carrier[action.message].network == "fifo":
                 body = _after_receive(body, self._carrier[action.message].var)
@@ -74,21 +77,21 @@ class Analysis:
                 self._visit(part, me)
 
     def _assign(self, node: core.Assign, me: frozenset[str]) -> None:
-        found = self._found
-        already_read = node.var in found.reads
+        access = self._found
+        already_read = node.var in access.reads
         of_pool = node.var in self._network and not node.path and isinstance(node.value, core.Op)
         for part in parts(node.value)[1:] if of_pool else parts(node):
             self._visit(part, me)
         if node.var in self._network:
-            found.sends.add(node.var)
+            access.sends.add(node.var)
             if not already_read and not of_pool:  # an assignment to a channel reads the channel
-                found.reads.discard(node.var)
+                access.reads.discard(node.var)
             return
-        found.writes.add(node.var)
+        access.writes.add(node.var)
         first = node.path[0] if node.path else None
         if not (isinstance(first, core.IndexStep) and _is_me(first.key, me)):
-            found.foreign.add(node.var)
-            found.foreign_writes.add(node.var)
+            access.foreign.add(node.var)
+            access.foreign_writes.add(node.var)
 
     def _call(self, node: core.Call, me: frozenset[str]) -> None:
         function = self._functions[node.name]
@@ -104,7 +107,9 @@ def only_awaited(spec: core.Spec, pools: set[str]) -> set[str]:
     sets = {var.name for var in spec.vars if var.name in pools and isinstance(var.type, ty.Set)}
     polarity = Polarity(spec.functions, sets)
     for action in spec.actions:
-        body = filtered(action.body, lambda one: not isinstance(one, core.Assign) or one.var not in pools)
+        body = filtered(
+            action.body, lambda statement: not isinstance(statement, core.Assign) or statement.var not in pools
+        )
         sets = sets - {name for name, grows in polarity.of_action(replace(action, body=body)) if not grows}
     return sets
 
@@ -127,6 +132,6 @@ def _self_name(action: core.Action) -> str:
 
 def _after_receive(body: core.Block, channel: str) -> core.Block:
     """Return the body of a fifo handler without the statements that take the head of the channel."""
-    taken = (at for at, one in enumerate(body) if isinstance(one, core.Assign) and one.var == channel)
+    taken = (at for at, statement in enumerate(body) if isinstance(statement, core.Assign) and statement.var == channel)
     end = next(taken, -1) + 1
     return (*body[: max(0, end - 4)], *body[end:])

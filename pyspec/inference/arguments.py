@@ -34,7 +34,7 @@ def numbers_in(values: Sequence[Any], patterns: Sequence[Any], distances: Sequen
     # Lengths come before plain integers, and a term, which is usually listed first, comes last.
     order = sorted(range(len(values)), key=lambda at: (not distances[at], type(patterns[at]) is int, -at))
     return tuple(
-        dict.fromkeys([*(one for at in order for one in _numbers(values[at], patterns[at], distances[at])), 0])
+        dict.fromkeys([*(number for at in order for number in _numbers(values[at], patterns[at], distances[at])), 0])
     )
 
 
@@ -50,8 +50,10 @@ def _numbers(value: Any, pattern: Any, far: int) -> Iterable[int]:
         return common, len(items) - common, len(items)
     if far and (kind is Cells or kind == "map"):
         pairs = pattern.items() if kind is Cells else pattern.parts
-        return [one for key, item in pairs if value.get(key) != item for one in (item, key) if type(one) is int]
-    return [one for one in pattern - value if type(one) is int] if kind is frozenset else ()
+        return [
+            number for key, item in pairs if value.get(key) != item for number in (item, key) if type(number) is int
+        ]
+    return [element for element in pattern - value if type(element) is int] if kind is frozenset else ()
 
 
 def arguments(

@@ -19,7 +19,8 @@ from pyspec.model.instances.walk import expressions, nodes, parts, type_parts
 #: The value of a bound whose range is never enumerated.
 UNLIMITED = 1 << 50
 #: The least and the greatest value of a bound whose range is enumerated.
-LEAST_ENUMERATED, MOST_ENUMERATED = 8, 1 << 12
+LEAST_ENUMERATED = 8
+MOST_ENUMERATED = 1 << 12
 #: Which operand of an operator is an upper limit.
 _UPPER_LIMITS = {"lt": 1, "le": 1, "range": 1, "gt": 0, "ge": 0}
 
@@ -31,8 +32,8 @@ def upper_bound(of: ty.Type) -> object:
 
 def constants_in(end: object) -> set[str]:
     """Return the constants that a bound mentions."""
-    found = expressions(end) if isinstance(end, core.Expr) else ()
-    return {node.name for node in found if isinstance(node, core.Const)}
+    inside = expressions(end) if isinstance(end, core.Expr) else ()
+    return {node.name for node in inside if isinstance(node, core.Const)}
 
 
 def _types_in(of: ty.Type) -> Iterator[ty.Type]:
@@ -71,11 +72,11 @@ def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[st
 def model_bounds(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
     """Return the constants that bound a type and appear in actions only as an upper limit."""
     integers = {decl.name for decl in spec.consts if isinstance(decl.type, ty.Int) and "." not in decl.name}
-    found = {name for of in (*spec.types.values(), *(var.type for var in spec.vars)) for name in _bounds_of(of)}
+    bounds = {name for of in (*spec.types.values(), *(var.type for var in spec.vars)) for name in _bounds_of(of)}
     off = {flaw.name for flaw in spec.flaws} - set(flaws)
     for root in (*spec.actions, *spec.functions, *spec.vars, *spec.init_where):
-        found -= set(_other_uses(root, off))
-    return found & integers
+        bounds -= set(_other_uses(root, off))
+    return bounds & integers
 
 
 def bounds_of(spec: core.Spec) -> set[str]:
@@ -85,23 +86,23 @@ def bounds_of(spec: core.Spec) -> set[str]:
 
 def _enumerated(spec: core.Spec) -> set[str]:
     """Return the constants that bound a range whose values are listed, as a domain or as the keys of a map."""
-    found: set[str] = set()
+    enumerated: set[str] = set()
     maps = [of for var in spec.vars for of in _types_in(var.type)]
     for node in _bodies(spec):
         if isinstance(node, core.Domain):
-            found |= _bounds_of(node.of)
+            enumerated |= _bounds_of(node.of)
         elif isinstance(node, core.MapComp):
             maps.append(node.type)
         elif isinstance(node, core.Op) and node.op == "range":
-            found |= constants_in(node.args[1])
-    return found.union(*(_bounds_of(of.key) for of in maps if isinstance(of, ty.Map)))
+            enumerated |= constants_in(node.args[1])
+    return enumerated.union(*(_bounds_of(of.key) for of in maps if isinstance(of, ty.Map)))
 
 
 def _integers(spec: core.Spec, model: core.Model) -> list[core.Setting]:
     """Return the range of `int`: the model's if its values are listed somewhere, otherwise a very wide one."""
     listed = (node.of for node in _bodies(spec) if isinstance(node, core.Domain))
     if any(isinstance(part, ty.Int) for of in listed for part in _types_in(of)):
-        return [one for one in model.settings if one.kind == "int"]
+        return [setting for setting in model.settings if setting.kind == "int"]
     return [core.Setting("int", value=core.Lit(ty.Int(), -(1 << 62)), upper=core.Lit(ty.Int(), 1 << 62))]
 
 
@@ -112,7 +113,7 @@ class Instances:
         self, spec: core.Spec, settings: Mapping[str, object], model: str | None, flaws: tuple[str, ...]
     ) -> None:
         block = choose_model(spec, model)
-        kept = [one for one in block.settings if one.kind in ("size", "const")]
+        kept = [setting for setting in block.settings if setting.kind in ("size", "const")]
         self._model = core.Model(block.name, (*kept, *_integers(spec, block)))
         self._flaws = flaws
         capacities = {f"capacity {kind}": CAPACITY for kind in ("seq", "set", "bag", "network")}

@@ -41,7 +41,8 @@ class Checker:
         flaws: Sequence[str] = (),
     ) -> None:
         self.spec = spec if isinstance(spec, core.Spec) else load_vocabulary(find(spec, folders=False)).spec
-        self._arguments, self.flaws = (roles, settings, model), tuple(flaws)
+        self._arguments = (roles, settings, model)
+        self.flaws = tuple(flaws)
         sorts = {node: self._sort_of(role) for role, nodes in roles.items() for node in nodes}
         named = {sort: [node for node in sorts if sorts[node] == sort] for sort in sorts.values() if sort is not None}
         self._models = Models(self.spec, Instances(self.spec, {**(settings or {}), **named}, model, self.flaws), sorts)
@@ -54,7 +55,7 @@ class Checker:
 
     def _sort_of(self, role: str) -> str | None:
         """Return the sort of a role; None for a node whose variables are declared outside any role."""
-        sorts = {**{sort: sort for sort in self.spec.sorts}, **{one.name: one.sort for one in self.spec.roles}}
+        sorts = {**{sort: sort for sort in self.spec.sorts}, **{role.name: role.sort for role in self.spec.roles}}
         close = difflib.get_close_matches(role, sorts, 1, 0.75)
         if role in sorts or (not close and any(var.kind == "var" and not var.ghost for var in self.spec.vars)):
             return sorts.get(role)
@@ -83,9 +84,9 @@ class Checker:
     @property
     def crashes(self) -> bool:
         """Whether the specification says what a crash does: it has `stable` fields, or a model allows crashes."""
-        settings = [one for model in self.spec.models for one in model.settings]
-        settings += [one for flaw in self.spec.flaws for one in flaw.overrides]
-        granted = any(one.kind == "budget" and one.name.endswith("crashes") for one in settings)
+        settings = [setting for model in self.spec.models for setting in model.settings]
+        settings += [setting for flaw in self.spec.flaws for setting in flaw.overrides]
+        granted = any(setting.kind == "budget" and setting.name.endswith("crashes") for setting in settings)
         return granted or any(var.kind == "field" and var.stable and not var.ghost for var in self.spec.vars)
 
     @property
@@ -117,8 +118,12 @@ class Checker:
         monitor = self._models.monitor({})
         unknown = set(self._models.smallest.model.attributes).union(var.name for var in self.spec.vars if var.ghost)
         unknown -= self._views.shown - self._views.partly_shown
-        tolerated = [one.name for one in monitor.predicates if self.flaws and one.reads & unknown and not one.is_goal]
-        of_all_runs = [one.name for one in self.spec.properties if one.kind in _OF_ALL_RUNS]
+        tolerated = [
+            predicate.name
+            for predicate in monitor.predicates
+            if self.flaws and predicate.reads & unknown and not predicate.is_goal
+        ]
+        of_all_runs = [prop.name for prop in self.spec.properties if prop.kind in _OF_ALL_RUNS]
         return (
             monitor.skipped
             | dict.fromkeys(tolerated, "it reads variables that are inferred, perhaps with a tolerated flaw")
@@ -156,7 +161,8 @@ class Checker:
 
     def explaining_settings(self, observations: Sequence[Observation], index: int) -> list[str]:
         """Return, as "NAME=True", each change of one Boolean constant with which a rejected run is explained."""
-        constants, flaws = self._models.smallest.model.instance.constants, {flaw.name for flaw in self.spec.flaws}
+        constants = self._models.smallest.model.instance.constants
+        flaws = {flaw.name for flaw in self.spec.flaws}
         flipped = {name: not value for name, value in constants.items() if type(value) is bool and name not in flaws}
         return [
             f"{name}={value}" for name, value in flipped.items() if self._explains(observations, index, {name: value})

@@ -26,7 +26,8 @@ from pyspec.model.persistent.values import plain
 from pyspec.model.traces.explain import because
 
 #: The most messages that are tried, and the most actions that are reported.
-MESSAGES, ACTIONS = 60, 2
+MESSAGES = 60
+ACTIONS = 2
 
 
 def describe(move: Move) -> str:
@@ -40,7 +41,9 @@ def unguarded(instance: Instance) -> Instance:
 
     def free(action: core.Action) -> core.Action:
         # The guards that have the span of a whole handler pick its message.
-        body = filtered(action.body, lambda one: not isinstance(one, core.When) or one.span == action.span)
+        body = filtered(
+            action.body, lambda statement: not isinstance(statement, core.When) or statement.span == action.span
+        )
         return dataclasses.replace(action, body=body)
 
     actions = map(free, instance.spec.actions)
@@ -51,7 +54,10 @@ class Diagnosis:
     """Compares the steps from one position with a target. `free` is the model of the `unguarded` instance."""
 
     def __init__(self, stepper: Stepper, free: Any, position: Position, target: Target) -> None:
-        self._stepper, self._free, self._position, self._target = stepper, free, position, target
+        self._stepper = stepper
+        self._free = free
+        self._position = position
+        self._target = target
 
     def lines(self, messages: Sequence[Rec], crash: bool) -> list[str]:
         """Return the explanation. `messages` are those that the node has probably received, the likeliest first."""
@@ -60,14 +66,14 @@ class Diagnosis:
             for move in reboot(self._stepper, position):
                 position = self._stepper.position(position.actor, move.own, move.shared)
             return self._differences(position, "after a crash the specification has", "after the restart the code has")
-        found = self._differences(position, "was", "the code made it")
+        explanation = self._differences(position, "was", "the code made it")
         messages = list(dict.fromkeys(islice(messages, MESSAGES)))
         refused = self._refused(messages)
         handlers = [rule.action.name for rule in self._stepper.rules if rule.action.kind == "handler"]
         if refused and (not messages or not refused.keys().isdisjoint(handlers)):
-            return found + [line for lines in refused.values() for line in lines]
-        found += [line for lines in refused.values() for line in lines]
-        return found + self._nearest(messages, set(refused)) + self._unsent()
+            return explanation + [line for lines in refused.values() for line in lines]
+        explanation += [line for lines in refused.values() for line in lines]
+        return explanation + self._nearest(messages, set(refused)) + self._unsent()
 
     def _unsent(self) -> list[str]:
         """Return a line on the handlers that could make the change with a message that nobody was able to send."""
@@ -92,8 +98,10 @@ class Diagnosis:
 
     def _attempts(self, messages: Sequence[Rec]) -> Iterator[tuple[Move, Any]]:
         """Yield each step that the actor could take without guards, and the state in which it starts."""
-        stepper, position = self._stepper, self._position
-        state, me = stepper.state(position), stepper.nodes[position.actor]
+        stepper = self._stepper
+        position = self._position
+        state = stepper.state(position)
+        me = stepper.nodes[position.actor]
         starts: list[tuple[Rule, Any, tuple[Any, ...], Rec | None]] = [
             (rule, start, args, message)
             for message in messages
@@ -106,35 +114,40 @@ class Diagnosis:
         for rule, start, args, received in starts:
             with contextlib.suppress(EvaluationError):
                 for after in self._free.run(rule.action.name)(start, *args):
-                    own, shared = stepper.own_of(after, position.actor), stepper.shared_of(after)
+                    own = stepper.own_of(after, position.actor)
+                    shared = stepper.shared_of(after)
                     yield Move(rule, args, own, shared, (), received), start
 
     def _ran(self, move: Move, state: Any) -> list[Ran]:
         """Return the statements that the real action executes."""
         model = self._stepper.model
-        found: list[Ran] = []
+        executed: list[Ran] = []
         scope = scope_of(model.instance, move.rule.action, model.values(state), tuple(map(plain, move.args)))
         with contextlib.suppress(EvaluationError):
-            found.extend(runs(move.rule.action.body, scope))
-        return found
+            executed.extend(runs(move.rule.action.body, scope))
+        return executed
 
     def _refused(self, messages: Sequence[Rec]) -> dict[str, list[str]]:
         """Return the false guards of the steps that would otherwise lead to the target, by action."""
-        found: dict[str, list[str]] = {}
+        refusals: dict[str, list[str]] = {}
         for move, state in self._attempts(messages):
             name = move.rule.action.name
-            if name in found or self._target.distance(move.own, move.shared):
+            if name in refusals or self._target.distance(move.own, move.shared):
                 continue
-            ends = [one for one in self._ran(move, state) if one.ends]
+            ends = [ran for ran in self._ran(move, state) if ran.ends]
             if ends:
-                found[name] = [f"{describe(move)} would make this change, but a guard is false:", *_condition(ends[-1])]
-            if len(found) == ACTIONS:
+                refusals[name] = [
+                    f"{describe(move)} would make this change, but a guard is false:",
+                    *_condition(ends[-1]),
+                ]
+            if len(refusals) == ACTIONS:
                 break
-        return found
+        return refusals
 
     def _nearest(self, messages: Sequence[Rec], reported: set[str]) -> list[str]:
         """Return what the step that comes closest to the target does, and the conditions that decide it."""
-        target, position = self._target, self._position
+        target = self._target
+        position = self._position
 
         def rank(attempt: tuple[Move, Any]) -> tuple[int, int]:
             apart = target.distances(attempt[0].own, attempt[0].shared)
@@ -142,17 +155,17 @@ class Diagnosis:
 
         before = target.distances(position.own, position.shared)
         wrong = {shown.variable for shown, distance in zip(target.view, before, strict=True) if distance}
-        attempts = [one for one in self._attempts(messages) if one[0].rule.writes & wrong]
+        attempts = [candidate for candidate in self._attempts(messages) if candidate[0].rule.writes & wrong]
         if not attempts:
             return ["no action that the node can take here writes these variables"]
-        move, state = min(attempts, key=lambda one: (one[0].rule.action.name in reported, rank(one)))
+        move, state = min(attempts, key=lambda candidate: (candidate[0].rule.action.name in reported, rank(candidate)))
         if reported and move.received is None:
             return []
         lines = [f"the nearest step is {describe(move)}:"]
         lines += [f"  {line}" for line in self._differences(move, "it gives", "the code has")]
-        for one in self._ran(move, state):
-            if one.ends or isinstance(one.statement, core.If):
-                lines += _condition(one)
+        for ran in self._ran(move, state):
+            if ran.ends or isinstance(ran.statement, core.If):
+                lines += _condition(ran)
         return lines
 
 

@@ -30,7 +30,8 @@ from pyspec.inference.views import View
 #: This limit is part of the definition of the check (docs/your-code.md), so reaching it is not giving up.
 DETOURS = 2
 #: The most states that the exact form visits for one change, and that it keeps afterwards.
-VISITS, WIDTH = 3000, 200
+VISITS = 3000
+WIDTH = 200
 
 
 class _Trail(NamedTuple):
@@ -83,8 +84,10 @@ class Exhaustive:
         relaxed: bool,
         tokens: Tokens,
     ) -> None:
-        self._stepper, self._relaxed = stepper, relaxed
-        self._tokens, self._targets = tokens, Targets(stepper)
+        self._stepper = stepper
+        self._relaxed = relaxed
+        self._tokens = tokens
+        self._targets = Targets(stepper)
         self._actors = {actor: at for at, actor in enumerate(stepper.private)}
         written = set(stepper.shared) & stepper.written
         # If one actor can change what another reads, and no view shows when, their steps must be interleaved. Influence
@@ -105,7 +108,8 @@ class Exhaustive:
         self._settled: dict[str, object] = {}
         self._reached: list[_State] = []
         self._gave_up: str | None = None
-        self._index, self._bounded = -1, True
+        self._index = -1
+        self._bounded = True
 
     def follow(self, changes: Sequence[Change], until: int) -> Witness | Stuck | None:
         """Return the first change without an explanation; else a run that explains all, or None if `relaxed`."""
@@ -123,7 +127,8 @@ class Exhaustive:
             try:
                 explained = self._explain(change)
             except OutOfEffort as why:
-                explained, self._gave_up = False, str(why)
+                explained = False
+                self._gave_up = str(why)
             if not explained:
                 reached = [self._position(state, change.node) for state in self._reached if not state.detours]
                 return Stuck(change, self._gave_up or self._tokens.overflow, reached)
@@ -138,7 +143,8 @@ class Exhaustive:
     # ----------------------------------------------------------------------------------------------- changes
 
     def _explain(self, change: Change) -> bool:
-        node, self._index = change.node, change.index
+        node = change.node
+        self._index = change.index
         self._tokens.begin(change.index)
         changed = change.view is not self._views[node] or change.crash or change.unseen or node in self._unseen
         if self._clocks is not None:
@@ -160,11 +166,12 @@ class Exhaustive:
 
     def _past(self, clock: dict[str, int], node: str) -> int:
         """Return the messages that can have reached a node: its own, and those from its causal past."""
-        tokens, found = self._tokens, 0
+        tokens = self._tokens
+        too_late = 0
         for sender, sent in tokens.sent_by.items():
             if sender != node:
-                found |= sent & ~((1 << self._count_at[clock.get(sender, -1)]) - 1)
-        return ~found
+                too_late |= sent & ~((1 << self._count_at[clock.get(sender, -1)]) - 1)
+        return ~too_late
 
     def _inputs(self, node: str) -> object:
         """Return what decides whether a node whose view has not changed can do anything new."""
@@ -190,7 +197,7 @@ class Exhaustive:
 
     def _changes_shared(self, change: Change) -> bool:
         before = () if change.node in self._unseen else self._views[change.node]
-        return any(one.variable in self._stepper.shared and one not in before for one in change.view)
+        return any(shown.variable in self._stepper.shared and shown not in before for shown in change.view)
 
     def _set_status(self, node: str, status: str) -> None:
         def after(state: _State) -> _State:
@@ -219,7 +226,8 @@ class Exhaustive:
 
     def _advance(self, node: str, target: Target, change: Change | None) -> bool:
         """Replace the states by those that match the target. Without a change, only silent steps are taken."""
-        at, starts = self._actors[node], self._starts(node)
+        at = self._actors[node]
+        starts = self._starts(node)
         if change is not None and change.crash:
             # A program that recovers more than the specification requires need not take its `crash`.
             starts = [*(state._replace(must_crash=True) for state in starts), *starts]
@@ -254,7 +262,8 @@ class Exhaustive:
 
     def _closure(self, starts: list[_State], target: Target, silent: bool) -> list[_State]:
         """Return every state that steps lead to, visiting those nearest to the target first."""
-        at, order = self._actors[target.node], itertools.count()
+        at = self._actors[target.node]
+        order = itertools.count()
         table: dict[object, list[_State]] = {}
         heap: list[tuple[int, int, int, _State]] = []
         distances: dict[object, int] = {}
@@ -301,7 +310,8 @@ class Exhaustive:
             for actor in actors:
                 if self._stepper.awaited:
                     state = self._filled(state, actor)
-                position, available = self._position(state, actor), self._available(state, actor)
+                position = self._position(state, actor)
+                available = self._available(state, actor)
                 edges = self._tokens.edges(position, available)
                 # Sending at once loses nothing: the larger state covers this one, and nobody has to receive the
                 # message.
@@ -318,7 +328,8 @@ class Exhaustive:
 
     def _filled(self, state: _State, actor: str) -> _State:
         """Return the state with the awaited messages that an actor can send without changing anything else."""
-        stepper, tokens = self._stepper, self._tokens
+        stepper = self._stepper
+        tokens = self._tokens
         moves = stepper.fill(self._position(state, actor))
         state = self._after_all(state, actor, moves)
         tokens.spend(len(moves))
@@ -337,11 +348,13 @@ class Exhaustive:
     def _successors(
         self, state: _State, actors: list[str], target: Target, distance: Callable[[_State], int], silent: bool
     ) -> Iterator[_State]:
-        node, at = target.node, self._actors[target.node]
+        node = target.node
+        at = self._actors[target.node]
         if state.must_crash:
             crashed = self._after_all(state, node, reboot(self._stepper, self._position(state, node)))
             yield crashed._replace(must_crash=False, detours=0)
-        shown, far = target.values(state.owns[at], state.shared), distance(state)
+        shown = target.values(state.owns[at], state.shared)
+        far = distance(state)
         for actor in actors:
             for after, received in self._steps(state, actor):
                 self._tokens.work += 1
@@ -361,13 +374,16 @@ class Exhaustive:
                     yield after._replace(detours=after.detours + 1)
 
     def _same_view(self, node: str, before: _State, after: _State) -> bool:
-        target, at = Target(self._stepper, node, self._views[node]), self._actors[node]
-        old, new = (before.owns[at], before.shared), (after.owns[at], after.shared)
+        target = Target(self._stepper, node, self._views[node])
+        at = self._actors[node]
+        old = (before.owns[at], before.shared)
+        new = (after.owns[at], after.shared)
         return target.values(*old) == target.values(*new) or not (target.distance(*old) or target.distance(*new))
 
     def _steps(self, state: _State, actor: str) -> Iterator[tuple[_State, bool]]:
         """Yield the state after each step of an actor that changes it, and whether the step received a message."""
-        position, available = self._position(state, actor), self._available(state, actor)
+        position = self._position(state, actor)
+        available = self._available(state, actor)
         edges = self._tokens.edges(position, available)
         for move in edges.own:
             yield self._after_all(state, actor, [move]), move.rule.action.kind == "handler"
@@ -397,12 +413,13 @@ class Exhaustive:
         steps: list[Step] = []
         needed = 0
         while isinstance(trail, _Trail):
-            position, moves = trail.position, []
+            position = trail.position
+            moves = []
             if trail.move is not None:
                 moves.append(trail.move)
             elif trail.effect is not None:
                 handled = self._stepper.receive(position, self._tokens.messages[trail.number])
-                moves.append(next(one for one in handled if (one.own, one.shared, one.sent) == trail.effect))
+                moves.append(next(move for move in handled if (move.own, move.shared, move.sent) == trail.effect))
                 needed |= 1 << trail.number
             for number in members(trail.sent & needed):
                 move, request = self._tokens.sender_of(position, number, trail.available)

@@ -41,7 +41,9 @@ def _kept(value: Any, of: ty.Type, place: str = "") -> Any:
 
 def _direct(names: plain_operators.Names) -> Any:
     """Return the members of an enum or sort as class attributes, which are found far sooner than by `__getattr__`."""
-    members = {one.name: one for one in names if not hasattr(type(names), one.name) and not one.name.startswith("_")}
+    members = {
+        atom.name: atom for atom in names if not hasattr(type(names), atom.name) and not atom.name.startswith("_")
+    }
     return type("Names", (type(names),), members)(names)
 
 
@@ -50,5 +52,7 @@ def flat_model(instance: Instance) -> FastModel:
     model = FastModel(instance)
     model.space["rt"] = SimpleNamespace(**vars(plain_operators) | vars(operators) | {"concat": _concat, "kept": _kept})
     model.space["Rec"] = record
-    model.space.update({name: _direct(one) for name, one in model.space.items() if type(one) is plain_operators.Names})
+    model.space.update(
+        {name: _direct(value) for name, value in model.space.items() if type(value) is plain_operators.Names}
+    )
     return model

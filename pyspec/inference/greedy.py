@@ -30,7 +30,8 @@ TRIES = 8000
 #: Unlikely steps from a state are tried when it ranks so much worse, and as much again for each step that led to it.
 PATIENCE = 2.5
 #: After so many tries a state ranks worse by `AGING`, so that others get their turn. Its next turn is twice as long.
-SLICE, AGING = 12, 0.5
+SLICE = 12
+AGING = 0.5
 #: The most messages that are tried for a delivery that changed no view.
 EAGER_TRIES = 12
 
@@ -39,7 +40,7 @@ Taken = tuple[str, Move, Letter | None]
 
 def _remaining(distances: list[int]) -> float:
     """Return the rank of distances. It grows slowly, since one message may change a number by any amount."""
-    return sum([math.log2(1 + one) for one in distances if one])
+    return sum([math.log2(1 + distance) for distance in distances if distance])
 
 
 class _Path(NamedTuple):
@@ -72,8 +73,12 @@ class Greedy:
         tries: int,
         eager: bool,
     ) -> None:
-        self._stepper, self._hidden, self._tries, self._eager = stepper, hidden, tries, eager
-        self.mail, self._causal = Mail(stepper, clocks, tries), clocks is not None
+        self._stepper = stepper
+        self._hidden = hidden
+        self._tries = tries
+        self._eager = eager
+        self.mail = Mail(stepper, clocks, tries)
+        self._causal = clocks is not None
         self._targets = Targets(stepper)
         self._views: dict[str, View] = {}
         self._steps: list[tuple[tuple[int, int], Step]] = []
@@ -123,7 +128,9 @@ class Greedy:
         targets = [Target(stepper, node, view) for node, view in first.items()]
 
         def apart(state: Any) -> int:
-            return sum(one.distance(stepper.own_of(state, one.node), stepper.shared_of(state)) for one in targets)
+            return sum(
+                target.distance(stepper.own_of(state, target.node), stepper.shared_of(state)) for target in targets
+            )
 
         return min(stepper.initial_states, key=apart)
 
@@ -189,12 +196,14 @@ class Greedy:
             if actor == change.node:
                 self._passed.append((self.position(actor), time[1] - 1))
             self._steps.append((time, Step(change.index, actor, move)))
-            self.owns[actor], self.shared = move.own, move.shared
+            self.owns[actor] = move.own
+            self.shared = move.shared
             self.mail.post(change.index, actor, move)
 
     def _answer(self, change: Change) -> None:
         """Send the awaited messages with which a node answers what it has received, without changing its state."""
-        stepper, node = self._stepper, change.node
+        stepper = self._stepper
+        node = change.node
         if stepper.awaited and stepper.handlers[node]:
             self.mail.begin(())
             for letter in list(itertools.islice(self.mail.likely(node), 2 * EAGER_TRIES)):
@@ -227,7 +236,8 @@ class Greedy:
         return None
 
     def _best_first(self, change: Change, target: Target, crash: bool, tries: int) -> Sequence[Taken] | None:
-        own, order = self.owns[change.node], itertools.count()
+        own = self.owns[change.node]
+        order = itertools.count()
         start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
         if start.arrived:
             return ()
@@ -237,7 +247,8 @@ class Greedy:
         seen = {(crash, self.shared, *self.owns.values())}
         while heap and tries > 0:
             cost, _, path, options, likely, size = heapq.heappop(heap)
-            left, aging = size, AGING
+            left = size
+            aging = AGING
             for option in options:
                 longer = self._extended(path, option, target, seen) if option is not None else None
                 if longer is not None and longer.arrived:
@@ -248,8 +259,10 @@ class Greedy:
                     )
                     # After a message that comes closer the turn goes on: another one may fit exactly.
                     if longer.rank < path.rank and not (longer.taken and longer.taken[-1][2]):
-                        left, aging = 0, 0.0
-                left, tries = left - 1, tries - 1
+                        left = 0
+                        aging = 0.0
+                left = left - 1
+                tries = tries - 1
                 if left <= 0 or tries <= 0:
                     heapq.heappush(heap, (cost + aging, next(order), path, options, likely, size + size * bool(aging)))
                     break
@@ -269,12 +282,13 @@ class Greedy:
             return taken
         own = next((move.own for actor, move, _ in reversed(taken[:at]) if actor == node), self.owns[node])
         position = stepper.position(node, own, taken[at - 1][1].shared if at else self.shared)
-        crash, hints = reboot(stepper, position), Hints(None, self.mail.numbers)
+        crash = reboot(stepper, position)
+        hints = Hints(None, self.mail.numbers)
         moves = (move for rule in stepper.changing[node] for move in stepper.guesses(position, rule, hints))
         for move in itertools.islice(moves, SLICE):
             again = reboot(stepper, stepper.position(node, move.own, move.shared)) if move.sent else []
             if again and (again[-1].own, again[-1].shared) == (crash[-1].own, crash[-1].shared):
-                return [*taken[:at], *[(node, one, None) for one in (move, *again)], *taken[at + len(crash) :]]
+                return [*taken[:at], *[(node, step, None) for step in (move, *again)], *taken[at + len(crash) :]]
         return taken
 
     def _shortened(self, taken: Sequence[Taken], target: Target) -> Sequence[Taken]:
@@ -286,32 +300,39 @@ class Greedy:
 
     def _repeated(self, taken: Sequence[Taken], target: Target) -> list[Taken] | None:
         """Return steps with the same actions and arguments if they lead from the current state to the target."""
-        owns, shared, found = dict(self.owns), self.shared, []
+        owns = dict(self.owns)
+        shared = self.shared
+        repeated = []
         for actor, old, letter in taken:
             moves = self._stepper.again(self._stepper.position(actor, owns[actor], shared), old)
-            move = next((one for one in moves if one.sent == old.sent), None)
+            move = next((candidate for candidate in moves if candidate.sent == old.sent), None)
             if move is None:
                 return None
-            owns[actor], shared = move.own, move.shared
-            found.append((actor, move, letter))
-        return None if target.distance(owns[target.node], shared) else found
+            owns[actor] = move.own
+            shared = move.shared
+            repeated.append((actor, move, letter))
+        return None if target.distance(owns[target.node], shared) else repeated
 
     def _extended(self, path: _Path, option: Sequence[Taken], target: Target, seen: set[Any]) -> _Path | None:
         """Return the path with more steps, or None if they lead nowhere new."""
-        owns, shared = path.owns, path.shared
+        owns = path.owns
+        shared = path.shared
         must_crash = path.must_crash and bool(option) and not option[0][1].rule.is_crash
         for actor, move, letter in option:
-            if letter is not None and not self.mail.available(letter, [one[2] for one in path.taken]):
+            if letter is not None and not self.mail.available(letter, [step[2] for step in path.taken]):
                 return None
-            owns, shared = {**owns, actor: move.own}, move.shared
+            owns = {**owns, actor: move.own}
+            shared = move.shared
         key = (must_crash, shared, *owns.values())
         if key in seen:
             return None
         seen.add(key)
         if target.is_past(owns[target.node], shared, must_crash):
             return None
-        distances, wasted = target.distances(owns[target.node], shared, must_crash), path.wasted
-        before, after = (path.owns[target.node], path.shared), (owns[target.node], shared)
+        distances = target.distances(owns[target.node], shared, must_crash)
+        wasted = path.wasted
+        before = (path.owns[target.node], path.shared)
+        after = (owns[target.node], shared)
         if any(map(operator.gt, distances, path.distances)) or (any(distances) and target.overshot(before, after)):
             # An overshoot can rarely be undone, so what the step gains in other variables does not count.
             wasted += 1 + max(0, _remaining(path.distances) - _remaining(distances))
@@ -321,7 +342,8 @@ class Greedy:
 
     def _likely(self, path: _Path, target: Target, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield the node's own actions that can help, and the messages that it has just received."""
-        stepper, node = self._stepper, target.node
+        stepper = self._stepper
+        node = target.node
         position = self._of(path, node)
         if path.must_crash:
             yield [(node, move, None) for move in reboot(stepper, position)]
@@ -345,11 +367,11 @@ class Greedy:
     ) -> Iterator[Sequence[Taken]]:
         """Yield the likeliest steps by the useful actions, first those that write least besides the wrong variables."""
         hints = Hints(None, self.mail.numbers)
-        for one in actors:
+        for position in actors:
             for rule in sorted(
-                filter(useful, self._stepper.changing[one.actor]), key=lambda rule: len(rule.writes - wrong)
+                filter(useful, self._stepper.changing[position.actor]), key=lambda rule: len(rule.writes - wrong)
             ):
-                yield from ([(one.actor, move, None)] for move in self._stepper.guesses(one, rule, hints))
+                yield from ([(position.actor, move, None)] for move in self._stepper.guesses(position, rule, hints))
 
     def _unlikely(self, path: _Path, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield all steps of the node and the environment, and of other nodes if they share hidden variables."""

@@ -17,7 +17,8 @@ from pyspec.inference.targets import Step
 from pyspec.model.data.values import Rec
 
 #: How many of a node's last deliveries, and how many of each sender's last messages, are likely.
-RECENT_DELIVERIES, RECENT_MESSAGES = 16, 3
+RECENT_DELIVERIES = 16
+RECENT_MESSAGES = 3
 #: The most messages that are tried as the cause of an answer at one moment.
 MOST_REQUESTS = 200
 #: The place within an observation of a step that is inserted after its other steps.
@@ -53,14 +54,18 @@ class Mail:
     """The messages of one run. Without `clocks` it is not known which step can have influenced which."""
 
     def __init__(self, stepper: Stepper, clocks: Callable[[], list[dict[str, int]]] | None, tries: int) -> None:
-        self._stepper, self._network, self._clocks = stepper, stepper.network, clocks
+        self._stepper = stepper
+        self._network = stepper.network
+        self._clocks = clocks
         self._moments: dict[int, _Moment] = {}
         self._history: dict[str, list[_Moment]] = {actor: [] for actor in stepper.private}
         self._outbox: dict[str, list[Letter]] = {actor: [] for actor in stepper.private}
         self._recent: dict[str, tuple[int, ...]] = dict.fromkeys(stepper.private, ())
         self._consumed: set[int] = set()
         self._channels: dict[tuple[object, ...], int] = {}
-        self._serials, self._work, self._tries = 0, 0, tries
+        self._serials = 0
+        self._work = 0
+        self._tries = tries
         #: The integers to try as arguments of actions that only send; all if there are none.
         self.numbers: tuple[int, ...] = ()
         #: Steps that only send, with their place in the run.
@@ -68,7 +73,8 @@ class Mail:
 
     def begin(self, numbers: tuple[int, ...]) -> None:
         """Start a search in which these integers are likely arguments."""
-        self.numbers, self._work = numbers, 0
+        self.numbers = numbers
+        self._work = 0
 
     def deliver(self, change: Change) -> None:
         """Note what a node has received."""
@@ -102,21 +108,21 @@ class Mail:
         name = letter.message._name
         if letter.serial is None or name not in self._network.single:
             return True
-        used = [one for one in also_used if one is not None and one.serial is not None]
-        if letter.serial in self._consumed or any(one.serial == letter.serial for one in used):
+        used = [other for other in also_used if other is not None and other.serial is not None]
+        if letter.serial in self._consumed or any(other.serial == letter.serial for other in used):
             return False
         if name not in self._network.ordered:
             return True
         channel = self._network.channel(letter.message)
-        later = [one.serial or 0 for one in used if self._network.channel(one.message) == channel]
+        later = [other.serial or 0 for other in used if self._network.channel(other.message) == channel]
         return letter.serial > max([self._channels.get(channel, 0), *later])
 
     def letter_of(self, message: Rec | None) -> Letter | None:
         """Return the oldest copy of a message that can be received only once and is still in the network."""
         if message is None or message._name not in self._network.single:
             return None
-        copies = (one for outbox in self._outbox.values() for one in outbox if one.message == message)
-        return next((one for one in copies if self.available(one, ())), None)
+        copies = (posted for outbox in self._outbox.values() for posted in outbox if posted.message == message)
+        return next((posted for posted in copies if self.available(posted, ())), None)
 
     def consume(self, letter: Letter, now: Time) -> None:
         """Note that a step of the run receives a letter, and insert the steps that send it."""
@@ -165,7 +171,7 @@ class Mail:
                 tried.add((moment.after, moment.received))
                 yield from self._possible(moment, receiver, 1)
         yield from self._posted(receiver, receiver, AFTER, 1, RECENT_DELIVERIES)
-        for moment in {(one.after, one.received): one for one in moments}.values() if depth > 1 else ():
+        for moment in {(past.after, past.received): past for past in moments}.values() if depth > 1 else ():
             yield from self._possible(moment, receiver, depth)
         if self._stepper.has_environment:
             yield from self._posted(ENVIRONMENT, receiver, AFTER, RECENT_MESSAGES)
@@ -178,7 +184,7 @@ class Mail:
         for sender, index in known.items():
             yield from self._posted(sender, receiver, index, AFTER)
         moments = [
-            one for actor, history in self._history.items() for one in history if one.observation <= known[actor]
+            past for actor, history in self._history.items() for past in history if past.observation <= known[actor]
         ]
         moments.sort(key=lambda moment: -moment.observation)
         seen: set[Rec] = set()
@@ -197,17 +203,17 @@ class Mail:
 
     def _posted(self, sender: str, receiver: str, until: int, most: int, reach: int = AFTER) -> Iterator[Letter]:
         """Yield the last messages of the run from one actor to another; in a fifo channel the oldest comes first."""
-        found: list[Letter] = []
+        letters: list[Letter] = []
         outbox = self._outbox[sender]
         for at in range(len(outbox) - 1, max(-1, len(outbox) - 1 - reach), -1):
             letter = outbox[at]
             if letter.time[0] <= until and self._is_for(letter.message, receiver):
-                if len(found) == most or not self.available(letter, ()):
-                    if len(found) == most or letter.message._name in self._network.ordered:
+                if len(letters) == most or not self.available(letter, ()):
+                    if len(letters) == most or letter.message._name in self._network.ordered:
                         break
                     continue
-                found.append(letter)
-        return iter(found[::-1] if self._network.ordered else found)
+                letters.append(letter)
+        return iter(letters[::-1] if self._network.ordered else letters)
 
     def _possible(
         self, moment: _Moment, receiver: str, depth: int, numbers: tuple[int, ...] | None = None
@@ -234,10 +240,10 @@ class Mail:
         if self._clocks is not None:
             yield from self.likely(actor, moment.received, depth)
         for sender in self._history if self._clocks is None else [ENVIRONMENT]:
-            earlier = [one for one in self._history[sender] if one.observation <= moment.observation]
+            earlier = [past for past in self._history[sender] if past.observation <= moment.observation]
             yield from self._posted(sender, actor, moment.observation, RECENT_MESSAGES)
             yield from self._possible(earlier[-1], actor, 1)
 
     def _letters(self, move: Move, receiver: str, time: Time, step: Step, request: Letter | None) -> list[Letter]:
         self._work += 1
-        return [Letter(one, time, None, step, request) for one in move.sent if self._is_for(one, receiver)]
+        return [Letter(message, time, None, step, request) for message in move.sent if self._is_for(message, receiver)]

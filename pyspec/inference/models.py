@@ -19,13 +19,14 @@ class Models:
     """Makes and keeps steppers and monitors. `sorts` gives the sort of each node of the program, if it has one."""
 
     def __init__(self, spec: core.Spec, instances: Instances, sorts: Mapping[str, str | None]) -> None:
-        self.spec, self.instances = spec, instances
+        self.spec = spec
+        self.instances = instances
         self._with_properties = with_properties(spec)
         self._listed = (instances.enumerated(instances.actions_only), instances.enumerated(self._with_properties))
         sizes = instances.sizes(self._listed[0], {})
         first = instances.instance(instances.actions_only, sizes)
-        atoms = [one for sort in set(sorts.values()) if sort for one in values_of(first.sort(sort))]
-        by_name = {(one.type, one.name): one for one in atoms if isinstance(one, Atom)}
+        atoms = [value for sort in set(sorts.values()) if sort for value in values_of(first.sort(sort))]
+        by_name = {(atom.type, atom.name): atom for atom in atoms if isinstance(atom, Atom)}
         self.nodes = {node: by_name[sort, node] if sort else None for node, sort in sorts.items()}
         self.smallest = Stepper(first, self.nodes)
         self._steppers = {tuple(sizes.values()): self.smallest}

@@ -19,12 +19,12 @@ Fact = tuple[object, object]
 def never_decreasing(spec: core.Spec, actions: Iterable[core.Action]) -> set[str]:
     """Return the integers, and maps to integers, for which the text of these actions shows that they only grow."""
     values = {var.name: var.type.value if isinstance(var.type, ty.Map) else var.type for var in spec.vars}
-    found = {name for name, of in values.items() if isinstance(of, ty.Range)}
+    growing = {name for name, of in values.items() if isinstance(of, ty.Range)}
     for action in actions:
-        ranges = [one for one in action.params if isinstance(one.domain, core.Op) and one.domain.op == "range"]
-        known = _Known({}, [(one.domain.args[0], core.Local(one.type, one.name)) for one in ranges])  # type: ignore[attr-defined]
-        found -= set(known.decreases(action.body))
-    return found
+        ranges = [param for param in action.params if isinstance(param.domain, core.Op) and param.domain.op == "range"]
+        known = _Known({}, [(param.domain.args[0], core.Local(param.type, param.name)) for param in ranges])  # type: ignore[attr-defined]
+        growing -= set(known.decreases(action.body))
+    return growing
 
 
 def _shape(expr: object) -> object:
@@ -38,7 +38,8 @@ class _Known:
     """The definitions of local names and the inequalities that hold at a place in an action."""
 
     def __init__(self, names: Mapping[str, core.Expr], facts: Iterable[Fact]) -> None:
-        self._names, self._facts = dict(names), list(facts)
+        self._names = dict(names)
+        self._facts = list(facts)
 
     def decreases(self, block: core.Block) -> Iterator[str]:
         """Yield the variables that a block may decrease."""
@@ -66,7 +67,7 @@ class _Known:
         self._facts = [fact for fact in self._facts if all(map(stays, fact))]
 
     def _expanded(self, expr: core.Expr) -> core.Expr:
-        return rewritten(expr, lambda one: self._names.get(one.name) if isinstance(one, core.Local) else None)
+        return rewritten(expr, lambda part: self._names.get(part.name) if isinstance(part, core.Local) else None)
 
     def _facts_of(self, cond: core.Expr) -> list[Fact]:
         if not isinstance(cond, core.Op):
@@ -85,7 +86,7 @@ class _Known:
             old = core.Op(ty.Int(), "map.at", (old, self._expanded(step.key)))
         new = self._expanded(assign.value)
         lower = [new, *(low for low, high in self._facts if _shape(high) == _shape(new))]
-        return any(_at_least(one, _shape(old)) for one in lower)
+        return any(_at_least(bound, _shape(old)) for bound in lower)
 
 
 def _at_least(expr: object, old: object) -> bool:

@@ -52,11 +52,11 @@ class Network:
 
     def sent(self, after: Any) -> tuple[Rec, ...]:
         """Return the tracked messages that an action sent."""
-        found = [message for message in after._sent if message._name in self.tracked]
+        messages = [message for message in after._sent if message._name in self.tracked]
         for slot in self._channels:
             for ends, queue in getattr(after, slot).items():
-                found += [Rec(one._name, (*one._names, "from", "to"), (*one._values, *ends)) for one in queue]
-        return tuple(found)
+                messages += [Rec(item._name, (*item._names, "from", "to"), (*item._values, *ends)) for item in queue]
+        return tuple(messages)
 
     def deliveries(
         self, handler: core.Action, state: Any, message: Rec, me: Atom | None
@@ -74,7 +74,8 @@ class Network:
 
     def with_head(self, state: Any, message: Rec, slots: Mapping[str, str]) -> Any:
         """Return the state with a message alone in its fifo channel."""
-        slot, made = slots[self.tracked[message._name].var], state._copy()
+        slot = slots[self.tracked[message._name].var]
+        made = state._copy()
         head = Rec(message._name, message._names[:-2], message._values[:-2], self._case_index[message._name])
         setattr(made, slot, getattr(made, slot).put(self.channel(message), (head,)))
         return made

@@ -47,11 +47,11 @@ class Change:
 
 def changes(observations: Sequence[Observation]) -> list[Change]:
     """Return the changes of a run, in order."""
-    found: list[Change] = []
+    run_changes: list[Change] = []
     views: dict[str, View] = {}
     received: dict[str, tuple[int, ...]] = {}
     down: set[str] = set()
-    senders = {cause for one in observations for cause in one.causes or ()}
+    senders = {cause for observation in observations for cause in observation.causes or ()}
     for index, (node, view, kind, causes, sent) in enumerate(observations):
         if causes:
             received[node] = received.get(node, ()) + causes
@@ -74,31 +74,31 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
         elif node in down:
             down.remove(node)
             change.status = "up"
-        found.append(change)
-    return found
+        run_changes.append(change)
+    return run_changes
 
 
 def _next_view(observations: Sequence[Observation], index: int, across_crashes: bool) -> View | None:
     node = observations[index].node
     for later in range(index + 1, len(observations)):
-        one = observations[later]
-        if one.node == node and one.kind == "crash":
+        observation = observations[later]
+        if observation.node == node and observation.kind == "crash":
             if not across_crashes:
                 return None
-        elif one.node == node and one.view is not None:
-            return one.view
+        elif observation.node == node and observation.view is not None:
+            return observation.view
     return None
 
 
 def clocks(observations: Sequence[Observation]) -> list[dict[str, int]]:
     """Return a vector clock for each observation: the latest step of each node that can have influenced it."""
-    found: list[dict[str, int]] = []
+    vector_clocks: list[dict[str, int]] = []
     latest: dict[str, dict[str, int]] = {}
-    for index, one in enumerate(observations):
-        clock = {**latest.get(one.node, {}), one.node: index}
-        for cause in one.causes or ():
-            for node, step in found[cause].items():
+    for index, observation in enumerate(observations):
+        clock = {**latest.get(observation.node, {}), observation.node: index}
+        for cause in observation.causes or ():
+            for node, step in vector_clocks[cause].items():
                 clock[node] = max(step, clock.get(node, step))
-        found.append(clock)
-        latest[one.node] = clock
-    return found
+        vector_clocks.append(clock)
+        latest[observation.node] = clock
+    return vector_clocks

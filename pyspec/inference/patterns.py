@@ -102,5 +102,5 @@ def contrast(value: Any, pattern: Pattern) -> tuple[str, str]:
         return text(value), text(pattern)
     same = common_length(value, items)
     skipped = [f"<{same - 1} equal items>"] if same > 2 else []
-    ours, theirs = ([*skipped, *map(text, tuple(one)[same - 1 if skipped else 0 :])] for one in (value, items))
+    ours, theirs = ([*skipped, *map(text, tuple(side)[same - 1 if skipped else 0 :])] for side in (value, items))
     return f"[{', '.join(ours)}]", f"[{', '.join(theirs)}]"

@@ -23,7 +23,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.walk import locals_in, rewritten
 from pyspec.model.traces.explain import because
 
-_PREFIX, _NEXT = "property.", "next."
+_PREFIX = "property."
+_NEXT = "next."
 
 
 def with_properties(spec: core.Spec) -> core.Spec:
@@ -93,30 +94,38 @@ class Monitor:
     """Evaluates the properties of an instance made by `with_properties` on the runs of a stepper."""
 
     def __init__(self, instance: Instance, stepper: Stepper) -> None:
-        self._model, self._stepper = flat_model(instance), stepper
+        self._model = flat_model(instance)
+        self._stepper = stepper
         self._initial = self._model.initial()
-        network, analysis = stepper.network, Analysis(instance.spec)
-        functions = [one for one in instance.spec.functions if one.name.startswith(_PREFIX)]
-        every = [self._predicate(one, frozenset(analysis.of_expression(one.body).reads)) for one in functions]
+        network = stepper.network
+        analysis = Analysis(instance.spec)
+        functions = [function for function in instance.spec.functions if function.name.startswith(_PREFIX)]
+        every = [
+            self._predicate(function, frozenset(analysis.of_expression(function.body).reads)) for function in functions
+        ]
         # The searches do not decide when a message leaves a bag or a channel, so the replay's content of those is not
         # real.
         inexact = {info.var for info in network.tracked.values() if info.network != "set"}
         #: The properties that are not evaluated, each with the reason.
         self.skipped = {
-            one.name: "it reads messages, and when they are sent or lost is not inferred"
-            for one in every
-            if one.reads & (network.variables if one.kind == "step" else inexact) and not one.is_goal
+            predicate.name: "it reads messages, and when they are sent or lost is not inferred"
+            for predicate in every
+            if predicate.reads & (network.variables if predicate.kind == "step" else inexact) and not predicate.is_goal
         }
         if instance.flaws:
-            steps = [one.name for one in every if one.kind == "step"]
+            steps = [predicate.name for predicate in every if predicate.kind == "step"]
             self.skipped |= dict.fromkeys(steps, "the steps of a tolerated flaw may violate it")
-        self.predicates = [one for one in every if one.name not in self.skipped and not one.reads & inexact]
+        self.predicates = [
+            predicate for predicate in every if predicate.name not in self.skipped and not predicate.reads & inexact
+        ]
         # Sets of messages are large and only grow, so what reads them is evaluated once, at the end.
-        self._at_start = [one for one in self.predicates if one.kind == "initially"]
-        later = [one for one in self.predicates if one not in self._at_start]
-        self.at_end = [one for one in later if one.reads & network.variables]
-        self._on_steps = [one for one in self.predicates if one.kind == "step"]
-        self._on_states = [one for one in later if one not in self.at_end and one.kind != "step"]
+        self._at_start = [predicate for predicate in self.predicates if predicate.kind == "initially"]
+        later = [predicate for predicate in self.predicates if predicate not in self._at_start]
+        self.at_end = [predicate for predicate in later if predicate.reads & network.variables]
+        self._on_steps = [predicate for predicate in self.predicates if predicate.kind == "step"]
+        self._on_states = [
+            predicate for predicate in later if predicate not in self.at_end and predicate.kind != "step"
+        ]
         self._emptied = [self._model.attributes[name] for name in inexact]
         self._writes = {a.name: analysis.of_action(a, own=False).writes for a in instance.spec.actions}
 
@@ -132,46 +141,56 @@ class Monitor:
 
         `start_shown_at` is the observation that shows the initial state, if one does.
         """
-        found, state = Replay(), self._start(witness.initial)
-        for one in self._at_start if witness.steps else ():
-            self._decided(one, state, witness.steps[0].observation, found)
-        left = [one for one in self._on_states if goals or not one.is_goal]
+        results = Replay()
+        state = self._start(witness.initial)
+        for predicate in self._at_start if witness.steps else ():
+            self._decided(predicate, state, witness.steps[0].observation, results)
+        left = [candidate for candidate in self._on_states if goals or not candidate.is_goal]
         if start_shown_at is not None:
             # That observation has no steps, so the loop below passes over it.
             due = self._on_states if witness.steps else [*self._at_start, *self._on_states, *self.at_end]
-            for one in due:
-                if not one.is_goal and self._decided(one, state, start_shown_at, found) and one in left:
-                    left.remove(one)
-        on_steps, slots = list(self._on_steps), self._model.attributes
+            for predicate in due:
+                if (
+                    not predicate.is_goal
+                    and self._decided(predicate, state, start_shown_at, results)
+                    and predicate in left
+                ):
+                    left.remove(predicate)
+        on_steps = list(self._on_steps)
+        slots = self._model.attributes
         for number, (_, group) in enumerate(groupby(witness.steps, key=lambda step: step.observation)):
             taken = []
             for step in group:
-                before, state, rule = state, self._after(state, step), step.move.rule
+                before = state
+                state = self._after(state, step)
+                rule = step.move.rule
                 written = self._writes[rule.action.name] | rule.writes
                 changed = {name for name in written if getattr(state, slots[name]) != getattr(before, slots[name])}
                 taken.append((step, before, state, changed))
-            for one in list(on_steps):
-                if self._broken_by(one, [row for row in taken if not one.reads.isdisjoint(row[3])], found):
-                    on_steps.remove(one)
+            for predicate in list(on_steps):
+                if self._broken_by(
+                    predicate, [row for row in taken if not predicate.reads.isdisjoint(row[3])], results
+                ):
+                    on_steps.remove(predicate)
             changed = changed.union(*[row[3] for row in taken])
             # After the first evaluation, a property keeps its value until a variable that it reads changes.
-            for one in [one for one in left if not number or not one.reads.isdisjoint(changed)]:
-                if self._decided(one, state, step.observation, found):
-                    left.remove(one)
-        for one in self.at_end if witness.steps else ():
-            if goals or not one.is_goal:
-                self._decided(one, state, witness.steps[-1].observation, found)
-        return found
+            for predicate in [pending for pending in left if not number or not pending.reads.isdisjoint(changed)]:
+                if self._decided(predicate, state, step.observation, results):
+                    left.remove(predicate)
+        for predicate in self.at_end if witness.steps else ():
+            if goals or not predicate.is_goal:
+                self._decided(predicate, state, witness.steps[-1].observation, results)
+        return results
 
-    def _broken_by(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], found: Replay) -> bool:
+    def _broken_by(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], results: Replay) -> bool:
         """Record the first of an observation's steps that violates a step property, and return whether one does."""
         for step, before, after, _ in taken:
-            if self._decided(predicate, before, step.observation, found, after):
-                found.violations[-1] = found.violations[-1]._replace(between_views=len(taken) > 1)
+            if self._decided(predicate, before, step.observation, results, after):
+                results.violations[-1] = results.violations[-1]._replace(between_views=len(taken) > 1)
                 return True
         return False
 
-    def _decided(self, predicate: Predicate, state: Any, observation: int, found: Replay, after: Any = None) -> bool:
+    def _decided(self, predicate: Predicate, state: Any, observation: int, results: Replay, after: Any = None) -> bool:
         """Record a goal that is reached or a property that is violated, and return whether there is one."""
         following = [getattr(after, self._model.attributes[name]) for name in predicate.following]
         try:
@@ -186,9 +205,9 @@ class Monitor:
                 return False
             lines = [f"its evaluation fails: {problem.message}"]
         if predicate.is_goal:
-            found.goals.add(predicate.name)
+            results.goals.add(predicate.name)
         else:
-            found.violations.append(Violation(predicate, observation, lines))
+            results.violations.append(Violation(predicate, observation, lines))
         return True
 
     def _why(self, predicate: Predicate, state: Any, after: Any) -> list[str]:
@@ -210,8 +229,10 @@ class Monitor:
         raise TooSmall("no initial state matches")
 
     def _after(self, state: Any, step: Step) -> Any:
-        move, network = step.move, self._stepper.network
-        state, message = state._unsent(), move.received
+        move = step.move
+        network = self._stepper.network
+        state = state._unsent()
+        message = move.received
         for slot in self._emptied:
             setattr(state, slot, getattr(self._initial[0], slot))
         if message is not None and message._name in network.ordered:
@@ -228,7 +249,8 @@ class Monitor:
 
     def _matches(self, after: Any, step: Step) -> bool:
         """Return whether this outcome of an action with several is the one that the run took."""
-        stepper, move = self._stepper, step.move
+        stepper = self._stepper
+        move = step.move
         lean = stepper.initial_states[0]._copy()  # type: ignore[attr-defined]
         for name, slot in stepper.model.attributes.items():
             setattr(lean, slot, getattr(after, self._model.attributes[name]))

@@ -12,28 +12,38 @@ from pyspec.model.instances.walk import expressions, nodes
 
 def filtered(block: core.Block, keep: Callable[[core.Stmt], bool]) -> core.Block:
     """Return a block with only the statements that `keep` accepts, at any depth."""
-    found: list[core.Stmt] = []
-    for one in filter(keep, block):
-        if isinstance(one, core.If):
-            one = dataclasses.replace(one, then=filtered(one.then, keep), other=filtered(one.other, keep))
-        elif isinstance(one, core.For):
-            one = dataclasses.replace(one, body=filtered(one.body, keep))
-        elif isinstance(one, core.Either):
-            one = dataclasses.replace(one, branches=tuple(filtered(branch, keep) for branch in one.branches))
-        found.append(one)
-    return tuple(found)
+    kept: list[core.Stmt] = []
+    for statement in filter(keep, block):
+        if isinstance(statement, core.If):
+            statement = dataclasses.replace(
+                statement, then=filtered(statement.then, keep), other=filtered(statement.other, keep)
+            )
+        elif isinstance(statement, core.For):
+            statement = dataclasses.replace(statement, body=filtered(statement.body, keep))
+        elif isinstance(statement, core.Either):
+            statement = dataclasses.replace(
+                statement, branches=tuple(filtered(branch, keep) for branch in statement.branches)
+            )
+        kept.append(statement)
+    return tuple(kept)
 
 
 def for_inference(spec: core.Spec) -> core.Spec:
     """Return the specification without fault budgets, and without guards that only avoid sending a message twice."""
     budgets = {var.name for var in spec.vars if var.kind == "budget"}
     sets = {var.name for var in spec.vars if var.kind == "pool" and isinstance(var.type, ty.Set)}
-    actions = [_unbudgeted(one, budgets) if one.kind == "fault" else _resending(one, sets) for one in spec.actions]
+    actions = [
+        _unbudgeted(action, budgets) if action.kind == "fault" else _resending(action, sets) for action in spec.actions
+    ]
     return dataclasses.replace(spec, actions=tuple(actions))
 
 
 def _unbudgeted(action: core.Action, budgets: set[str]) -> core.Action:
-    body = [one for one in action.body if not any(getattr(e, "name", None) in budgets for e in expressions(one))]
+    body = [
+        statement
+        for statement in action.body
+        if not any(getattr(e, "name", None) in budgets for e in expressions(statement))
+    ]
     return dataclasses.replace(action, body=tuple(body))
 
 
@@ -54,6 +64,7 @@ def _resending(action: core.Action, sets: set[str]) -> core.Action:
         return core.Lit(ty.Bool(), True) if cond == absent else cond
 
     body = [
-        dataclasses.replace(one, cond=without(one.cond)) if isinstance(one, core.When) else one for one in action.body
+        dataclasses.replace(statement, cond=without(statement.cond)) if isinstance(statement, core.When) else statement
+        for statement in action.body
     ]
     return dataclasses.replace(action, body=tuple(body))

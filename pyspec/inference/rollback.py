@@ -32,9 +32,9 @@ def rolled_back(observations: Sequence[Observation], crash: Change, stable: set[
 
     views: list[tuple[int, View]] = []
     for index in range(crash.index - 1, -1, -1):
-        one = observations[index]
-        if one.node == crash.node and one.view is not None:
-            views.append((index, one.view))
+        observation = observations[index]
+        if observation.node == crash.node and observation.view is not None:
+            views.append((index, observation.view))
     kept, view = min(views, key=lambda pair: lost(pair[1]), default=(0, ()))
     if not views or lost(view) == lost(views[0][1]):
         return None

@@ -82,7 +82,8 @@ class Lazy(Generic[T]):
         self._items: list[T] = []
 
     def __iter__(self) -> Iterator[T]:
-        items, at = self._items, 0
+        items = self._items
+        at = 0
         while True:
             if at == len(items):
                 item = next(self._source, None)
@@ -99,7 +100,9 @@ class Position:
     __slots__ = ("actor", "filled", "guesses", "moves", "overflow", "own", "sends", "shared", "state")
 
     def __init__(self, actor: str, own: Values, shared: Values) -> None:
-        self.actor, self.own, self.shared = actor, own, shared
+        self.actor = actor
+        self.own = own
+        self.shared = shared
         self.state: Any = None
         self.filled: list[Move] | None = None
         self.moves: dict[Rule | Rec, tuple[Move, ...]] = {}
@@ -114,7 +117,8 @@ class Stepper:
 
     def __init__(self, instance: Instance, nodes: Mapping[str, Atom | None]) -> None:
         spec = instance.spec
-        self.model, self.nodes = flat_model(instance), nodes
+        self.model = flat_model(instance)
+        self.nodes = nodes
         self._sorts = {role.name: role.sort for role in spec.roles}
         self._implemented = {atom.type for atom in nodes.values() if atom is not None}
         rules = self._rules(spec)
@@ -185,7 +189,8 @@ class Stepper:
         self.faults: dict[str, dict[str, list[Rule]]] = {actor: {} for actor in self.private}
         self.handlers: dict[str, dict[str, list[Rule]]] = {actor: {} for actor in self.private}
         for rule in rules:
-            action, sort = rule.action, self._sort(rule.action)
+            action = rule.action
+            sort = self._sort(rule.action)
             for actor in [node for node, atom in self.nodes.items() if atom and atom.type == sort] or [ENVIRONMENT]:
                 if action.kind == "fault" and sort is not None:
                     self.faults[actor].setdefault(action.name.rpartition(".")[2], []).append(rule)
@@ -199,16 +204,20 @@ class Stepper:
         """Empty the caches if they are large. Call it only between runs: it invalidates every `Values`."""
         if self.work - self._cleared_at > CACHE_LIMIT:
             for position in self._positions.values():
-                position.sends, position.guesses = {}, {}  # suspended generators refer back to their position
-            self._values, self._positions, self._sends, self._cleared_at = {}, {}, {}, self.work
+                position.sends = {}
+                position.guesses = {}  # suspended generators refer back to their position
+            self._values = {}
+            self._positions = {}
+            self._sends = {}
+            self._cleared_at = self.work
 
     # ------------------------------------------------------------------------------------------------ states
 
     def _interned(self, items: tuple[Any, ...]) -> Values:
-        found = self._values.get(items)
-        if found is None:
-            found = self._values[items] = Values(items)
-        return found
+        values = self._values.get(items)
+        if values is None:
+            values = self._values[items] = Values(items)
+        return values
 
     def own_of(self, state: Any, actor: str) -> Values:
         """Return the private variables of an actor in a whole state."""
@@ -221,10 +230,10 @@ class Stepper:
 
     def position(self, actor: str, own: Values, shared: Values) -> Position:
         """Return the one position with these values."""
-        found = self._positions.get((actor, own, shared))
-        if found is None:
-            found = self._positions[actor, own, shared] = Position(actor, own, shared)
-        return found
+        position = self._positions.get((actor, own, shared))
+        if position is None:
+            position = self._positions[actor, own, shared] = Position(actor, own, shared)
+        return position
 
     def state(self, position: Position) -> Any:
         """Return a whole state that agrees with a position. Other nodes' private variables have initial values."""
@@ -241,10 +250,10 @@ class Stepper:
 
     def moves(self, position: Position, rule: Rule) -> tuple[Move, ...]:
         """Return the steps by an action that receives no tracked message."""
-        found = position.moves.get(rule)
-        if found is None:
-            found = position.moves[rule] = tuple(self._each_move(position, rule, NO_HINTS))
-        return found
+        moves = position.moves.get(rule)
+        if moves is None:
+            moves = position.moves[rule] = tuple(self._each_move(position, rule, NO_HINTS))
+        return moves
 
     def cost(self, position: Position, rule: Rule) -> int:
         """Return an estimate of the work of `moves` that does not depend on what is cached."""
@@ -257,19 +266,19 @@ class Stepper:
     def again(self, position: Position, move: Move) -> list[Move]:
         """Return the steps from another position with the action and arguments of a step."""
         moves = self.moves(position, move.rule) if move.received is None else self.receive(position, move.received)
-        return [one for one in moves if one.rule is move.rule and one.args == move.args]
+        return [other for other in moves if other.rule is move.rule and other.args == move.args]
 
     def receive(self, position: Position, message: Rec) -> tuple[Move, ...]:
         """Return the steps in which the actor handles a message that is addressed to it."""
-        found = position.moves.get(message)
-        if found is None:
+        moves = position.moves.get(message)
+        if moves is None:
             made: list[Move] = []
             for rule in self.handlers[position.actor].get(message._name, ()):
                 state = self.state(position)
                 for start, args in self.network.deliveries(rule.action, state, message, self.nodes.get(position.actor)):
                     made += self._run(position, rule, start, args, message)
-            found = position.moves[message] = tuple(made)
-        return found
+            moves = position.moves[message] = tuple(made)
+        return moves
 
     def sends(self, position: Position, hints: Hints = NO_HINTS) -> list[Lazy[Move]]:
         """Return the steps of each action that only sends.
@@ -279,7 +288,7 @@ class Stepper:
         lists = position.sends.get(hints)
         if lists is None:
             lists = position.sends[hints] = [
-                self._sends_by(position, one, hints) for one in self.sending[position.actor]
+                self._sends_by(position, rule, hints) for rule in self.sending[position.actor]
             ]
         return lists
 
@@ -289,26 +298,27 @@ class Stepper:
         names = (*self.private[position.actor], *self.shared)
         values = zip(names, (*position.own.items, *position.shared.items), strict=True)
         key = (rule, position.actor, hints.node, *[value for name, value in values if name in rule.access.reads])
-        found = self._sends.get(key)
-        if found is None:
-            found = self._sends[key] = Lazy(self._each_move(position, rule, hints))
-        return found
+        moves = self._sends.get(key)
+        if moves is None:
+            moves = self._sends[key] = Lazy(self._each_move(position, rule, hints))
+        return moves
 
     def fill(self, position: Position) -> list[Move]:
         """Return steps that send all awaited messages that the actor can send without changing anything else."""
         if position.filled is None:
-            found: list[Move] = []
+            steps: list[Move] = []
             rules = [rule for rule in self.changing[position.actor] if rule.writes & self.awaited]
-            now, count = position, -1
-            while count < len(found) < MOST_FILLED:
-                count = len(found)
+            now = position
+            count = -1
+            while count < len(steps) < MOST_FILLED:
+                count = len(steps)
                 for rule in rules:
                     for args in list(self.arguments(rule, self.state(now), now.actor)):
                         moves = self._run(now, rule, self.state(now), args, None)
                         for move in [move for move in moves if self.only_fills(now, move.own, move.shared)][:1]:
-                            found.append(move)
+                            steps.append(move)
                             now = self.position(now.actor, move.own, move.shared)
-            position.filled = found
+            position.filled = steps
         return position.filled
 
     def only_fills(self, position: Position, own: Values, shared: Values) -> bool:
@@ -319,21 +329,21 @@ class Stepper:
 
     def fault(self, position: Position, name: str) -> list[Move]:
         """Return the steps by which a node takes the fault "crash" or "restart" in each of its roles."""
-        found: list[Move] = []
+        steps: list[Move] = []
         for rule in self.faults[position.actor].get(name, ()):
             for move in self.moves(position, rule)[:1]:
-                found.append(move)
+                steps.append(move)
                 position = self.position(position.actor, move.own, move.shared)
-        return found
+        return steps
 
     def guesses(self, position: Position, rule: Rule, hints: Hints) -> Iterable[Move]:
         """Return the likeliest steps by an action that receives no tracked message."""
         if not rule.has_numbers:
             return self.moves(position, rule)
-        found = position.guesses.get((rule, hints))
-        if found is None:
-            found = position.guesses[rule, hints] = Lazy(self._each_move(position, rule, hints))
-        return found
+        moves = position.guesses.get((rule, hints))
+        if moves is None:
+            moves = position.guesses[rule, hints] = Lazy(self._each_move(position, rule, hints))
+        return moves
 
     def _each_move(self, position: Position, rule: Rule, hints: Hints) -> Iterator[Move]:
         state = self.state(position)
@@ -342,7 +352,8 @@ class Stepper:
 
     def arguments(self, rule: Rule, state: Any, actor: str, hints: Hints = NO_HINTS) -> Iterable[tuple[Any, ...]]:
         """Return the arguments with which an actor may take an action."""
-        action, me = rule.action, self.nodes.get(actor)
+        action = rule.action
+        me = self.nodes.get(actor)
         if me is None:
             return arguments(self.model, action, state, (), hints)
         if action.kind == "handler" and len(action.params) == 1:
@@ -351,19 +362,20 @@ class Stepper:
 
     def _run(self, position: Position, rule: Rule, state: Any, args: tuple[Any, ...], got: Rec | None) -> list[Move]:
         self.work += 1
-        found: list[Move] = []
+        moves: list[Move] = []
         try:
             for after in self.model.run(rule.action.name)(state, *args):
                 own, shared = self._after(position, state, after) if rule.writes else (position.own, position.shared)
-                found.append(Move(rule, args, own, shared, self.network.sent(after), got))
+                moves.append(Move(rule, args, own, shared, self.network.sent(after), got))
         # A step that fails has no successor. If a bound may be the cause, the search must not reject for want of it.
         except EvaluationError as problem:
             if problem.kind in ("range", "capacity", "key"):
                 position.overflow = f"{rule.action.name}: {problem.message}"
-        return found
+        return moves
 
     def _after(self, position: Position, before: Any, after: Any) -> tuple[Values, Values]:
-        own, shared = position.own, position.shared
+        own = position.own
+        shared = position.shared
         for slot in self._private_slots[position.actor]:
             if getattr(after, slot) is not getattr(before, slot):
                 own = self.own_of(after, position.actor)

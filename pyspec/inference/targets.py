@@ -39,7 +39,7 @@ class Targets:
         if not self._stepper.foreign_writes:
             return Target(self._stepper, change.node, change.view)
         # A node's steps may write what another node showed. That value must stay until the other node shows a new one.
-        pinned = self._pinned = {place: one for place, one in self._pinned.items() if one[0] != change.node}
+        pinned = self._pinned = {place: pin for place, pin in self._pinned.items() if pin[0] != change.node}
         own = {(shown.variable, shown.key): shown for shown in change.view}
         others = tuple([shown for place, (_, shown) in pinned.items() if place not in own])
         if not change.unseen:
@@ -54,7 +54,10 @@ class Target:
     """Measures how far a state is from a view. No step may change the last `fixed` variables of the view."""
 
     def __init__(self, stepper: Stepper, node: str, view: tuple[Shown, ...], fixed: int = 0) -> None:
-        self._stepper, self.node, self.view, self._fixed = stepper, node, view, fixed
+        self._stepper = stepper
+        self.node = node
+        self.view = view
+        self._fixed = fixed
         private = stepper.private[node]
         self._places = [
             (True, private.index(shown.variable), shown)
@@ -78,16 +81,17 @@ class Target:
         """Return the distance of each variable of the view, in a state or in the state that a crash would leave."""
         if before_crash:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):
-                own, shared = move.own, move.shared
-        found = self._known.get((own, shared))
-        if found is None:
+                own = move.own
+                shared = move.shared
+        measured = self._known.get((own, shared))
+        if measured is None:
             values = self.values(own, shared)
             self._first = self._first or list(zip(values, map(distance, values, self._patterns)))
-            found = self._known[own, shared] = [
+            measured = self._known[own, shared] = [
                 far if value is first else distance(value, pattern)
                 for value, pattern, (first, far) in zip(values, self._patterns, self._first)
             ]
-        return found
+        return measured
 
     def overshot(self, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
         """Return whether a step made an integer or a sequence grow beyond its size in the view."""
@@ -103,7 +107,8 @@ class Target:
             return True
         if before_crash:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):
-                own, shared = move.own, move.shared
+                own = move.own
+                shared = move.shared
         growing = self._stepper.growing
         return any(
             shown.variable in growing and type(shown.pattern) is int and value > shown.pattern

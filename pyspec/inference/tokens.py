@@ -41,7 +41,9 @@ class Edges:
     __slots__ = ("answers", "examined", "handled", "own", "sends")
 
     def __init__(self, own: list[Move], sends: int) -> None:
-        self.own, self.sends, self.examined = own, sends, 0
+        self.own = own
+        self.sends = sends
+        self.examined = 0
         self.answers: dict[int, int] = {}
         self.handled: dict[Effect, int] = {}
 
@@ -50,7 +52,8 @@ class Tokens:
     """Numbers messages in the order in which they can first be sent."""
 
     def __init__(self, stepper: Stepper, effort: int, deadline: float) -> None:
-        self._stepper, self._network = stepper, stepper.network
+        self._stepper = stepper
+        self._network = stepper.network
         self.messages: list[Rec] = []
         self._numbers: dict[tuple[object, ...], int] = {}
         self._edges: dict[Position, Edges] = {}
@@ -61,9 +64,12 @@ class Tokens:
         self.single = 0
         self._channels: dict[tuple[object, ...], int] = {}
         self._earlier: dict[int, int] = {}
-        self._observation, self._before_observation = -1, 0
+        self._observation = -1
+        self._before_observation = 0
         self.overflow: str | None = None
-        self.work, self._effort, self._deadline = 0, effort, deadline
+        self.work = 0
+        self._effort = effort
+        self._deadline = deadline
 
     def spend(self, work: int) -> None:
         """Count work, and raise OutOfEffort once it is too much or too late."""
@@ -75,7 +81,8 @@ class Tokens:
 
     def begin(self, observation: int) -> None:
         """Note that the following messages are sent during this observation."""
-        self._observation, self._before_observation = observation, (1 << len(self.messages)) - 1
+        self._observation = observation
+        self._before_observation = (1 << len(self.messages)) - 1
 
     def repeatable(self, message: Rec, sender: str) -> int:
         """Return the bit of a message that can be received any number of times."""
@@ -95,7 +102,8 @@ class Tokens:
             return 1 << number
         number = self._numbers[key] = len(self.messages)
         self.messages.append(message)
-        bit, receiver = 1 << number, self._network.receiver(message)
+        bit = 1 << number
+        receiver = self._network.receiver(message)
         self.sent_by[sender] |= bit
         for actor, handlers in self._stepper.handlers.items():
             if message._name in handlers and (receiver in (None, actor) or not actor):
@@ -142,7 +150,8 @@ class Tokens:
         return edges
 
     def _own_edges(self, position: Position) -> Edges:
-        stepper, sends = self._stepper, 0
+        stepper = self._stepper
+        sends = 0
         own: dict[Effect, Move] = {}
         for rule in stepper.changing[position.actor]:
             self.spend(stepper.cost(position, rule))
@@ -162,14 +171,15 @@ class Tokens:
         return Edges(list(own.values()), sends)
 
     def _all_of(self, messages: tuple[Rec, ...], sender: str) -> int:
-        found = 0
+        bits = 0
         for message in messages:
-            found |= self.repeatable(message, sender)
-        return found
+            bits |= self.repeatable(message, sender)
+        return bits
 
     def sender_of(self, position: Position, number: int, available: int) -> tuple[Move, int]:
         """Return a step that sends a message without changing the state, and the bit of what it answers, or 0."""
-        stepper, message = self._stepper, self.messages[number]
+        stepper = self._stepper
+        message = self.messages[number]
 
         def fits(move: Move) -> bool:
             return message in move.sent and move.own is position.own and move.shared is position.shared

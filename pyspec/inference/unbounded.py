@@ -19,7 +19,7 @@ def followed(spec: core.Spec, observers: Iterable[core.Function] = ()) -> core.S
     """Slices a specification for trace validation: it drops the properties, and the ghost variables and functions that
     no step, initial state or observer needs.
     """
-    needed = (*spec.init_where, *(one.body for one in observers))
+    needed = (*spec.init_where, *(observer.body for observer in observers))
     ghosts = {var.name for var in spec.vars if var.ghost}
     left = sliced(Slice(spec.vars, spec.actions, spec.functions), needed, ghosts)
     return dataclasses.replace(

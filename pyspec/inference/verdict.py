@@ -49,7 +49,10 @@ class Run:
     def __init__(
         self, models: Models, showable: Mapping[str, set[str]], observations: Sequence[Observation], budget: Budget
     ) -> None:
-        self._models, self._showable, self._observations, self._budget = models, showable, observations, budget
+        self._models = models
+        self._showable = showable
+        self._observations = observations
+        self._budget = budget
         self.changes = changes(observations)
         self._needs: dict[str, int] = {}
         whole: dict[str, set[str]] = {}
@@ -68,14 +71,14 @@ class Run:
         #: The variables that some view leaves out, or shows only in part.
         self._hidden = set(stepper.model.attributes).difference(inferred, *whole.values())
         self._hidden.update(*(names - whole.get(node, set()) for node, names in showable.items()))
-        causal = all(one.causes is not None for one in observations)
+        causal = all(observation.causes is not None for observation in observations)
         self._clocks = functools.cache(lambda: clocks(observations)) if causal else None
 
     def follow(
         self, until: int | None = None, prefix: tuple[Witness, int] | None = None
     ) -> tuple[Change | None, Greedy]:
         """Run the fast search, and again eagerly if that can help. Return where the better one stopped, if it did."""
-        part = self.changes if until is None else [one for one in self.changes if one.index <= until]
+        part = self.changes if until is None else [change for change in self.changes if change.index <= until]
         lazy = Greedy(self._stepper, self._clocks, self._hidden, self._budget.tries, eager=False)
         failed = lazy.follow(part, *prefix or ())
         if failed is not None and self._hidden & self._stepper.written:
@@ -87,7 +90,8 @@ class Run:
 
     def outcome(self) -> Outcome:
         """Return the verdict. Where only the exhaustive search finds an explanation, the fast one goes on from it."""
-        prefix, repairs = None, 1
+        prefix = None
+        repairs = 1
         while True:
             failed, greedy = self.follow(prefix=prefix)
             before = self._with_properties(greedy.witness(), failed)
@@ -102,7 +106,8 @@ class Run:
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
                 return self._failure(decided, greedy if decided.change is failed else None, before)
-            prefix, repairs = (decided, until), repairs + 1
+            prefix = (decided, until)
+            repairs = repairs + 1
 
     def _after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
         """Return the verdict without the steps that a crash may have undone, and whether those sent nothing."""
@@ -120,11 +125,11 @@ class Run:
             return Stuck(failed, "only the fast search ran", [])
         # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
         # nothing.
-        found = self._exhaustive(until, relaxed=True)
-        if not isinstance(found, Stuck) or found.gave_up is not None:
-            found = self._exhaustive(until, relaxed=False)
-        assert found is not None
-        return Stuck(failed, found.gave_up, []) if isinstance(found, Stuck) and found.gave_up else found
+        result = self._exhaustive(until, relaxed=True)
+        if not isinstance(result, Stuck) or result.gave_up is not None:
+            result = self._exhaustive(until, relaxed=False)
+        assert result is not None
+        return Stuck(failed, result.gave_up, []) if isinstance(result, Stuck) and result.gave_up else result
 
     def _exhaustive(self, until: int, relaxed: bool) -> Witness | Stuck | None:
         tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
@@ -134,9 +139,12 @@ class Run:
     # ------------------------------------------------------------------------------------------------ reasons
 
     def _failure(self, stuck: Stuck, greedy: Greedy | None, before: Outcome) -> Outcome:
-        change, name = stuck.change, self._models.spec.name
-        earlier = (one for one in reversed(self.changes) if one.node == change.node and one.index < change.index)
-        last = next((one.view for one in earlier), ())
+        change = stuck.change
+        name = self._models.spec.name
+        earlier = (
+            other for other in reversed(self.changes) if other.node == change.node and other.index < change.index
+        )
+        last = next((other.view for other in earlier), ())
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
         lines = self._diagnosis(stuck, greedy, last) if self._budget.effort else []
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
@@ -160,10 +168,13 @@ class Run:
         )
 
     def _diagnosis(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
-        change, stepper = stuck.change, self._stepper
+        change = stuck.change
+        stepper = self._stepper
         unmoved = Target(stepper, change.node, last)
         # The state that was reached last has handled the most messages, so its hidden variables are the likeliest.
-        positions = [one for one in stuck.positions if last and not unmoved.distance(one.own, one.shared)][-1:]
+        positions = [
+            candidate for candidate in stuck.positions if last and not unmoved.distance(candidate.own, candidate.shared)
+        ][-1:]
         if not positions and greedy is None:
             return []
         position = greedy.position(change.node) if greedy and not positions else positions[0]

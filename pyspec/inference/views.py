@@ -48,7 +48,8 @@ class Views:
     """Reads the views of the nodes of one instance."""
 
     def __init__(self, spec: core.Spec, instance: Instance, nodes: Mapping[str, Atom | None]) -> None:
-        self._spec, self._nodes = spec, nodes
+        self._spec = spec
+        self._nodes = nodes
         self._keys = {node: _keys_named(node, instance) for node, atom in nodes.items() if atom is None}
         self._kept = {var.name for var in instance.spec.vars}
         self._decoder = _Decoder(instance)
@@ -61,7 +62,8 @@ class Views:
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
         """Return the variables that a node may show, by name, and whether each has a value for each node."""
-        atom, found = self._nodes[node], {}
+        atom = self._nodes[node]
+        showable = {}
         for var in self._spec.vars:
             if var.name in self._kept and var.kind in ("var", "field"):
                 key = var.type.key if isinstance(var.type, ty.Map) else None
@@ -69,8 +71,8 @@ class Views:
                 keyed = keyed or var.name in self._keys.get(node, ())
                 if keyed or var.kind == "var":
                     short = self._spec.origin.name(var.name) if self._spec.origin else var.name.rpartition(".")[2]
-                    found[var.name if short in found else short] = (var, keyed)
-        return found
+                    showable[var.name if short in showable else short] = (var, keyed)
+        return showable
 
     def snapshot(self, node: str, view: object) -> View:
         """Validate and copy a view. An unchanged view gives the same object. Raises SpecError."""
@@ -95,7 +97,8 @@ class Views:
         if known is None:
             var, keyed = self._variable(node, name)
         else:
-            var, keyed = self._declared[known[1].variable], known[1].key is not None
+            var = self._declared[known[1].variable]
+            keyed = known[1].key is not None
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
@@ -116,10 +119,12 @@ class Views:
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:
         variables = self.variables(node)
-        found = variables.get(name) or next((one for one in variables.values() if one[0].name == name), None)
-        if found is None:
+        variable = variables.get(name) or next(
+            (candidate for candidate in variables.values() if candidate[0].name == name), None
+        )
+        if variable is None:
             raise self._unknown(node, str(name), list(variables))
-        return found
+        return variable
 
     def _unknown(self, node: str, name: str, known: list[str]) -> SpecError:
         close = difflib.get_close_matches(name, known, 1)
@@ -283,10 +288,10 @@ class _Decoder:
     def _key(self, key: object, of: ty.Type) -> Pattern:
         if isinstance(of, ty.Range) and isinstance(key, str) and key.isdecimal() and len(key) < 19:
             key = int(key)  # JSON has only string keys
-        found = self.decode(key, of)
-        if not is_exact(found):
+        pattern = self.decode(key, of)
+        if not is_exact(pattern):
             raise _Mismatch("the keys of a map must be shown whole, without ...")
-        return found
+        return pattern
 
 
 def _sequence(items: list[Pattern]) -> Pattern:

@@ -24,7 +24,8 @@ UNROLLED = 16
 class Mode(enum.Enum):
     """How a place is used."""
 
-    READ, WRITE = "read", "write"
+    READ = "read"
+    WRITE = "write"
     ADD = "add to a set or a bag"
     TAKE = "run once for each element"
     REMOVE = "remove from a bag the element that was taken"
@@ -39,13 +40,13 @@ READING = (Mode.READ, Mode.TAKE, Mode.HEAD, Mode.ROOM, Mode.HAS)
 #: Pairs (a, b) such that an enabled step that accesses a place in mode a can be moved before steps that use mode b.
 #: Removing an item earlier can hide an overflow, which search/overflow.py checks for.
 COMMUTING = {
-    *((one, other) for one in READING for other in READING),
+    *((mode, other) for mode in READING for other in READING),
     # Additions commute, and leave every element there. Not the reverse pairs: an addition gives a handler a new message
     # to take, and so a step that it does not have yet.
     *((Mode.ADD, other) for other in (Mode.ADD, Mode.TAKE, Mode.REMOVE)),
     # A guard says that the sequence has a first item, and appending changes only the other end.
     *((Mode.APPEND, other) for other in (Mode.HEAD, Mode.POP)),
-    *((one, Mode.APPEND) for one in (Mode.HEAD, Mode.POP)),
+    *((mode, Mode.APPEND) for mode in (Mode.HEAD, Mode.POP)),
     # These guards are true and stay true, since the other step only makes room or adds elements.
     *((Mode.ROOM, Mode.POP), (Mode.POP, Mode.ROOM), (Mode.HAS, Mode.ADD), (Mode.ADD, Mode.HAS)),
 }
@@ -81,7 +82,7 @@ def facts_of(value: Value) -> Facts:
     """All facts about a known value."""
     named = zip(value._names, value._values) if isinstance(value, Rec) else ()
     items = enumerate(value) if type(value) is tuple else named
-    return {(): value} | {(key, *path): one for key, item in items for path, one in facts_of(item).items()}
+    return {(): value} | {(key, *path): fact for key, item in items for path, fact in facts_of(item).items()}
 
 
 def operands(expr: object, *names: str) -> tuple[core.Expr, ...]:
@@ -121,11 +122,11 @@ class Accesses:
 
     def _in_part(self, expr: core.Expr, names: Names) -> Facts:
         if isinstance(expr, core.Field) and isinstance(expr.item, core.Local | core.Field):  # others may fail
-            return {path[1:]: one for path, one in self.facts(expr.item, names).items() if path[:1] == (expr.name,)}
+            return {path[1:]: fact for path, fact in self.facts(expr.item, names).items() if path[:1] == (expr.name,)}
         items: list[tuple[object, core.Expr]] = list(enumerate(expr.items)) if isinstance(expr, core.TupleExpr) else []
         if isinstance(expr, core.RecordExpr) and isinstance(expr.type, ty.Record):
             items = [(name, item) for (name, _), item in zip(expr.type.fields, expr.fields)]
-        return {(key, *path): one for key, item in items for path, one in self.facts(item, names).items()}
+        return {(key, *path): fact for key, item in items for path, fact in self.facts(item, names).items()}
 
     def place(self, expr: object, names: Names) -> Place | None:
         """The part of a variable that an expression names."""
@@ -139,7 +140,8 @@ class Accesses:
 
     def container(self, place: Place) -> Place | None:
         """The sequence, set or bag that a place is or is an element of, if it can exceed its capacity."""
-        of, depth = self.types[place.var], 0
+        of = self.types[place.var]
+        depth = 0
         while isinstance(of, ty.Map | ty.Record) and depth < len(place.levels):
             of = of.value if isinstance(of, ty.Map) else dict(of.fields)[str(dict(place.levels[depth])[()])]
             depth += 1
@@ -178,7 +180,7 @@ class Accesses:
         if function.cycle:
             return self._in_cycle(function.cycle)
         # `fronts` decides between HEAD and READ in the body, so it is part of the key.
-        key = (function.name, frozenset(self.fronts), *[frozenset(one.items()) for one in args])
+        key = (function.name, frozenset(self.fronts), *[frozenset(facts_known.items()) for facts_known in args])
         if key not in self._calls:
             given = {name: facts for (name, _), facts in zip(function.params, args)}
             self._calls[key] = frozenset(self.reads(function.body, given))
@@ -189,7 +191,9 @@ class Accesses:
         key = (cycle, frozenset(self.fronts))
         if key not in self._calls:
             self._calls[key] = frozenset()  # a call within the cycle adds nothing
-            self._calls[key] = frozenset(one for name in cycle for one in self.reads(self.functions[name].body, {}))
+            self._calls[key] = frozenset(
+                access for name in cycle for access in self.reads(self.functions[name].body, {})
+            )
         return self._calls[key]
 
     def block(self, block: core.Block, names: Names) -> Iterator[Access]:
@@ -205,7 +209,8 @@ class Accesses:
             before = self.grown
             for inner, more in self._blocks(one, names):
                 # Branches are alternatives, and each starts from `before`. The iterations of a loop follow each other.
-                earlier, self.grown = self.grown, self.grown if isinstance(one, core.For) else before
+                earlier = self.grown
+                self.grown = self.grown if isinstance(one, core.For) else before
                 yield from self.block(inner, {**names, **more})
                 self.grown = self.grown | earlier
             if _may_end_run(one):  # such a run has no successor, but fails if other steps filled the container
@@ -228,9 +233,9 @@ class Accesses:
         assert not any(isinstance(part, core.Stmt) for part in parts(one)), "a statement with blocks that is not known"
         return []
 
-    def _assign(self, one: core.Assign, names: Names) -> Iterator[Access]:
-        target: core.Expr = core.StateVar(self.types[one.var], one.var)
-        for step in one.path:
+    def _assign(self, assign: core.Assign, names: Names) -> Iterator[Access]:
+        target: core.Expr = core.StateVar(self.types[assign.var], assign.var)
+        for step in assign.path:
             yield from self.reads(step, names)
             if isinstance(step, core.IndexStep) and isinstance(target.type, ty.Map):
                 target = core.Op(target.type.value, "map.at", (target, step.key))
@@ -239,8 +244,8 @@ class Accesses:
         place = self.place(target, names)
         assert place is not None
         # An index into a sequence is not a level. Such an assignment counts as a write of the whole sequence.
-        changes = len(place.levels) == len(one.path) and list(self._change(place, target, one.value, names))
-        yield from changes or ((Mode.WRITE, place), *self.reads(one.value, names))
+        changes = len(place.levels) == len(assign.path) and list(self._change(place, target, assign.value, names))
+        yield from changes or ((Mode.WRITE, place), *self.reads(assign.value, names))
         self._written(place)
 
     def _change(self, place: Place, target: core.Expr, value: core.Expr, names: Names) -> Iterator[Access]:
@@ -268,8 +273,8 @@ class Accesses:
         yield from [(mode, place.below(self.facts(item, names))) for item in items] or [(mode, place)]
 
     def _written(self, place: Place) -> None:
-        self.fronts = {one for one in self.fronts if not one.overlaps(place)}
-        self.taken = {name: one for name, one in self.taken.items() if not one.overlaps(place)}
+        self.fronts = {front for front in self.fronts if not front.overlaps(place)}
+        self.taken = {name: pool for name, pool in self.taken.items() if not pool.overlaps(place)}
 
 
 def _may_end_run(one: core.Stmt) -> bool:
@@ -277,11 +282,12 @@ def _may_end_run(one: core.Stmt) -> bool:
     return any(isinstance(node, core.When | core.Any) for node in (nodes(one) if isinstance(one, core.For) else (one,)))
 
 
-def _same(one: core.Expr, place: core.Expr) -> bool:
+def _same(expr: core.Expr, place: core.Expr) -> bool:
     """Whether an expression is syntactically this place, ignoring types."""
     if isinstance(place, core.StateVar):
-        return isinstance(one, core.StateVar) and one.name == place.name
+        return isinstance(expr, core.StateVar) and expr.name == place.name
     if isinstance(place, core.Field):
-        return isinstance(one, core.Field) and one.name == place.name and _same(one.item, place.item)
-    mine, theirs = operands(one, "map.at"), operands(place, "map.at")
+        return isinstance(expr, core.Field) and expr.name == place.name and _same(expr.item, place.item)
+    mine = operands(expr, "map.at")
+    theirs = operands(place, "map.at")
     return bool(mine) and mine[1] == theirs[1] and _same(mine[0], theirs[0])

@@ -22,14 +22,16 @@ class Guards:
     """Scans the start of an action, up to the first statement that can fail or does more than take a message."""
 
     def __init__(self, accesses: Accesses, names: Names) -> None:
-        self.accesses, self.names = accesses, dict(names)
+        self.accesses = accesses
+        self.names = dict(names)
         self._cases: set[tuple[core.Expr, str]] = set()
         self._unknown: set[str] = set()
         self._written: set[str] = set()
 
     def among(self, block: core.Block) -> Iterator[core.Expr]:
         """The conditions that need only names with known values."""
-        accesses, names = self.accesses, self.names
+        accesses = self.accesses
+        names = self.names
         for one in block:
             if isinstance(one, core.When):
                 for cond in conjuncts(one.cond):

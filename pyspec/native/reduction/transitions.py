@@ -30,7 +30,8 @@ MOST = 400
 #: The most later guards of one action that are tested on their own. Dropping one only removes an alternative.
 MOST_OTHERS = 8
 #: Local names that no specification can have, since they contain a space.
-NUMBER, RECEIVER = "the transition", "the receiver"
+NUMBER = "the transition"
+RECEIVER = "the receiver"
 INT = ty.Int()
 
 
@@ -62,7 +63,9 @@ class Transitions:
 
 def transitions(instance: Instance) -> Transitions:
     """The transitions of an instance."""
-    accesses, actions, uses = Accesses(instance.spec), [], list[list[set[Access]]]()
+    accesses = Accesses(instance.spec)
+    actions = []
+    uses = list[list[set[Access]]]()
     others: list[list[set[Access]]] = []
     for action in instance.spec.actions:
         parts = _Parts(accesses, action)
@@ -86,9 +89,10 @@ def transitions(instance: Instance) -> Transitions:
 
 def _drains(accesses: Accesses, users: Iterable[dict[Access, int]]) -> tuple[int, ...]:
     """For each container with a capacity that transitions add to, those that take single items out of it."""
-    found = []
+    drains = []
     for of_variable in users:
-        filled, drained = set[Place](), defaultdict[Place, int](int)
+        filled = set[Place]()
+        drained = defaultdict[Place, int](int)
         for (mode, place), bits in of_variable.items():
             container = accesses.container(place)
             if container and mode in (Mode.ADD, Mode.APPEND):
@@ -97,15 +101,15 @@ def _drains(accesses: Accesses, users: Iterable[dict[Access, int]]) -> tuple[int
                 drained[container] |= bits
         for container in drained:
             if any(map(container.overlaps, filled)):
-                found.append(_union(bits for other, bits in drained.items() if container.overlaps(other)))
-    return tuple(sorted(set(found)))
+                drains.append(_union(bits for other, bits in drained.items() if container.overlaps(other)))
+    return tuple(sorted(set(drains)))
 
 
 def _union(masks: Iterable[int]) -> int:
-    found = 0
+    union = 0
     for mask in masks:
-        found |= mask
-    return found
+        union |= mask
+    return union
 
 
 class _Parts:
@@ -115,7 +119,8 @@ class _Parts:
     """
 
     def __init__(self, accesses: Accesses, action: core.Action) -> None:
-        self.accesses, self.action = accesses, action
+        self.accesses = accesses
+        self.action = action
         self.fixed: dict[str, ty.Type] = {}
         self.rows: list[dict[str, Value]] = [{}]
         params = list(action.params)
@@ -124,7 +129,8 @@ class _Parts:
             params.pop(0)
         self.free = [core.Any(param.name, param.domain, None) for param in params]
         self.pool = self._pool(params[0]) if params else None
-        self.guards, self.rest = list[core.When | core.Let](), list(action.body)
+        self.guards = list[core.When | core.Let]()
+        self.rest = list(action.body)
         while not self.free and self.rest and isinstance(first := self.rest[0], core.When | core.Let):
             self.guards += map(core.When, conjuncts(first.cond)) if isinstance(first, core.When) else [first]
             self.rest.pop(0)
@@ -132,30 +138,40 @@ class _Parts:
 
     def _others(self) -> tuple[tuple[core.Expr, ...], list[list[set[Access]]]]:
         """The guards after the first that can be tested on their own in every row, and what they read in each row."""
-        accesses, found = self.accesses, []
+        accesses = self.accesses
+        testable = []
         for row in self.rows:
             guards = Guards(accesses, self._begin(row))
-            found.append({cond: dict(guards.names) for cond in guards.among((*self.free, *self.action.body))})
+            testable.append({cond: dict(guards.names) for cond in guards.among((*self.free, *self.action.body))})
         alone = [
-            one for one in found[0] if all(one in more for more in found) and core.When(one) not in self.guards[:1]
+            guard
+            for guard in testable[0]
+            if all(guard in more for more in testable) and core.When(guard) not in self.guards[:1]
         ]
-        types = self.fixed | {one.name: one.value.type for one in self.action.body if isinstance(one, core.Let)}
-        accesses.fronts, closed = set(), []
+        types = self.fixed | {
+            statement.name: statement.value.type for statement in self.action.body if isinstance(statement, core.Let)
+        }
+        accesses.fronts = set()
+        closed = []
         del alone[MOST_OTHERS:]
         for cond in alone:
             closed.append(cond)
-            rows = [names[cond] for names in found]
+            rows = [names[cond] for names in testable]
             for name in sorted(name for name in locals_in(cond) if all(() in row.get(name, {}) for row in rows)):
                 closed[-1] = core.LetExpr(BOOL, name, _by_row(types[name], [row[name][()] for row in rows]), closed[-1])
-        return tuple(closed), [[set(accesses.reads(cond, names[cond])) for cond in alone] for names in found]
+        return tuple(closed), [[set(accesses.reads(cond, names[cond])) for cond in alone] for names in testable]
 
     def _begin(self, row: dict[str, Value]) -> dict[str, Facts]:
         """What is known before the first statement."""
-        accesses, names = self.accesses, _names(row)
-        accesses.fronts, accesses.taken, accesses.grown = set(), {}, set()
+        accesses = self.accesses
+        names = _names(row)
+        accesses.fronts = set()
+        accesses.taken = {}
+        accesses.grown = set()
         if pool := accesses.place(self.pool, names):
             message = self.free[0].var
-            names[message], accesses.taken[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}, pool
+            names[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}
+            accesses.taken[message] = pool
         return names
 
     def _fix(self, param: core.Param) -> bool:
@@ -167,7 +183,8 @@ class _Parts:
             if not isinstance(values, frozenset) or not values or len(values) * len(self.rows) > MOST:
                 return False
             rows += [row | {param.name: value} for value in ordered(values)]
-        self.fixed[param.name], self.rows = param.type, rows
+        self.fixed[param.name] = param.type
+        self.rows = rows
         return True
 
     def _pool(self, param: core.Param) -> core.Expr | None:
@@ -197,35 +214,39 @@ class _Parts:
 
     def uses(self, row: dict[str, Value]) -> list[set[Access]]:
         """For each guard, the accesses that could change its result or make it fail; then all accesses of the row."""
-        accesses, names = self.accesses, self._begin(row)
-        found, whole, earlier = list[set[Access]](), set[Access](), set[Access]()
-        for one in self.guards:
-            reads = set(accesses.reads(one, names))
-            if isinstance(one, core.Let):
-                names[one.name] = accesses.facts(one.value, names)
+        accesses = self.accesses
+        names = self._begin(row)
+        per_guard = list[set[Access]]()
+        whole = set[Access]()
+        earlier = set[Access]()
+        for guard in self.guards:
+            reads = set(accesses.reads(guard, names))
+            if isinstance(guard, core.Let):
+                names[guard.name] = accesses.facts(guard.value, names)
             else:
                 # While this guard is false, the transition stays disabled. It can still begin to fail, in a statement
                 # before it.
-                found.append(reads | earlier)
-                if accesses.facts(one.cond, names).get(()) is False:
+                per_guard.append(reads | earlier)
+                if accesses.facts(guard.cond, names).get(()) is False:
                     # The guard is false in every state, so the rest of the action never runs.
-                    return [*found, whole]
-                if (queue := accesses.place(not_empty(one.cond), names)) and queue.exact:
+                    return [*per_guard, whole]
+                if (queue := accesses.place(not_empty(guard.cond), names)) and queue.exact:
                     accesses.fronts.add(queue)
                     reads = {(Mode.HEAD, queue)}
                 # The weaker modes hold only for a guard that is true. The entry for the false guard, above, has the
                 # plain reads.
-                reads = self._lasting(one.cond, names) or reads
+                reads = self._lasting(guard.cond, names) or reads
             whole |= reads
-            earlier |= reads if isinstance(one, core.Let) or any(map(may_fail, expressions(one))) else set()
+            earlier |= reads if isinstance(guard, core.Let) or any(map(may_fail, expressions(guard))) else set()
         if pool := accesses.place(self.pool, names):
             whole = {(Mode.TAKE, pool.below(names[self.free[0].var]))}
-            found.append(whole)
-        return [*found, whole | set(accesses.block((*self.free[bool(pool) :], *self.rest), names))]
+            per_guard.append(whole)
+        return [*per_guard, whole | set(accesses.block((*self.free[bool(pool) :], *self.rest), names))]
 
     def _lasting(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
         """The accesses of a guard that stays true when a queue shrinks or a set grows; empty for other guards."""
-        accesses, less = self.accesses, operands(cond, "lt", "le")
+        accesses = self.accesses
+        less = operands(cond, "lt", "le")
         length = less and isinstance(less[1], core.Lit) and operands(less[0], "seq.len")
         if length and (queue := accesses.place(length[0], names)) and queue.exact:
             return {(Mode.ROOM, queue)}
@@ -244,7 +265,7 @@ def _names(row: dict[str, Value]) -> dict[str, Facts]:
 
 
 def _passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
-    if not any(isinstance(one, core.When) for one in guards):
+    if not any(isinstance(guard, core.When) for guard in guards):
         return core.Lit(INT, count)
     first, *rest = guards
     if isinstance(first, core.Let):

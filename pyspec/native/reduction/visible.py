@@ -24,7 +24,8 @@ def visible(instance: Instance) -> tuple[frozenset[str], tuple[core.Expr, ...]]:
     todo: list[object] = [*instance.limits, *(p.body for p in spec.properties if p.kind not in ("terminal", "hint"))]
     todo += [p.second for p in spec.properties if p.kind == "leads_to" and p.second]
     functions = {function.name: function.body for function in spec.functions}
-    whole, compared = set[str](), defaultdict[core.StateVar, dict[core.Expr, None]](dict)
+    whole = set[str]()
+    compared = defaultdict[core.StateVar, dict[core.Expr, None]](dict)
     while todo:
         node = todo.pop()
         if args := _comparison(node):
@@ -48,7 +49,7 @@ def _comparison(node: object) -> tuple[core.Expr, ...]:
     if (among := operands(node, "set.in")) and isinstance(among[1], core.SetLit):
         args = (among[0], *among[1].items)
     plain = args and isinstance(args[0].type, ty.Enum | ty.Range | ty.Int)
-    return args if plain and all(isinstance(one, core.Lit) for one in args[1:]) else ()
+    return args if plain and all(isinstance(arg, core.Lit) for arg in args[1:]) else ()
 
 
 def _changes(var: core.StateVar, value: core.Expr) -> core.Expr:

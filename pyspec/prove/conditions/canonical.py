@@ -38,7 +38,7 @@ def in_canonical_order(spec: core.Spec) -> core.Spec:
     ranks = _ranks(_describe(spec))
 
     def ordered(several: Iterable[Named]) -> tuple[Named, ...]:
-        return tuple(sorted(several, key=lambda one: ranks[_key(one)]))
+        return tuple(sorted(several, key=lambda declared: ranks[_key(declared)]))
 
     depths = _depths(spec.properties)
     return dataclasses.replace(
@@ -60,13 +60,13 @@ def _depths(properties: Iterable[core.Property]) -> dict[str, int]:
     premises that are earlier in the text count."""
     known = {prop.name: prop for prop in properties}
     after = {
-        name: {one for one in prop.premises if one in known and known[one].kind == prop.kind != "lemma"}
+        name: {premise for premise in prop.premises if premise in known and known[premise].kind == prop.kind != "lemma"}
         for name, prop in known.items()
     }
     depths: dict[str, int] = {}
     while left := [name for name in known if name not in depths]:
         ready = [name for name in left if after[name] - {name} <= depths.keys()] or left[:1]
-        depths |= {name: 1 + max((depths.get(one, 0) for one in after[name]), default=0) for name in ready}
+        depths |= {name: 1 + max((depths.get(premise, 0) for premise in after[name]), default=0) for name in ready}
     return depths
 
 
@@ -76,7 +76,8 @@ class _Description:
     def __init__(self, variables: Mapping[str, ty.Type], types: dict[Key, ty.Type]) -> None:
         self.words: list[object] = []
         self.references: list[Key] = []
-        self._variables, self._types = variables, types
+        self._variables = variables
+        self._types = types
         self._locals: dict[str, int] = {}
 
     def add_fields(self, node: Any) -> None:
@@ -146,14 +147,14 @@ def _position(node: Any, name: str) -> int | None:
 def _describe(spec: core.Spec) -> dict[Key, _Description]:
     variables = {var.name: var.type for var in spec.vars}
     types: dict[Key, ty.Type] = {}
-    found: dict[Key, _Description] = {}
+    described: dict[Key, _Description] = {}
     todo: list[Any] = [*spec.consts, *spec.vars, *spec.functions, *spec.actions, *spec.properties]
     while todo:
-        for one in todo:
-            found[_key(one)] = _Description(variables, types)
-            found[_key(one)].add_fields(one)
-        todo = [of for key, of in types.items() if key not in found]
-    return found
+        for declared in todo:
+            described[_key(declared)] = _Description(variables, types)
+            described[_key(declared)].add_fields(declared)
+        todo = [of for key, of in types.items() if key not in described]
+    return described
 
 
 def _hash(value: object) -> str:
@@ -162,14 +163,16 @@ def _hash(value: object) -> str:
 
 def _ranks(described: Mapping[Key, _Description]) -> dict[Key, tuple[int, str, str]]:
     """A different rank for each declaration. Structure comes first, so that an edit moves few other declarations."""
-    shapes = {key: _hash(one.words) for key, one in described.items()}
-    references = {key: [to for to in one.references if to in described] for key, one in described.items()}
+    shapes = {key: _hash(description.words) for key, description in described.items()}
+    references = {
+        key: [to for to in description.references if to in described] for key, description in described.items()
+    }
     colours = _refined(shapes, references)
     while tied := [colour for colour, count in Counter(colours.values()).items() if count > 1]:
         # Such declarations are nearly always symmetric, and then it does not matter which one is singled out.
         chosen = next(key for key, colour in colours.items() if colour == min(tied))
         colours = _refined(colours | {chosen: "chosen"}, references)
-    return {key: (len(one.words), shapes[key], colours[key]) for key, one in described.items()}
+    return {key: (len(description.words), shapes[key], colours[key]) for key, description in described.items()}
 
 
 def _refined(colours: dict[Key, str], references: Mapping[Key, list[Key]]) -> dict[Key, str]:

@@ -27,8 +27,8 @@ def never_disconnect(spec: core.Spec) -> bool:
     """Whether every model has `disconnects <= 0`, and no flaw and no imported model allows more."""
 
     def budgets(settings: Iterable[core.Setting]) -> set[object]:
-        named = (one for one in settings if (one.kind, one.name) == ("budget", "disconnects"))
-        return {getattr(one.value, "value", None) for one in named}
+        named = (setting for setting in settings if (setting.kind, setting.name) == ("budget", "disconnects"))
+        return {getattr(setting.value, "value", None) for setting in named}
 
     models = spec.models or spec.imported_models
     never = bool(models) and all(budgets(model.settings) == {0} for model in models)

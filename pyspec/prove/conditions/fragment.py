@@ -100,15 +100,15 @@ class Explanation:
     @property
     def decidable(self) -> bool:
         """Whether every obligation is in the fragment."""
-        return all(one.decidable for one in self.obligations)
+        return all(analysis.decidable for analysis in self.obligations)
 
     def cycles(self) -> Counter[tuple[str, ...]]:
         """Counts the obligations that contain each cycle."""
-        return Counter(cycle for one in self.obligations for cycle in one.cycles)
+        return Counter(cycle for analysis in self.obligations for cycle in analysis.cycles)
 
     def arithmetic(self) -> Counter[tuple[Arithmetic, Place]]:
         """Counts the obligations that contain each arithmetic operation."""
-        return Counter(used for one in self.obligations for used in one.arithmetic)
+        return Counter(used for analysis in self.obligations for used in analysis.arithmetic)
 
     def along(self, cycle: tuple[str, ...]) -> list[tuple[Arc, Place]]:
         """The arcs of a cycle."""
@@ -130,28 +130,29 @@ def explain(spec: core.Spec, flaws: tuple[str, ...] = (), only: Container[str] |
             known[key] = formula, found_in(formula, positive)
         return known[key][1]
 
-    analyses, arcs = [], set()
-    for one in (one for one in problem.all() if only is None or one.name in only):
-        places = _places(spec, one, {name: axiom.text for name, axiom in problem.encoder.u.axioms.items()})
-        graph, arithmetic = _together(one, read, places)
+    analyses = []
+    arcs = set()
+    for obligation in (candidate for candidate in problem.all() if only is None or candidate.name in only):
+        places = _places(spec, obligation, {name: axiom.text for name, axiom in problem.encoder.u.axioms.items()})
+        graph, arithmetic = _together(obligation, read, places)
         arcs |= graph
-        analyses.append(Analysis(one.name, cycles({arc for arc, _ in graph}), tuple(sorted(arithmetic))))
+        analyses.append(Analysis(obligation.name, cycles({arc for arc, _ in graph}), tuple(sorted(arithmetic))))
     return Explanation(tuple(analyses), tuple(sorted(arcs)), unsupported)
 
 
 def _together(
-    one: Obligation, read: Callable[[Truth, bool], Found], places: Callable[[str], Place]
+    obligation: Obligation, read: Callable[[Truth, bool], Found], places: Callable[[str], Place]
 ) -> tuple[set[tuple[Arc, Place]], set[tuple[Arithmetic, Place]]]:
     """The arcs and arithmetic of an obligation's hypotheses and negated goal. The order axiom of a sort is ignored if
     its indices are only compared, since the solver then sees a plain order relation."""
-    parts = [(label, read(formula, True)) for label, formula in one.hypotheses]
-    parts.append(("", read(one.goal, False)))
+    parts = [(label, read(formula, True)) for label, formula in obligation.hypotheses]
+    parts.append(("", read(obligation.goal, False)))
     counted = {
-        f"axiom order of {name}" for label, found in parts if "axiom order" not in label for name in found.positions
+        f"axiom order of {name}" for label, graph in parts if "axiom order" not in label for name in graph.positions
     }
-    used = [(label, found) for label, found in parts if not label.startswith("axiom order of ") or label in counted]
-    arcs = {(arc, places(label)) for label, found in used for arc in found.arcs}
-    return arcs, {(what, places(label)) for label, found in used for what in found.arithmetic}
+    used = [(label, graph) for label, graph in parts if not label.startswith("axiom order of ") or label in counted]
+    arcs = {(arc, places(label)) for label, graph in used for arc in graph.arcs}
+    return arcs, {(what, places(label)) for label, graph in used for what in graph.arithmetic}
 
 
 # ------------------------------------------------------------------------------------------------ one formula
@@ -193,7 +194,8 @@ class _Visitor:
                 self.visit(child, below, scope)
 
     def _quantifier(self, node: Any, positive: bool, scope: Scope) -> None:
-        on, inner = self._depends(node, scope), []
+        on = self._depends(node, scope)
+        inner = []
         for at in range(node.num_vars()):
             sort = node.var_sort(at)
             if _is_finite(sort):
@@ -245,7 +247,8 @@ class _Visitor:
 
 def _children(node: Any, positive: bool | None) -> list[tuple[Any, bool | None]]:
     """The children of a node other than a quantifier, with their polarities."""
-    parts, kind = node.children(), node.decl().kind()
+    parts = node.children()
+    kind = node.decl().kind()
     if kind in (z3.Z3_OP_AND, z3.Z3_OP_OR):
         return [(part, positive) for part in parts]
     opposite = None if positive is None else not positive
@@ -288,20 +291,21 @@ def cycles(arcs: Iterable[Arc]) -> tuple[tuple[str, ...], ...]:
     after: dict[str, set[str]] = {}
     for arc in arcs:
         after.setdefault(arc.source, set()).add(arc.target)
-    found = {_shortest_path(after, target, source) for source, targets in after.items() for target in targets}
-    return tuple(sorted({_rotated(path) for path in found if path}, key=lambda path: (len(path), path)))
+    paths = {_shortest_path(after, target, source) for source, targets in after.items() for target in targets}
+    return tuple(sorted({_rotated(path) for path in paths if path}, key=lambda path: (len(path), path)))
 
 
 def _shortest_path(after: Mapping[str, set[str]], start: str, end: str) -> tuple[str, ...]:
     """A shortest path between two sorts; () if there is none."""
-    todo, seen = deque[tuple[str, ...]]([(start,)]), {start}
+    todo = deque[tuple[str, ...]]([(start,)])
+    seen = {start}
     while todo:
         path = todo.popleft()
         if path[-1] == end:
             return path
         more = sorted(after.get(path[-1], set()) - seen)
         seen.update(more)
-        todo += [(*path, one) for one in more]
+        todo += [(*path, sort) for sort in more]
     return ()
 
 
@@ -313,13 +317,17 @@ def _rotated(path: tuple[str, ...]) -> tuple[str, ...]:
 # ------------------------------------------------------------------------------------------------------- names
 
 
-def _places(spec: core.Spec, one: Obligation, axioms: Mapping[str, str]) -> Callable[[str], Place]:
+def _places(spec: core.Spec, obligation: Obligation, axioms: Mapping[str, str]) -> Callable[[str], Place]:
     """Returns a function from the label of a hypothesis to its origin. The label "" is the negated goal."""
     props = {prop.name: Place(f"{prop.kind} {prop.name}", prop.span.line) for prop in spec.properties}
-    own = Place(one.subject or "the initial state") if one.action is None else _action(spec, one.action)
-    goal = props[one.part.prop.name] if one.part else own
+    own = (
+        Place(obligation.subject or "the initial state")
+        if obligation.action is None
+        else _action(spec, obligation.action)
+    )
+    goal = props[obligation.part.prop.name] if obligation.part else own
     fixed = {STEP: own, "the initial state": own, "what the conjunct names": goal}
-    prefix = "the evaluation of" if one.kind == "defined" else "the negation of"
+    prefix = "the evaluation of" if obligation.kind == "defined" else "the negation of"
     fixed[""] = Place(f"{prefix} {goal.text}", goal.line)
     fixed |= {f"assume {name}": place for name, place in props.items()}
     fixed |= {f"the values of {name}": place for name, place in props.items()}
@@ -363,5 +371,5 @@ def declaration(spec: core.Spec, symbol: str) -> core.Var | core.ConstDecl | Non
     """The variable or constant that a symbol encodes."""
     name = symbol.removeprefix("granted:")
     declared: tuple[core.Var | core.ConstDecl, ...] = (*spec.vars, *spec.consts)
-    found = [one for one in declared if re.match(rf"{re.escape(one.name)}(?![\w~:])", name)]
-    return max(found, key=lambda one: len(one.name), default=None)
+    matches = [item for item in declared if re.match(rf"{re.escape(item.name)}(?![\w~:])", name)]
+    return max(matches, key=lambda item: len(item.name), default=None)

@@ -39,8 +39,8 @@ def freed(spec: core.Spec) -> core.Spec:
     free = {decl.name: decl for decl in spec.consts if decl.name in names(spec)}
 
     def read(expr: core.Expr) -> core.Expr | None:
-        found = isinstance(expr, core.Const) and expr.name in free
-        return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if found else None  # type: ignore[attr-defined]
+        is_free = isinstance(expr, core.Const) and expr.name in free
+        return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if is_free else None  # type: ignore[attr-defined]
 
     def first(expr: core.Expr) -> core.Expr | None:
         return plain(free[expr.name].type) if isinstance(expr, core.Const) and expr.name in free else None

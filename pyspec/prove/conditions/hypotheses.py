@@ -44,7 +44,10 @@ class Hypotheses:
         """The symbols in each formula."""
         head, *asserts = self.text.split("(assert ")
         declared = set(re.findall(rf"\(declare-fun\s+({TOKEN.pattern})", head))
-        return [frozenset(_CASE.sub("", name_of(name)) for name in declared & {*TOKEN.findall(one)}) for one in asserts]
+        return [
+            frozenset(_CASE.sub("", name_of(name)) for name in declared & {*TOKEN.findall(assertion)})
+            for assertion in asserts
+        ]
 
     @cached_property
     def parsed(self) -> Sequence[Any]:
@@ -74,10 +77,8 @@ class Hypotheses:
     @cached_property
     def ranked(self) -> list[str]:
         """`near`, ordered by the symbols that each shares with the goal and the step. Rare symbols count more."""
-        named, counts = (
-            dict(zip(self.labels, self.named, strict=True)),
-            Counter(x for names in self.named for x in names),
-        )
+        named = dict(zip(self.labels, self.named, strict=True))
+        counts = Counter(x for names in self.named for x in names)
         touched = self.goal | named.get(STEP, frozenset())
 
         def share(part: frozenset[str], whole: frozenset[str]) -> float:
@@ -100,12 +101,12 @@ class Hypotheses:
         always = (names for label, names in named.items() if label == STEP or label.startswith(("axiom ", "assume ")))
         allowed = named[self.labels[-1]].union(*always)
         weights = {label: 1 / (rank + 3) for rank, label in enumerate(self.ranked) if label in named}
-        found = []
+        vocabularies = []
         while True:
             missing = {label: named[label] - allowed for label in weights if named[label] - allowed}
-            found.append(weights.keys() - missing.keys())
+            vocabularies.append(weights.keys() - missing.keys())
             if not missing:
-                return found
+                return vocabularies
             gains = {
                 more: math.fsum(weights[label] for label in missing if missing[label] <= more) / len(more)
                 for more in missing.values()
@@ -115,7 +116,7 @@ class Hypotheses:
     def anonymous(self, numbers: Sequence[int]) -> tuple[str, list[str]]:
         """The declarations and these formulas as a solver gets them, without the user's names."""
         head, *asserts = self.text.split("(assert ")
-        declarations = [f"(declare-{one}" for one in head.split("(declare-")[1:]]
+        declarations = [f"(declare-{rest}" for rest in head.split("(declare-")[1:]]
         return anonymous(declarations, [asserts[number].rstrip()[:-1] for number in numbers])
 
 

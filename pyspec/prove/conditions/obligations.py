@@ -63,7 +63,8 @@ class Obligations:
     ) -> None:
         check_flaws(spec, flaws)
         refuse_equal_names(spec)
-        self.spec, self._decodable = spec, decodable
+        self.spec = spec
+        self._decodable = decodable
         self.encoder = Encoder(spec, finite=finite, flaws=flaws)
         self.functions = {function.name: function for function in spec.functions}
         u = self.encoder.u
@@ -98,19 +99,20 @@ class Obligations:
 
     def leave_out_unsupported(self) -> dict[str, Diagnostic]:
         """Removes the properties that have no encoding, and returns the reason for each."""
-        found, env = self.unsupported, Env(self.before, self.before)
+        reasons = self.unsupported
+        env = Env(self.before, self.before)
         for part in (*self.parts, *self.step_parts, *self.law_parts):
             scope = replace(env, locals=self.law_values(part.prop))
             try:
                 with self.encoder.u.collecting():
                     self.encoder.truth(part.body, scope)
             except SpecError as problem:
-                found[part.prop.name] = problem.diagnostics[0]
+                reasons[part.prop.name] = problem.diagnostics[0]
         # They are then neither goals nor hypotheses, so no other proof rests on them.
-        self.parts = [part for part in self.parts if part.prop.name not in found]
-        self.step_parts = [part for part in self.step_parts if part.prop.name not in found]
-        self.law_parts = [part for part in self.law_parts if part.prop.name not in found]
-        return found
+        self.parts = [part for part in self.parts if part.prop.name not in reasons]
+        self.step_parts = [part for part in self.step_parts if part.prop.name not in reasons]
+        self.law_parts = [part for part in self.law_parts if part.prop.name not in reasons]
+        return reasons
 
     # -------------------------------------------------------------------------------------------- hypotheses
 
@@ -138,7 +140,7 @@ class Obligations:
         """Hypotheses about the pre-state: variables are within their types (every store is checked), and variables that
         no action writes have their initial values."""
         u = self.encoder.u
-        found = [
+        hypotheses = [
             self._hypothesis(f"type of {var.name}", partial(fits, u, var.type, self.before[var.name]))
             for var in self.spec.vars
         ]
@@ -150,8 +152,8 @@ class Obligations:
                 and not self._uses_unrelated_size(formula)
             ):
                 with suppress(SpecError):  # without an encoding, assume nothing
-                    found.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
-        return found
+                    hypotheses.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
+        return hypotheses
 
     def _uses_unrelated_size(self, expr: core.Expr) -> bool:
         """Whether an expression computes with a sort's size that the encoding does not relate to its elements. Such a
@@ -178,13 +180,13 @@ class Obligations:
 
     def _afterwards(self, state: Mapping[str, Val], without: frozenset[str]) -> Given:
         """The invariants and lemmas in a post-state, except those in `without`."""
-        found = []
+        hypotheses = []
         for part in self.parts:
             if part.label not in without:
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, Env(state))
-                found.append((part.label, conj((*facts, formula))))
-        return found
+                hypotheses.append((part.label, conj((*facts, formula))))
+        return hypotheses
 
     def implied(self, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """The obligation that a conjunct follows in the same state from the others, except those in `without`."""
@@ -195,13 +197,13 @@ class Obligations:
         """The obligations that an action preserves a conjunct if it preserves the others, except those in `without`."""
         for number, (run, given) in enumerate(self.runs(action)):
             after = self._afterwards(run.state, without | {part.label})
-            yield from (one for one in self._of_run(action, number, run, [*given, *after], part.label))
+            yield from (obligation for obligation in self._of_run(action, number, run, [*given, *after], part.label))
 
     def _axioms(self, kind: str, part: Part | None) -> Given:
         """The axioms about the symbols used so far."""
         axioms = self.encoder.u.axioms.items()
         everything = kind == "initial" or (kind != "step" and part is not None and _has_majority(part.body))
-        used = ((name, one) for name, one in axioms if everything or not name.startswith(INITIALLY))
+        used = ((name, axiom) for name, axiom in axioms if everything or not name.startswith(INITIALLY))
         return [(f"axiom {name}", axiom.formula) for name, axiom in used]
 
     def _obligation(
@@ -264,7 +266,9 @@ class Obligations:
 
     def _initial_state(self) -> tuple[Env, list[Truth]]:
         """A symbolic combination of initial values and its guards, before `init where` is applied."""
-        e, state, guards = self.encoder, {}, []
+        e = self.encoder
+        state = {}
+        guards = []
         for var in self.spec.vars:
             if var.init is not None:
                 state[var.name] = e.value(var.init, Env({}))
@@ -306,10 +310,12 @@ class Obligations:
                 yield replace(made, kind="defined", subject=subject)
 
     def _initial_value_fits(self, var: core.Var) -> Truth:
-        e, written = self.encoder, var.init or var.choices
+        e = self.encoder
+        written = var.init or var.choices
         if written is None or (plain(var.type) and is_total(e, written)):
             return True
-        value, within = e.value(written, Env({})), partial(fits, e.u, var.type)
+        value = e.value(written, Env({}))
+        within = partial(fits, e.u, var.type)
         return conj((defined(e, written, Env({})), within(value) if var.init else value.each("all", within)))
 
     def _filter_is_defined(self) -> Truth:
@@ -342,20 +348,21 @@ class Obligations:
     ) -> Iterator[tuple[Run, Obligation]]:
         """The obligations of an action, each with its run. `runs` avoids encoding the action again."""
         for number, (run, given) in enumerate(self.runs(action) if runs is None else runs):
-            yield from ((run, one) for one in self._of_run(action, number, run, given, only))
+            yield from ((run, obligation) for obligation in self._of_run(action, number, run, given, only))
 
     def evaluated(self, action: core.Action, part: Part) -> Iterator[Obligation]:
         """The obligations that an action preserves a conjunct, assuming that it has no evaluation error."""
-        for run, one in self.steps_with_runs(action, part.label):
+        for run, obligation in self.steps_with_runs(action, part.label):
             checks = conj(implies(check.guard, check.cond) for check in run.checks)
-            yield replace(one, hypotheses=(*one.hypotheses, (EVALUATION, checks)))
+            yield replace(obligation, hypotheses=(*obligation.hypotheses, (EVALUATION, checks)))
 
     def _of_run(
         self, action: core.Action, number: int, run: Run, given: Given, only: str | None
     ) -> Iterator[Obligation]:
         name = _name_of(action, number)
         changed = frozenset(var for var, value in run.state.items() if value is not self.before[var])
-        env, steps = Env(run.state), Env(self.before, run.state)
+        env = Env(run.state)
+        steps = Env(self.before, run.state)
         if only in (None, ""):
             yield from self._safe(name, run, given, action.span)
         # The run has no successor. Its errors were checked above, since they may precede the false guard.
@@ -378,9 +385,9 @@ class Obligations:
 
     def _earlier(self, prop: core.Property, steps: Given) -> Given:
         """The step properties that `prop` names as premises and that precede it, which rules out circular proofs."""
-        named = (one for one in self.step_parts if one.prop.name in prop.premises)
-        labels = {one.label for one in named if self._places[one.prop.name] < self._places[prop.name]}
-        return [one for one in steps if one[0] in labels]
+        named = (part for part in self.step_parts if part.prop.name in prop.premises)
+        labels = {part.label for part in named if self._places[part.prop.name] < self._places[prop.name]}
+        return [hypothesis for hypothesis in steps if hypothesis[0] in labels]
 
     def _both_sides(self, run: Run, given: Given) -> Given:
         """All hypotheses about a step and both its states. Only for goals that no other proof depends on."""
@@ -392,7 +399,8 @@ class Obligations:
         body = witnessed(part.body, action)
         for number, (run, given) in enumerate(self.runs(action) if body is not None else ()):
             assert body is not None
-            name, env = _name_of(action, number), Env(self.before, run.state, run.locals)
+            name = _name_of(action, number)
+            env = Env(self.before, run.state, run.locals)
             make = partial(self.encoder.truth, body, env)
             yield from self._goal("step", name, part, self._both_sides(run, given), make)
 
@@ -407,23 +415,23 @@ class Obligations:
 
     def _step_hypotheses(self, steps: Env) -> Given:
         """The step properties as hypotheses. This is sound because they are proved from the pre-state alone."""
-        found = []
+        hypotheses = []
         for part in self.step_parts:
             if part.prop.kind == "step":
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, steps)
-                found.append((part.label, conj((*facts, formula))))
-        return found
+                hypotheses.append((part.label, conj((*facts, formula))))
+        return hypotheses
 
     def runs(self, action: core.Action) -> Iterator[tuple[Run, Given]]:
         """The runs of an action, each with the hypotheses under which it has a successor."""
         e = self.encoder
         e.opaque.forget_run()
         with e.u.collecting() as facts:
-            found = execute(e, action, self.before)
-        for one in found:
+            paths = execute(e, action, self.before)
+        for path in paths:
             # Side facts only define fresh symbols, so those of the action's other runs do no harm.
-            run = replace(one, facts=tuple(facts))
+            run = replace(path, facts=tuple(facts))
             step = (STEP, conj((*facts, *run.conds)))
             yield run, [*self.assumptions(), *self.types(), *self.induction(), step]
 
@@ -440,7 +448,8 @@ class Obligations:
     def definitions(self) -> Iterator[Obligation]:
         """The obligations that each conjunct of an invariant or lemma is defined wherever the others hold. A conjunct
         does not assume itself, because an undefined expression is encoded as an arbitrary value."""
-        e, env = self.encoder, Env(self.before)
+        e = self.encoder
+        env = Env(self.before)
         for part in self.parts:
             if not is_total(e, part.body):
                 given = [*self.assumptions(), *self.types(), *self.induction(frozenset({part.label}))]

@@ -74,7 +74,9 @@ class Obligation:
 
     def without(self, labels: Container[str]) -> Obligation:
         """The same goal without these hypotheses."""
-        return dataclasses.replace(self, hypotheses=tuple(one for one in self.hypotheses if one[0] not in labels))
+        return dataclasses.replace(
+            self, hypotheses=tuple(hypothesis for hypothesis in self.hypotheses if hypothesis[0] not in labels)
+        )
 
 
 #: Name suffixes of the obligations that involve no step.
@@ -86,13 +88,13 @@ def conjuncts(expr: core.Expr) -> list[core.Expr]:
     # The conjunction of the parts is equivalent to the whole. Each is a smaller goal, and a hypothesis that an attempt
     # can leave out. `exists` and `or` do not distribute over `and`.
     if isinstance(expr, core.Op) and expr.op == "and":
-        return [one for part in expr.args for one in conjuncts(part)]
+        return [conjunct for part in expr.args for conjunct in conjuncts(part)]
     if isinstance(expr, core.Quant) and expr.kind == "all":
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
+        return [dataclasses.replace(expr, body=conjunct) for conjunct in conjuncts(expr.body)]
     if isinstance(expr, core.LetExpr):
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
+        return [dataclasses.replace(expr, body=conjunct) for conjunct in conjuncts(expr.body)]
     if isinstance(expr, core.Op) and expr.op == "implies":
-        return [dataclasses.replace(expr, args=(expr.args[0], one)) for one in conjuncts(expr.args[1])]
+        return [dataclasses.replace(expr, args=(expr.args[0], conjunct)) for conjunct in conjuncts(expr.args[1])]
     return [expr]
 
 

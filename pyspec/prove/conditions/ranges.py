@@ -14,7 +14,7 @@ from pyspec.model.instances.walk import type_parts
 def inhabited(spec: core.Spec) -> list[tuple[str, core.Expr]]:
     """The conditions under which every variable's type has a value, each as a description and an expression."""
     declared = (var for var in spec.vars if var.kind != "budget")
-    return list(dict(found for var in declared for found in _conditions(var.type)).items())
+    return list(dict(condition for var in declared for condition in _conditions(var.type)).items())
 
 
 def _conditions(of: ty.Type) -> Iterator[tuple[str, core.Expr]]:

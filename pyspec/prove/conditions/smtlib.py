@@ -45,7 +45,11 @@ class Writer:
 
     def script(self, obligation: Obligation, used: Container[str] | None = None) -> str:
         """A standalone script with comments. It has the `used` hypotheses, or all, and the negated goal."""
-        kept = [one for one in _assertions(obligation) if used is None or one[0] in used or one[0] == GOAL]
+        kept = [
+            assertion
+            for assertion in _assertions(obligation)
+            if used is None or assertion[0] in used or assertion[0] == GOAL
+        ]
         names = set[str]().union(*(self._formula(formula)[1] for _, formula in kept))
         lines = [f"; {_comment(obligation.name)}: holds if this script is unsat"]
         lines += ["(set-info :smt-lib-version 2.6)", "(set-logic ALL)", *self._declarations(names)]
@@ -108,22 +112,28 @@ def anonymous(declarations: Sequence[str], assertions: Sequence[str]) -> tuple[s
     and hash terms by their names, so a name could otherwise decide whether a proof is found."""
     numbers: dict[str, str] = {}
 
-    def numbered(found: re.Match[str]) -> str:
+    def numbered(match: re.Match[str]) -> str:
         # Different symbols get different numbers, so the script stays equally satisfiable.
-        if found[0] not in numbers:
-            numbers[found[0]] = f"|{numbered_symbol(found[0], len(numbers))}|"
-        return numbers[found[0]]
+        if match[0] not in numbers:
+            numbers[match[0]] = f"|{numbered_symbol(match[0], len(numbers))}|"
+        return numbers[match[0]]
 
     def renamed(text: str) -> str:
         return " ".join(_SYMBOL.sub(numbered, text).split())
 
-    bodies = [renamed(one) for one in assertions]
+    bodies = [renamed(assertion) for assertion in assertions]
     declares = {
-        name: one for one in declarations if one.startswith("(declare-fun") for name in _SYMBOL.findall(one)[:1]
+        name: declaration
+        for declaration in declarations
+        if declaration.startswith("(declare-fun")
+        for name in _SYMBOL.findall(declaration)[:1]
     }
     functions = [renamed(declares[name]) for name in list(numbers) if name in declares]
     declares = {
-        name: one for one in declarations if not one.startswith("(declare-fun") for name in _SYMBOL.findall(one)
+        name: declaration
+        for declaration in declarations
+        if not declaration.startswith("(declare-fun")
+        for name in _SYMBOL.findall(declaration)
     }
     sorts = dict.fromkeys(declares[name] for name in numbers if name in declares)
     return "\n".join([*map(renamed, sorts), *functions]), bodies

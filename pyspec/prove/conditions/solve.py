@@ -205,19 +205,20 @@ def solve(task: Task) -> Outcome:
 
 def _try(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
     """One attempt of z3, in a context of its own, so that earlier attempts do not affect it."""
-    numbers, context = attempt.uses.choose(given), z3.Context()
+    numbers = attempt.uses.choose(given)
+    context = z3.Context()
     with _skolems_in_triggers(attempt.skolems):
         solver = z3.SimpleSolver(ctx=context)
         for name, value in attempt.params:
             solver.set(name, value)
         for number, formula in zip(numbers, _formulas(given, numbers, attempt, context), strict=True):
             solver.assert_and_track(formula, tracker(number))
-        found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
-    if found == z3.unsat:
+        answer = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
+    if answer == z3.unsat:
         return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
     # Instances and clauses may be weaker than their formulas, so a model of them need not be a counterexample.
     whole = attempt.uses.everything and not attempt.ground and not attempt.clauses
-    return ("refuted" if found == z3.sat and whole else "unknown"), ()
+    return ("refuted" if answer == z3.sat and whole else "unknown"), ()
 
 
 def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: z3.Context) -> list[Any]:
@@ -253,10 +254,10 @@ def _ask_second(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, t
     numbers = attempt.uses.choose(given)
     head, texts = given.anonymous(numbers)
     seconds = min(attempt.share * task.seconds, (task.until - cpu_time()) / limits.SLACK)
-    found, names = cvc5_solver.solve(head, list(zip(map(tracker, numbers), texts)), attempt.name, seconds)
-    if found == "unsat":
+    answer, names = cvc5_solver.solve(head, list(zip(map(tracker, numbers), texts)), attempt.name, seconds)
+    if answer == "unsat":
         return "proved", _labels(given, set(names))
-    return ("refuted" if found == "sat" and attempt.uses.everything else "unknown"), ()
+    return ("refuted" if answer == "sat" and attempt.uses.everything else "unknown"), ()
 
 
 def _labels(given: Hypotheses, core: set[str]) -> tuple[str, ...]:
@@ -283,12 +284,15 @@ def _outcomes(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[
         yield from map(solver, tasks)
         return
     # Workers have their own clocks. Adding up their times in order ends the tasks where one process would.
-    now, latest, done = cpu_time(), max(task.until for task in tasks), 0
+    now = cpu_time()
+    latest = max(task.until for task in tasks)
+    done = 0
     relative = [replace(task, until=task.until - now) for task in tasks]
     with closing(_in_workers(relative, threads, partial(_from_now, solver))) as outcomes:
         while done < len(tasks) and now <= latest:
             outcome = next(outcomes)
-            now, done = now + outcome.seconds, done + 1
+            now = now + outcome.seconds
+            done = done + 1
             yield outcome
         if done == len(tasks):
             next(outcomes, None)  # waits for the workers, so that `cpu_time` includes them

@@ -40,8 +40,8 @@ def _from_fewer(task: Task) -> Outcome | None:
     try:
         labels = dict(zip(task.digests, task.labels, strict=True))
         for kept in _alternatives(task):
-            if all(one in labels for one in kept["core"]):
-                core = {labels[one] for one in kept["core"]}
+            if all(needed_digest in labels for needed_digest in kept["core"]):
+                core = {labels[needed_digest] for needed_digest in kept["core"]}
                 needed = tuple(label for label in task.labels if label in core)
                 return Outcome("proved", float(kept["seconds"]), kept["by"], needed, cached=True)
     except (ValueError, KeyError, TypeError):
@@ -58,7 +58,7 @@ def store(task: Task, outcome: Outcome) -> None:
     _write(task.text, {**record, "core": core})
     if outcome.status == "proved" and task.digests and set(outcome.core) <= set(task.labels):
         proof = {**record, "core": [task.digests[number] for number in core]}
-        others = [one for one in _alternatives(task) if one.get("core") != proof["core"]]
+        others = [other for other in _alternatives(task) if other.get("core") != proof["core"]]
         _write(_goal(task), [proof, *others][:ALTERNATIVES])
 
 
@@ -68,7 +68,7 @@ def _alternatives(task: Task) -> list[dict[str, Any]]:
         kept = _read(_goal(task)) if task.digests else []
     except (OSError, ValueError):
         return []
-    return [one for one in kept if isinstance(one, dict)] if isinstance(kept, list) else []
+    return [proof for proof in kept if isinstance(proof, dict)] if isinstance(kept, list) else []
 
 
 def _goal(task: Task) -> str:
@@ -93,7 +93,8 @@ def _read(key: str) -> Any:
 def _write(key: str, record: object) -> None:
     """Stores a record, unless the cache cannot be written."""
     with suppress(OSError):
-        path, text = _file(key), json.dumps(record)
+        path = _file(key)
+        text = json.dumps(record)
         path.parent.mkdir(parents=True, exist_ok=True)
         handle, temporary = tempfile.mkstemp(dir=path.parent, suffix=".part")
         try:

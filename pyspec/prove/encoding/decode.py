@@ -31,7 +31,8 @@ class Decoder:
     """Reads values out of one z3 model."""
 
     def __init__(self, u: Universe, model: Any) -> None:
-        self.u, self.model = u, model
+        self.u = u
+        self.model = model
 
     def scalar(self, a: Term) -> Term:
         """The value of a term."""
@@ -47,8 +48,8 @@ class Decoder:
 
     def number(self, a: Term) -> int:
         """The value of an integer term."""
-        found = self.scalar(a)
-        return found if isinstance(found, int) else int(found.as_long())
+        value = self.scalar(a)
+        return value if isinstance(value, int) else int(value.as_long())
 
     def candidates(self, of: ty.Type) -> Iterable[tuple[Value, Val]]:
         """The possible elements of a set: all values of a small flat type, or else those built from the
@@ -58,14 +59,14 @@ class Decoder:
         return [(self.value(of, symbolic), symbolic) for symbolic in self._symbolic(of)]
 
     def _symbolic(self, of: ty.Type) -> list[Val]:
-        found: list[Val] = []
+        values: list[Val] = []
         for shape in self.u.shapes(of):
             choices = [self._leaves(leaf) for leaf in shape.leaves]
             rows = list(itertools.islice(itertools.product(*choices), CANDIDATES + 1))
-            if len(found) + len(rows) > CANDIDATES:
+            if len(values) + len(rows) > CANDIDATES:
                 raise TooLarge
-            found += [shape.build(row) for row in rows]
-        return found
+            values += [shape.build(row) for row in rows]
+        return values
 
     def _leaves(self, of: ty.Type) -> list[Term]:
         if isinstance(of, ty.Set | ty.Map | ty.Seq | ty.Bag):
@@ -82,8 +83,8 @@ class Decoder:
 
 def _member(d: Decoder, of: ty.Enum | ty.Sort, a: Term) -> Atom:
     names = of.members if isinstance(of, ty.Enum) else of.elements or ()
-    found = d.scalar(a)
-    at = next(at for at, member in enumerate(d.u.members(of)) if member.eq(found))
+    value = d.scalar(a)
+    at = next(at for at, member in enumerate(d.u.members(of)) if member.eq(value))
     return Atom(of.name, at, names[at])
 
 

@@ -90,18 +90,19 @@ def _op(e: Encoder, expr: core.Op, env: Env) -> Truth:
 
 
 def _connective(e: Encoder, expr: core.Op, env: Env) -> Truth:
-    found: list[Truth] = []
+    conditions: list[Truth] = []
     before: list[Truth] = []
     for part in expr.args:
-        found.append(implies(conj(before), defined(e, part, env)))
+        conditions.append(implies(conj(before), defined(e, part, env)))
         truth = e.truth(part, env)
         before.append(neg(truth) if expr.op == "or" else truth)
-    return conj(found)
+    return conj(conditions)
 
 
 def _if(e: Encoder, expr: core.IfExpr, env: Env) -> Truth:
     cond = e.truth(expr.cond, env)
-    then, other = defined(e, expr.then, env), defined(e, expr.other, env)
+    then = defined(e, expr.then, env)
+    other = defined(e, expr.other, env)
     return conj((defined(e, expr.cond, env), implies(cond, then), implies(neg(cond), other)))
 
 
@@ -118,7 +119,8 @@ def _all_of(e: Encoder, domain: Val, body: Callable[[Val], Truth]) -> Truth:
 
 
 def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
     inner = _all_of(e, domain, lambda x: defined(e, expr.body, env.bind(expr.var, x, of)))
     return conj((defined(e, expr.domain, env), inner))
 
@@ -126,7 +128,9 @@ def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
 def _comprehension(e: Encoder, gens: tuple[core.Gen, ...], tail: Callable[[Env], Truth], env: Env) -> Truth:
     if not gens:
         return tail(env)
-    gen, domain, of = gens[0], e.value(gens[0].domain, env), item_type(gens[0].domain, env.types)
+    gen = gens[0]
+    domain = e.value(gens[0].domain, env)
+    of = item_type(gens[0].domain, env.types)
     inner = _all_of(e, domain, lambda x: _comprehension(e, gens[1:], tail, env.bind(gen.var, x, of)))
     return conj((defined(e, gen.domain, env), inner))
 
@@ -162,20 +166,21 @@ def _map_lit(e: Encoder, expr: core.MapLit, env: Env) -> Truth:
 
 
 def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
     cond = expr.cond
 
     def test(x: Val) -> Truth:
         return True if cond is None else e.truth(cond, env.bind(expr.var, x, of))
 
-    found = domain.each("exists", test)
+    has_candidate = domain.each("exists", test)
     tested = True
     if cond is not None and e.finite_sets:
         # A typical choice is that of a greatest element, which exists only because the set is finite.
-        found = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
+        has_candidate = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
     if cond is not None:
         tested = _all_of(e, domain, lambda x: defined(e, cond, env.bind(expr.var, x, of)))
-    return conj((defined(e, expr.domain, env), tested, found))
+    return conj((defined(e, expr.domain, env), tested, has_candidate))
 
 
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Truth:
@@ -266,8 +271,8 @@ def _key(e: Encoder, expr: core.Op, a: Val, key: Val, *rest: Val) -> Truth:
 
 
 def _only(e: Encoder, expr: core.Op, a: Val) -> Truth:
-    one = a.each("all", lambda x: a.each("all", lambda y: equal(e.u, x, y)))
-    return conj((_not_empty(e, expr, a), one))
+    at_most_one = a.each("all", lambda x: a.each("all", lambda y: equal(e.u, x, y)))
+    return conj((_not_empty(e, expr, a), at_most_one))
 
 
 def _nonzero(e: Encoder, expr: core.Op, a: Val, b: Val) -> Truth:

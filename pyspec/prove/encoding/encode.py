@@ -52,7 +52,7 @@ class Env:
     def bind(self, name: str, value: Val, of: ty.Type | None = None) -> Env:
         """This environment with another local name. `of` is its narrowed type, if one is known."""
         # A name that is bound again must lose its old type, since the type decides how far folds are unrolled.
-        types = {known: one for known, one in {**self.types, name: of}.items() if one is not None}
+        types = {known: kind for known, kind in {**self.types, name: of}.items() if kind is not None}
         return replace(self, locals={**self.locals, name: value}, types=types)
 
 
@@ -60,13 +60,15 @@ class Encoder:
     """Encodes the expressions of a specification (for any size) or of an instance (`finite`)."""
 
     def __init__(self, spec: core.Spec, *, finite: bool, flaws: tuple[str, ...] = ()) -> None:
-        self.spec, self.finite, self.flaws = spec, finite, flaws
+        self.spec = spec
+        self.finite = finite
+        self.flaws = flaws
         self.u: Universe = Universe(finite)
         self.u.number = self.number
-        operations = [one for body in bodies(spec) for one in expressions(body) if isinstance(one, core.Op)]
+        operations = [node for body in bodies(spec) for node in expressions(body) if isinstance(node, core.Op)]
         self.u.configurations = set() if finite else halves.configurations(operations)
-        self.u.counted = {kind_name(one.args[0].type) for one in operations if one.op in ("succ", "pred", "index_of")}
-        self.u.counted |= {kind_name(one.type) for one in operations if one.op == "set.at"}
+        self.u.counted = {kind_name(op.args[0].type) for op in operations if op.op in ("succ", "pred", "index_of")}
+        self.u.counted |= {kind_name(op.type) for op in operations if op.op == "set.at"}
         self.functions = {function.name: function for function in spec.functions}
         self.recursive = recursive(spec.functions)
         self.consts: dict[str, Val] = {}
@@ -156,7 +158,8 @@ def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
     # element. The fact is true of all finite sets, so it may be added anywhere.
     if id(expr) in e.both_ways and (principle := last_exists(expr)) is not None:
         e.u.fact(e.truth(principle, env))
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
     return _each(e, domain, expr.kind, lambda x: e.truth(expr.body, env.bind(expr.var, x, of)))
 
 
@@ -170,7 +173,8 @@ def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
             cond = True if expr.cond is None else e.truth(expr.cond, scope)
             return e.u.guarded(kind, cond, lambda: last(scope))
         gen = expr.gens[at]
-        domain, of = e.value(gen.domain, scope), item_type(gen.domain, scope.types)
+        domain = e.value(gen.domain, scope)
+        of = item_type(gen.domain, scope.types)
         if gen.var in known:
             inner = scope.bind(gen.var, known[gen.var], of)
             guard = _member(e, domain, known[gen.var])
@@ -191,12 +195,13 @@ def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
 
 def _comp_picker(e: Encoder, expr: core.SetComp, env: Env) -> Callable[[str], tuple[Val, Truth]]:
     def pick(hint: str) -> tuple[Val, Truth]:
-        scope, guards = env, []
+        scope = env
+        guards = []
         for gen in expr.gens:
             domain = e.value(gen.domain, scope)
             assert isinstance(domain, SetVal)
-            one = isinstance(expr.body, core.Local) and expr.body.name == gen.var
-            x, guard = domain.pick(hint if one else gen.var)
+            is_result = isinstance(expr.body, core.Local) and expr.body.name == gen.var
+            x, guard = domain.pick(hint if is_result else gen.var)
             guards.append(guard)
             scope = scope.bind(gen.var, x, item_type(gen.domain, scope.types))
         if expr.cond is not None:
@@ -224,10 +229,10 @@ def _inverted(body: core.Expr, x: Val, variables: set[str]) -> dict[str, Val] | 
     """The values that a comprehension's variables must have for its body to equal x, where the body determines them."""
     if isinstance(body, core.Local) and body.name in variables:
         return {body.name: x}
-    found: dict[str, Val] = {}
+    values: dict[str, Val] = {}
     for part, item in zip(_fields(body), getattr(x, "items", ()), strict=False):
-        found = {**(_inverted(part, item, variables) or {}), **found}
-    return found
+        values = {**(_inverted(part, item, variables) or {}), **values}
+    return values
 
 
 def _fields(body: core.Expr) -> tuple[core.Expr, ...]:
@@ -247,7 +252,8 @@ def _is_pattern(body: core.Expr, variables: set[str]) -> bool:
 
 def _seq_comp(e: Encoder, expr: core.SeqComp, env: Env) -> SeqVal:
     assert isinstance(expr.type, ty.Seq)
-    source, of = e.value(expr.gen.domain, env), item_type(expr.gen.domain, env.types)
+    source = e.value(expr.gen.domain, env)
+    of = item_type(expr.gen.domain, env.types)
     if (cond := expr.cond) is not None:
         source = _filtered(e, expr, source, lambda x: e.truth(cond, env.bind(expr.gen.var, x, of)))
 
@@ -265,14 +271,14 @@ def _filtered(e: Encoder, expr: core.SeqComp, source: SeqVal, test: Callable[[Va
     longest = e.longest(expr.gen.domain, source, "a filtered sequence")
     kept = [conj((at < source.length, test(source.at(at)))) for at in range(longest)]
     before: list[Term] = [0]
-    for one in kept:
-        before.append(add(before[-1], ite(one, 1, 0)))
+    for is_kept in kept:
+        before.append(add(before[-1], ite(is_kept, 1, 0)))
 
     def at(place: Term) -> Val:
-        found = e.u.junk(source.item)
+        item = e.u.junk(source.item)
         for number in reversed(range(longest)):
-            found = choice(e.u, conj((kept[number], same(before[number], place))), source.at(number), found)
-        return found
+            item = choice(e.u, conj((kept[number], same(before[number], place))), source.at(number), item)
+        return item
 
     return SeqVal(source.item, before[-1], at, most=longest)
 
@@ -294,7 +300,8 @@ def _map_lit(e: Encoder, expr: core.MapLit, env: Env) -> MapVal:
 
 
 def _choose(e: Encoder, expr: core.Choose, env: Env) -> Val:
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
 
     def test(x: Val) -> Truth:
         return True if expr.cond is None else e.truth(expr.cond, env.bind(expr.var, x, of))
@@ -305,7 +312,8 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Val:
 def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth, Env]], Val]:
     """Unrolls a fold. Returns the guard and the body's scope for each possible element, and the result."""
     # The elements come in the order of `values_of`. An absent one passes the accumulator on unchanged.
-    acc, domain = e.value(expr.init, env), e.value(expr.domain, env)
+    acc = e.value(expr.init, env)
+    domain = e.value(expr.domain, env)
     if isinstance(domain, SeqVal):
         items = [
             (at < domain.length, domain.at(at))
@@ -313,11 +321,12 @@ def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth,
         ]
     else:
         items = [(domain.contains(x), x) for x in e.elements(expr.domain, env, "a fold")]
-    of, found = item_type(expr.domain, env.types), []
+    of = item_type(expr.domain, env.types)
+    scopes = []
     for here, x in items:
-        found.append((here, env.bind(expr.acc, acc).bind(expr.var, x, of)))
-        acc = choice(e.u, here, e.value(expr.body, found[-1][1]), acc)
-    return found, acc
+        scopes.append((here, env.bind(expr.acc, acc).bind(expr.var, x, of)))
+        acc = choice(e.u, here, e.value(expr.body, scopes[-1][1]), acc)
+    return scopes, acc
 
 
 def _call(e: Encoder, expr: core.Call, env: Env) -> Val:
@@ -413,8 +422,8 @@ def _all(e: Encoder, items: tuple[core.Expr, ...], env: Env) -> tuple[Val, ...]:
 
 
 def _op(e: Encoder, expr: core.Op, env: Env) -> Val:
-    if expr.op in SIZES and (found := sized(e, expr, env)) is not None:
-        return found
+    if expr.op in SIZES and (comparison := sized(e, expr, env)) is not None:
+        return comparison
     if expr.op in LAZY:
         return LAZY[expr.op](e, expr, env)
     if expr.op not in STRICT:

@@ -26,9 +26,9 @@ def is_congruence(expr: core.Expr, functions: Functions) -> bool:
     if not (isinstance(then, core.Op) and then.op == "eq"):
         return is_congruence(then, functions)
     left, right = (_inlined(side, functions, _names(expr)) for side in then.args)
-    for one in given.args if isinstance(given, core.Op) and given.op == "and" else (given,):
-        if isinstance(one, core.Op) and one.op == "eq":
-            left, right = (_with(side, *one.args) for side in (left, right))
+    for premise in given.args if isinstance(given, core.Op) and given.op == "and" else (given,):
+        if isinstance(premise, core.Op) and premise.op == "eq":
+            left, right = (_with(side, *premise.args) for side in (left, right))
     return left == right
 
 
@@ -54,8 +54,8 @@ def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Exp
         own = _names(function.body) - given.keys()
         if own & taken:
             return None
-        inside = rewritten(function.body, lambda one: given.get(one.name) if isinstance(one, core.Local) else None)
-        others = {name: one for name, one in functions.items() if name != part.name}
+        inside = rewritten(function.body, lambda node: given.get(node.name) if isinstance(node, core.Local) else None)
+        others = {name: other for name, other in functions.items() if name != part.name}
         return _inlined(inside, others, taken | own)
 
     return rewritten(expr, body)

@@ -127,7 +127,8 @@ def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
     if isinstance(cond, bool):
         return block(e, s.then if cond else s.other, run)
     cond = _named(e, cond)
-    yes, no = block(e, s.then, run.when(cond)), block(e, s.other, run.when(neg(cond)))
+    yes = block(e, s.then, run.when(cond))
+    no = block(e, s.other, run.when(neg(cond)))
     if len(yes) == 1 and len(no) == 1:
         return [merged(e, cond, run, yes[0], no[0])]
     # Alternatives of an `either` cannot be merged into one state. Each run keeps its branch's condition.
@@ -194,7 +195,8 @@ def store(
         places.append((fits(e.u, uncapped(of), value), "a value outside the range of"))
         rooms.append(implies(places[-1][0], fits(e.u, of, value)))
         return value
-    key, rest = path[0], path[1:]
+    key = path[0]
+    rest = path[1:]
     if isinstance(of, ty.Record):
         assert isinstance(key, str)
         at = position(of, key)

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from pyspec.prove.encoding.universe import Universe
 
 #: Collections with more keys, values or items than this, or with more shapes, use an ident instead.
-MOST_PARTS, MOST_SHAPES = 12, 64
+MOST_PARTS = 12
+MOST_SHAPES = 64
 
 #: For each possible layout of a value: its condition, the index of the shape, and the scalars.
 Decisions = list[tuple[Truth, int, tuple[Val, ...]]]
@@ -76,7 +77,7 @@ def _set(u: Universe, of: ty.Set) -> tuple[Shape, ...] | None:
     known = cache(build)  # one object per value, so that conditions on it are encoded once
 
     def built(row: tuple[Truth, ...]) -> SetVal:
-        return (known if all(isinstance(one, bool) for one in row) else build)(row)
+        return (known if all(isinstance(leaf, bool) for leaf in row) else build)(row)
 
     return (Shape("", (ty.Bool(),) * len(values), built),)
 
@@ -107,22 +108,23 @@ def decide(u: Universe, of: ty.Type, value: Val) -> Decisions:
         cells = tuple(value.at(lift(u, of.key, key)) for key in values_of(of.key))
         return u.decide_row((of.value,) * len(cells), cells)
     if isinstance(of, ty.Set):
-        return [(True, 0, tuple(value.contains(lift(u, of.item, one)) for one in values_of(of.item)))]
+        return [(True, 0, tuple(value.contains(lift(u, of.item, item)) for item in values_of(of.item)))]
     assert isinstance(of, ty.Seq)
     return _decide_seq(u, of, value)
 
 
 def _decide_seq(u: Universe, of: ty.Seq, value: SeqVal) -> Decisions:
     assert isinstance(of.capacity, int)
-    found: Decisions = []
-    start, width = 0, len(u.shapes(of.item))
+    decisions: Decisions = []
+    start = 0
+    width = len(u.shapes(of.item))
     for length in range(of.capacity + 1):
         long = same(value.length, length)
         if long is not False:
             rows = u.decide_row((of.item,) * length, tuple(value.at(at) for at in range(length)))
-            found += [(conj((long, guard)), start + at, leaves) for guard, at, leaves in rows]
+            decisions += [(conj((long, guard)), start + at, leaves) for guard, at, leaves in rows]
         start += width**length
-    return found
+    return decisions
 
 
 __all__ = ["decide", "layouts"]

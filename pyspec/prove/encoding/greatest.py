@@ -35,7 +35,7 @@ def _principle(goal: core.Quant) -> core.Expr | None:
     of = goal.domain.type
     if not (isinstance(last, core.Quant) and last.kind == "all" and isinstance(of, ty.Set) and _is_finite(goal.domain)):
         return None
-    compares = any(isinstance(one, core.Call) or getattr(one, "op", "") in _ORDER for one in expressions(last.body))
+    compares = any(isinstance(node, core.Call) or getattr(node, "op", "") in _ORDER for node in expressions(last.body))
     if getattr(last.domain.type, "item", None) != of.item or goal.var in locals_in(last.domain) or not compares:
         return None
     # No name of a specification has a space, so these capture none.
@@ -49,8 +49,8 @@ def _principle(goal: core.Quant) -> core.Expr | None:
         return core.LetExpr(BOOL, last.var, x, core.LetExpr(BOOL, goal.var, m, last.body))
 
     def each(kind: str, body: core.Expr, *variables: core.Local) -> core.Expr:
-        for one in variables:
-            body = core.Quant(BOOL, kind, one.name, among, body)
+        for variable in variables:
+            body = core.Quant(BOOL, kind, variable.name, among, body)
         return body
 
     total = each("all", _op("or", below(a, b), below(b, a)), a, b)
@@ -65,34 +65,36 @@ def tested_both_ways(spec: core.Spec) -> set[int]:
     branching = (one for a in spec.actions for one in nodes(a) if isinstance(one, core.If | core.IfExpr | core.SetComp))
     todo = [one.cond for one in branching if one.cond is not None]
     while todo:
-        for one in expressions(todo.pop()):
-            if isinstance(one, core.Call) and one.name in functions:
-                todo.append(functions.pop(one.name))
-            elif isinstance(one, core.Quant):
-                found.add(id(one))
-                inner |= {id(one.body)} if one.kind == "all" else set()
+        for node in expressions(todo.pop()):
+            if isinstance(node, core.Call) and node.name in functions:
+                todo.append(functions.pop(node.name))
+            elif isinstance(node, core.Quant):
+                found.add(id(node))
+                inner |= {id(node.body)} if node.kind == "all" else set()
     return found - inner
 
 
 def last_exists(bound: core.Quant) -> core.Expr | None:
     """For `all x, c: P(x, c) implies c <= a`, the fact that if some x and c satisfy P, then one such c is a valid a."""
-    binders, body = list[core.Quant](), cast(core.Expr, bound)
+    binders = list[core.Quant]()
+    body = cast(core.Expr, bound)
     while isinstance(body, core.Quant) and body.kind == "all":
-        binders, body = [*binders, body], body.body
+        binders = [*binders, body]
+        body = body.body
     match body:
         case core.Op(op="implies", args=(test, core.Op(op="le" | "ge", args=(core.Local() as c, core.Local() as a)))):
-            own = {one.var: one.domain for one in binders}
+            own = {binder.var: binder.domain for binder in binders}
             c, a = (c, a) if c.name in own else (a, c)
         case _:
             return None
-    used = {name for one in (test, *own.values()) for name in locals_in(one)} | set(own)
+    used = {name for expr in (test, *own.values()) for name in locals_in(expr)} | set(own)
     # If P or a domain read `a`, the candidates would change with the bound, and none need be the greatest.
     if c.name not in own or a.name in used or not all(map(_is_finite, own.values())):
         return None
 
     def some(claim: core.Expr) -> core.Expr:
-        for one in reversed(binders):
-            claim = replace(one, kind="exists", body=claim)
+        for binder in reversed(binders):
+            claim = replace(binder, kind="exists", body=claim)
         return claim
 
     return _op("implies", some(test), some(_op("and", test, core.LetExpr(BOOL, a.name, c, replace(bound)))))
@@ -126,9 +128,9 @@ def _is_finite(domain: core.Expr) -> bool:
     if isinstance(domain.type, ty.Set) and isinstance(domain.type.item, bounded):
         return True
     return not any(
-        (isinstance(one, core.Domain) and not isinstance(one.of, bounded))
-        or (isinstance(one, core.Call | core.Local) and not isinstance(one.type, bounded))
-        for one in expressions(domain)
+        (isinstance(node, core.Domain) and not isinstance(node.of, bounded))
+        or (isinstance(node, core.Call | core.Local) and not isinstance(node.type, bounded))
+        for node in expressions(domain)
     )
 
 

@@ -62,14 +62,15 @@ def clauses(formula: Any, numbers: Iterator[int]) -> Iterator[Clause]:
             yield from clauses(part, numbers)
     elif z3.is_or(formula) and "(forall" in formula.sexpr():
         for parts in itertools.product(*(_several(part, numbers) for part in formula.children())):
-            yield [one for variables, _ in parts for one in variables], disj([body for _, body in parts])
+            yield [variable for variables, _ in parts for variable in variables], disj([body for _, body in parts])
     else:
         yield [], formula
 
 
 def _nodes(formulas: Sequence[Any]) -> Iterator[Any]:
     """Yields each node of the formulas once."""
-    todo, seen = list(formulas), set()
+    todo = list(formulas)
+    seen = set()
     while todo:
         node = todo.pop()
         if node.get_id() not in seen:
@@ -100,7 +101,9 @@ class _Instances:
     """Instantiates formulas with these terms, except for variables of the `kept` sorts."""
 
     def __init__(self, terms: Sequence[Any], kept: set[str], members: bool) -> None:
-        self.terms, self.kept, self.members = dict[str, list[Any]](), kept, members
+        self.terms = dict[str, list[Any]]()
+        self.kept = kept
+        self.members = members
         for term in terms:
             self.terms.setdefault(term.sort().name(), []).append(term)
         self.numbers = itertools.count()
@@ -109,12 +112,13 @@ class _Instances:
         """The instances of a formula, or the formula itself if there are too many."""
         several = _several(formula, self.numbers)
         choices = [self._choices(variables, body) for variables, body in several]
-        if max(len(several), sum(math.prod(map(len, one)) for one in choices)) > MOST_INSTANCES:
+        if max(len(several), sum(math.prod(map(len, choice)) for choice in choices)) > MOST_INSTANCES:
             return [formula]
         made = []
         for (variables, body), values in zip(several, choices):
-            left = [one for one, own in zip(variables, values) if own and own[0] is one]
-            closed, ctx = z3.ForAll(left, body) if left else body, body.ctx
+            left = [variable for variable, own in zip(variables, values) if own and own[0] is variable]
+            closed = z3.ForAll(left, body) if left else body
+            ctx = body.ctx
             for row in map(list, itertools.product(*values)):
                 made.append(
                     z3.BoolRef(z3.Z3_substitute(ctx.ctx, closed.ast, len(row), array(variables), array(row)), ctx)
@@ -124,14 +128,18 @@ class _Instances:
     def _choices(self, variables: list[Any], body: Any) -> list[list[Any]]:
         """For each variable the terms to substitute, or the variable itself if it stays quantified."""
         made = (
-            one for one in _nodes([body] if self.members else []) if z3.is_app(one) and one.sort().name() in self.kept
+            node
+            for node in _nodes([body] if self.members else [])
+            if z3.is_app(node) and node.sort().name() in self.kept
         )
-        leading = {x.get_id() for one in made if one.decl().kind() == z3.Z3_OP_UNINTERPRETED for x in one.children()}
+        leading = {x.get_id() for node in made if node.decl().kind() == z3.Z3_OP_UNINTERPRETED for x in node.children()}
         return [
-            [term for term in self.terms.get(one.sort().name(), []) if not term.num_args()]
-            if one.get_id() in leading and one.sort().name() in self.kept and "[" not in one.sort().name()
-            else self._values(one)
-            for one in variables
+            [term for term in self.terms.get(variable.sort().name(), []) if not term.num_args()]
+            if variable.get_id() in leading
+            and variable.sort().name() in self.kept
+            and "[" not in variable.sort().name()
+            else self._values(variable)
+            for variable in variables
         ]
 
     def _values(self, variable: Any) -> list[Any]:

@@ -28,10 +28,10 @@ def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     items = e.value(part, env)
     # A set has more than half of a sort exactly if it includes a majority. So it shares the axioms of `majority(q)`.
     if isinstance(whole, core.Domain):
-        found = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
+        majority = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
     else:
-        found = _relation(e.u, sort)(items, e.value(whole, env))
-    return found if expr.op in ("gt", "lt") else neg(found)
+        majority = _relation(e.u, sort)(items, e.value(whole, env))
+    return majority if expr.op in ("gt", "lt") else neg(majority)
 
 
 def configurations(operations: Iterable[core.Op]) -> set[ty.Type]:
@@ -45,9 +45,11 @@ def _compared(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
         return None
     large, small = expr.args if expr.op in ("gt", "le") else expr.args[::-1]
     if doubled := _with_two(large, "mul"):
-        part, whole = _counted(doubled), _counted(small)
+        part = _counted(doubled)
+        whole = _counted(small)
     else:
-        part, whole = _counted(large), _counted(_with_two(small, "div"))
+        part = _counted(large)
+        whole = _counted(_with_two(small, "div"))
     sort = getattr(part and part.type, "item", None)
     if part is None or whole is None or not isinstance(sort, ty.Sort) or getattr(whole.type, "item", None) != sort:
         return None
@@ -113,11 +115,12 @@ def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
     def plainly_meet(p: SetVal, q: SetVal, c: SetVal) -> Truth:
         return implies(conj((most(p, c), most(q, c), subset(u, p, c), subset(u, q, c))), p.each("exists", q.contains))
 
-    one, common = f"a set of {sort.name}", "have an element in common"
+    a_set = f"a set of {sort.name}"
+    common = "have an element in common"
     assume = partial(_assume, u, sort)
-    assume("meeting", 3, f"two majorities of {one} {common}", plainly_meet)
+    assume("meeting", 3, f"two majorities of {a_set} {common}", plainly_meet)
     assume(f"{COSTLY} whole", 2, f"a non-empty set of {sort.name} is a majority of itself", whole)
-    assume(f"{COSTLY} growth", 4, f"a majority of {one} stays one if it grows or the set shrinks", grows)
+    assume(f"{COSTLY} growth", 4, f"a majority of {a_set} stays one if it grows or the set shrinks", grows)
     assume(
         f"{COSTLY} meeting", 4, f"majorities of two sets of {sort.name} that differ by at most one node {common}", meet
     )

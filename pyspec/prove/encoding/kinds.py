@@ -57,11 +57,11 @@ def kind_name(of: ty.Type) -> str:
     return show(of)
 
 
-def require_same_keys(one: ty.Type, other: ty.Type) -> None:
+def require_same_keys(first: ty.Type, other: ty.Type) -> None:
     """Raises SpecError where a map meets a map or a type with another range of keys. The type checker allows that, but
     the encoding takes a map's keys from its type."""
-    if one is other or kind_of(one, finite=False, exact=True) == kind_of(other, finite=False, exact=True):
+    if first is other or kind_of(first, finite=False, exact=True) == kind_of(other, finite=False, exact=True):
         return
-    bounds = (key.hi for key in (one, other) if isinstance(key, ty.Range))
+    bounds = (key.hi for key in (first, other) if isinstance(key, ty.Range))
     span = next((bound.span for bound in bounds if isinstance(bound, core.Expr)), NOWHERE)
-    raise unsupported_keys(type_text(one), type_text(other), span)
+    raise unsupported_keys(type_text(first), type_text(other), span)

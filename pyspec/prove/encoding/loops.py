@@ -57,7 +57,8 @@ def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
 
 def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
     """Unrolls the loop, guarding each iteration with the condition that its element is present."""
-    of, runs = item_type(s.domain, run.types), [run]
+    of = item_type(s.domain, run.types)
+    runs = [run]
     step = core.If(core.Local(ty.Bool(), HERE), s.body, (), span=s.span)
     for value, here in items:
         starts = [before.bind(s.var, value, of).bind(HERE, here, ty.Bool()) for before in runs]
@@ -124,7 +125,7 @@ def _added(e: Encoder, old: SetVal, domain: SetVal, more: Callable[[Val], SetVal
 
 def _writes(e: Encoder, s: core.For) -> Writes:
     """How the body writes each variable. Raises SpecError if iterations may depend on each other."""
-    found: dict[str, int | str] = {}
+    writes: dict[str, int | str] = {}
     allowed: set[int] = set()
     assigned = [node for statement in s.body for node in nodes(statement) if isinstance(node, core.Assign)]
     for node in (node for statement in s.body for node in nodes(statement)):
@@ -135,10 +136,10 @@ def _writes(e: Encoder, s: core.For) -> Writes:
     for node in assigned:
         of = next(var.type for var in e.spec.vars if var.name == node.var)
         how = None if isinstance(of, ty.Seq) else _how(s.var, node, allowed)
-        if how is None or found.setdefault(node.var, how) != how:
+        if how is None or writes.setdefault(node.var, how) != how:
             raise unsupported(f"a `for` loop whose iterations share {node.var}", node.span, HINT)
-    _reads_its_own(e, s, found, allowed)
-    return found
+    _reads_its_own(e, s, writes, allowed)
+    return writes
 
 
 def _how(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:

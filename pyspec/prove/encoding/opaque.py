@@ -92,7 +92,8 @@ class Opaque:
     def call(self, function: core.Function, args: tuple[Val, ...], env: Env) -> Truth:
         """Applies the symbol of a function in the current state to arguments."""
         kinds = ty.Tuple(tuple(of for _, of in function.params))
-        u, symbol = self.encoder.u, self._definition(function, env).symbol
+        u = self.encoder.u
+        symbol = self._definition(function, env).symbol
         return u.by_shape(kinds, Row(args), lambda label, leaves: u.apply(symbol + label, leaves, ty.Bool()))
 
     def _definition(self, function: core.Function, env: Env) -> Definition:
@@ -105,9 +106,9 @@ class Opaque:
                 made.formula.append(self._meaning(function, made.symbol, env))
             return self._before[function.name]
         known = self._during.setdefault(function.name, [])
-        for one in known:
-            if all(a is b for a, b in zip(one.read, read, strict=True)):
-                return one
+        for definition in known:
+            if all(a is b for a, b in zip(definition.read, read, strict=True)):
+                return definition
         primes = "'" * (len(known) + 1)
         known.append(made := Definition(f"{function.name}(){primes}", read, []))
         made.formula.append(self._meaning(function, made.symbol, env))
@@ -122,7 +123,8 @@ class Opaque:
     def _meaning_for(self, function: core.Function, symbol: str, shape: Shape, env: Env) -> Truth:
         u = self.encoder.u
         # The definition is closed, whichever quantifiers surround its first call.
-        kept, u.bound = u.bound, []
+        kept = u.bound
+        u.bound = []
         variables: list[Term] = [z3.Const(f"%{at}", u.sort(leaf)) for at, leaf in enumerate(shape.leaves)]
         u.bound += variables
         try:
@@ -146,5 +148,8 @@ class Opaque:
 
     def definitions(self) -> list[tuple[str, Truth]]:
         """The labelled definitions of the symbols in the pre-state and in the current run."""
-        found = [*self._before.values(), *(one for several in self._during.values() for one in several)]
-        return [(f"definition {one.symbol}", conj(one.formula)) for one in found]
+        definitions = [
+            *self._before.values(),
+            *(definition for several in self._during.values() for definition in several),
+        ]
+        return [(f"definition {definition.symbol}", conj(definition.formula)) for definition in definitions]

@@ -73,7 +73,9 @@ def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """Encodes a comparison of a set's size with a small number using quantifiers; None for other expressions."""
     if (half := more_than_half(e, expr, env)) is not None:
         return half
-    left, right, op = expr.args[0], expr.args[1], expr.op
+    left = expr.args[0]
+    right = expr.args[1]
+    op = expr.op
     if isinstance(right, core.Op) and right.op == "set.size":
         left, right, op = right, left, _TURNED[op]
     if not (isinstance(left, core.Op) and left.op == "set.size"):
@@ -88,8 +90,8 @@ def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
         exactly = conj((_at_least(e, items, bound), neg(_at_least(e, items, bound + 1))))
         return exactly if op == "eq" else neg(exactly)
     count, negated = _AT_LEAST[op](bound)
-    found = _at_least(e, items, count)
-    return neg(found) if negated else found
+    enough = _at_least(e, items, count)
+    return neg(enough) if negated else enough
 
 
 def _at_least(e: Encoder, items: SetVal, count: int, given: tuple[Val, ...] = ()) -> Truth:
@@ -144,14 +146,16 @@ def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
         if not e.finite:
             # The solver does not learn how this number relates to the elements, which can only lose a proof.
             return order.some_size(e.u, whole.of)
-    items, total = e.value(expr.args[0], env), 0
+    items = e.value(expr.args[0], env)
+    total = 0
     for x in e.elements(expr.args[0], env, "the size of a set"):
         total = add(total, ite(items.contains(x), 1, 0))
     return total
 
 
 def _bag_size(e: Encoder, expr: core.Op, env: Env) -> Term:
-    items, total = e.value(expr.args[0], env), 0
+    items = e.value(expr.args[0], env)
+    total = 0
     for x in e.elements(expr.args[0], env, "the size of a bag"):
         total = add(total, items.count(x))
     return total
@@ -178,7 +182,7 @@ def choose(
     if e.finite and not ordered:
         return _first(e, collection, env, domain, test)
     x = e.u.element(item, "chosen")
-    found = domain.each("exists", test)
+    has_candidate = domain.each("exists", test)
 
     def before(y: Val) -> Truth:
         first = order.until(e.u, item, y, x) if greatest else order.until(e.u, item, x, y)
@@ -186,16 +190,16 @@ def choose(
 
     is_one = conj((domain.contains(x), test(x), domain.each("all", before) if ordered else True))
     # The real choice satisfies this, so the fact excludes no state. Without `found` it would deny that a set is empty.
-    e.u.fact(implies(found, is_one))
+    e.u.fact(implies(has_candidate, is_one))
     return x
 
 
 def _first(e: Encoder, collection: core.Expr, env: Env, domain: SetVal, test: Callable[[Val], Truth]) -> Val:
-    found: Val = None
+    first: Val = None
     for value in reversed(e.elements(collection, env, "a choice")):
         this = conj((domain.contains(value), test(value)))
-        found = value if found is None else choice(e.u, this, value, found)
-    return found
+        first = value if first is None else choice(e.u, this, value, first)
+    return first
 
 
 def _extreme(greatest: bool) -> Callable[..., Val]:
@@ -218,7 +222,8 @@ def _div(e: Encoder, expr: core.Op, a: Term, b: Term) -> Term:
     # Division by zero gives any value; defined.py reports it.
     if isinstance(b, int) and b > 0:
         return a / b
-    a, b = e.u.term(a), e.u.term(b)
+    a = e.u.term(a)
+    b = e.u.term(b)
     return ite(b > 0, a / b, (-a) / (-b))
 
 

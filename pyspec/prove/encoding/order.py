@@ -23,10 +23,10 @@ def index(u: Universe, of: ty.Type, a: Term) -> Term:
     for at, member in enumerate(members):
         if member.eq(a):
             return at
-    found: Term = len(members) - 1
+    position: Term = len(members) - 1
     for at in reversed(range(len(members) - 1)):
-        found = ite(a == members[at], at, found)
-    return found
+        position = ite(a == members[at], at, position)
+    return position
 
 
 def size(u: Universe, of: ty.Sort) -> Term:
@@ -48,10 +48,10 @@ def nth(u: Universe, of: ty.Enum | ty.Sort, at: Term) -> Term:
     members = u.members(of)
     if isinstance(at, int):
         return members[min(max(at, 0), len(members) - 1)]
-    found = members[-1]
+    member = members[-1]
     for position in reversed(range(len(members) - 1)):
-        found = ite(at == position, members[position], found)
-    return found
+        member = ite(at == position, members[position], member)
+    return member
 
 
 def with_positions(u: Universe, of: ty.Enum | ty.Sort) -> Universe:
@@ -62,8 +62,11 @@ def with_positions(u: Universe, of: ty.Enum | ty.Sort) -> Universe:
 
 
 def _order(u: Universe, of: ty.Sort) -> Truth:
-    a, b, i = z3.Const("%0", u.sort(of)), z3.Const("%1", u.sort(of)), z3.Const("%2", z3.IntSort(u.ctx))
-    count, back = size(u, of), nth(u, of, i)
+    a = z3.Const("%0", u.sort(of))
+    b = z3.Const("%1", u.sort(of))
+    i = z3.Const("%2", z3.IntSort(u.ctx))
+    count = size(u, of)
+    back = nth(u, of, i)
 
     def place(x: Term) -> Term:
         return u.apply(f"index:{of.name}", (x,), ty.Int())
@@ -102,14 +105,14 @@ def until(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
 def end(u: Universe, of: ty.Sort, greatest: bool) -> Term:
     """The constant for the first or last element of a sort, for any size."""
     name = "last" if greatest else "first"
-    found = u.apply(f"{name}:{of.name}", (), of)
+    extreme = u.apply(f"{name}:{of.name}", (), of)
 
     def bounds(x: Val) -> Truth:
-        return until(u, of, x, found) if greatest else until(u, of, found, x)
+        return until(u, of, x, extreme) if greatest else until(u, of, extreme, x)
 
     # True because a sort is finite and not empty. The order axioms alone do not imply it.
     u.axiom(f"{name} of {of.name}", f"{of.name} has a {name} element", lambda: u.quantify("all", of, bounds))
-    return found
+    return extreme
 
 
 def _only_compared(u: Universe, of: ty.Type) -> bool:

@@ -38,10 +38,10 @@ class Repeated:
         if key in self._known:
             return self._known[key][0]
         facts = len(e.u.facts)
-        found = e.value(expr, env)
+        encoded = e.value(expr, env)
         if len(self._known) >= MOST:
             self._known.clear()
         # Side facts go to the current hypothesis. A later use from the cache would have the symbols without them.
         if len(e.u.facts) == facts:
-            self._known[key] = found, given
-        return found
+            self._known[key] = encoded, given
+        return encoded

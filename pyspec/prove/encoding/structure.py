@@ -108,7 +108,8 @@ def each_key(u: Universe, kind: str, of: ty.Type, body: Callable[[Val], Truth]) 
 
 def within(u: Universe, kind: str, a: SeqVal, body: Callable[[Term], Truth]) -> Truth:
     """A quantifier over the positions of a sequence."""
-    length, join = a.length, conj if kind == "all" else disj
+    length = a.length
+    join = conj if kind == "all" else disj
     # A short literal is written out, which spares the solver a quantifier over integers.
     if isinstance(length, int) and length <= 4:
         return join(body(at) for at in range(length))
@@ -172,7 +173,8 @@ def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
 
     places = common(a, b)
     root, touched = (None, ()) if places is None else (a.root or a, places)
-    contains, each = u.shared(contains), u.shared(each)
+    contains = u.shared(contains)
+    each = u.shared(each)
     return SetVal(item, contains, each, u.picker(item, contains), root=root, touched=touched)
 
 
@@ -193,7 +195,7 @@ def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
     most = None if a.most is None or b.most is None else max(a.most, b.most)
 
     def some(body: Callable[[Val], Truth]) -> Truth:
-        return disj(conj((test, over_items(u, one, "exists", body))) for test, one in ((cond, a), (neg(cond), b)))
+        return disj(conj((test, over_items(u, side, "exists", body))) for test, side in ((cond, a), (neg(cond), b)))
 
     at = u.shared(lambda i: choice(u, cond, a.at(i), b.at(i)))
     return SeqVal(a.item, ite(cond, a.length, b.length), at, most=most, some=u.shared(some))
@@ -368,10 +370,10 @@ def lookup(u: Universe, key: ty.Type, pairs: tuple[tuple[Val, Val], ...]) -> Map
     """The map with these entries, one for every key."""
 
     def at(asked: Val) -> Val:
-        found = pairs[-1][1]
+        result = pairs[-1][1]
         for other, value in reversed(pairs[:-1]):
-            found = choice(u, equal(u, asked, other), value, found)
-        return found
+            result = choice(u, equal(u, asked, other), value, result)
+        return result
 
     return MapVal(key, at)
 

@@ -31,7 +31,8 @@ def name_of(symbol: str) -> str:
 def numbered_symbol(symbol: str, number: int) -> str:
     """A symbol without the user's names. It keeps the marks of membership and of collections, which
     `pyspec.prove.encoding.ground` reads."""
-    kind, name = symbol.strip("|")[0], name_of(symbol)
+    kind = symbol.strip("|")[0]
+    name = name_of(symbol)
     mark = "in:" if name.startswith("in:") else "[]" if kind == "s" and "[" in name else ""
     return f"{kind}_{mark}{number}"
 

@@ -33,7 +33,7 @@ def _closed(variables: list[Any], body: Any, triggers: bool) -> Any:
     if not triggers:
         return z3.ForAll(variables, body)
     clause = _Clause(variables, body)
-    used = [one for one in variables if one.get_id() in clause.variables]
+    used = [variable for variable in variables if variable.get_id() in clause.variables]
     patterns = [z3.MultiPattern(*terms) if len(terms) > 1 else terms[0] for terms in clause.triggers()]
     return z3.ForAll(used, body, patterns=patterns) if used else body
 
@@ -52,7 +52,9 @@ class _Clause:
     """The subterms of a clause without inner quantifiers."""
 
     def __init__(self, variables: list[Any], body: Any) -> None:
-        self._terms = {one.get_id(): _Term(one, frozenset({one.get_id()}), 0, True) for one in variables}
+        self._terms = {
+            variable.get_id(): _Term(variable, frozenset({variable.get_id()}), 0, True) for variable in variables
+        }
         self.variables = self._visit(body).variables
         self.candidates = [term for term in self._terms.values() if term.matchable and term.depth]
         self.premises = [term for term in dict.fromkeys(self._negated(body)) if term in self.candidates]
@@ -79,17 +81,17 @@ class _Clause:
         """The premises together, and each smallest other term that has all variables."""
         safe = [term for term in self.candidates if not self._loops(term)]
         pools = ([term for term in safe if not z3.is_bool(term.node)], safe, self.candidates)
-        found = [self._completed(self.premises, pools)] if self.premises else []
+        chosen = [self._completed(self.premises, pools)] if self.premises else []
         whole = [term for term in safe if term.variables == self.variables]
         inner = [term for term in whole if not any(self._visit(child) in whole for child in term.node.children())]
-        found += [[term] for term in inner if term not in self.premises]
-        found = [terms for terms in found if terms] or [self._completed([], pools[1:])]
-        return [[term.node for term in terms] for terms in found if terms]
+        chosen += [[term] for term in inner if term not in self.premises]
+        chosen = [terms for terms in chosen if terms] or [self._completed([], pools[1:])]
+        return [[term.node for term in terms] for terms in chosen if terms]
 
     def _loops(self, term: _Term) -> bool:
         """Whether an instance has a deeper term that would trigger this one again, as `f(g(x))` does `f(x)`."""
         return term.depth == 1 and any(
-            one.depth > 1 and one.node.decl().eq(term.node.decl()) for one in self.candidates
+            other.depth > 1 and other.node.decl().eq(term.node.decl()) for other in self.candidates
         )
 
     def _completed(self, start: list[_Term], pools: Sequence[list[_Term]]) -> list[_Term]:
@@ -98,7 +100,10 @@ class _Clause:
             terms = list(start)
             missing = self.variables.difference(*(term.variables for term in terms))
             while useful := [term for term in pool if term.variables & missing]:
-                scores = [(len(one.variables & missing), len(one.variables - missing), -one.depth) for one in useful]
+                scores = [
+                    (len(candidate.variables & missing), len(candidate.variables - missing), -candidate.depth)
+                    for candidate in useful
+                ]
                 terms.append(useful[scores.index(max(scores))])
                 missing -= terms[-1].variables
             if not missing:

@@ -121,7 +121,8 @@ class Universe:
         if name not in self._sorts:
             constructors = [symbol("member", f"{name}:{member}") for member in members]
             made, values = z3.EnumSort(symbol("sort", name), constructors, self.ctx)
-            self._sorts[name], self._members[name] = made, tuple(values)
+            self._sorts[name] = made
+            self._members[name] = tuple(values)
         return self._sorts[name]
 
     @property
@@ -190,7 +191,8 @@ class Universe:
     @contextmanager
     def collecting(self) -> Iterator[list[Truth]]:
         """Yields a list that collects the side facts produced inside the block."""
-        kept, self.facts = self.facts, []
+        kept = self.facts
+        self.facts = []
         try:
             yield self.facts
         finally:
@@ -207,7 +209,8 @@ class Universe:
         """Records an axiom, unless one of that name exists."""
         if name not in self.axioms:
             self.axioms[name] = Axiom(text, True)  # a placeholder, since `make` may request this axiom again
-            kept, self.bound = self.bound, []
+            kept = self.bound
+            self.bound = []
             try:
                 self.axioms[name] = Axiom(text, make())
             finally:
@@ -232,7 +235,8 @@ class Universe:
         if not self.finite:
             return [None]
         if isinstance(leaf, ty.Range):
-            low, high = self.number(leaf.lo), self.number(leaf.hi)
+            low = self.number(leaf.lo)
+            high = self.number(leaf.hi)
             return list(range(low, high + 1)) if high - low < WRITTEN_OUT else [None]
         if isinstance(leaf, ty.Enum | ty.Sort):
             return list(self.members(leaf))
@@ -325,12 +329,15 @@ class Universe:
         if isinstance(of, ty.Tuple):
             return self.decide_row(of.items, value.items)
         if isinstance(of, ty.Union):
-            found, start = [], 0
+            decisions = []
+            start = 0
             for case, tag, row in zip(of.cases, value.tags, value.cases, strict=True):
                 if tag is not False:
-                    found += [(conj((tag, guard)), start + at, leaves) for guard, at, leaves in self.decide(case, row)]
+                    decisions += [
+                        (conj((tag, guard)), start + at, leaves) for guard, at, leaves in self.decide(case, row)
+                    ]
                 start += len(self.shapes(case))
-            return found
+            return decisions
         if isinstance(of, ty.Map):
             require_same_keys(of.key, value.key)
         if isinstance(of, COLLECTIONS):
@@ -340,22 +347,23 @@ class Universe:
 
     def decide_row(self, kinds: tuple[ty.Type, ...], items: tuple[Val, ...]) -> flat.Decisions:
         """Like `decide`, for the fields of a record or tuple."""
-        found: flat.Decisions = [(True, 0, ())]
+        decisions: flat.Decisions = [(True, 0, ())]
         for kind, item in zip(kinds, items, strict=True):
-            width, parts = len(self.shapes(kind)), self.decide(kind, item)
-            found = [
+            width = len(self.shapes(kind))
+            parts = self.decide(kind, item)
+            decisions = [
                 (conj((guard, also)), number * width + at, (*leaves, *more))
-                for guard, number, leaves in found
+                for guard, number, leaves in decisions
                 for also, at, more in parts
             ]
-        return found
+        return decisions
 
     def by_shape(self, of: ty.Type, value: Val, make: Callable[[str, tuple[Term, ...]], Val]) -> Val:
         """The result of `make(label, scalars)` for whichever shape the value has."""
         shapes = self.shapes(of)
-        found = self.decide(of, value)
+        decisions = self.decide(of, value)
         result = None
-        for guard, at, leaves in reversed(found):
+        for guard, at, leaves in reversed(decisions):
             made = make(f"/{shapes[at].label}" if len(shapes) > 1 else "", leaves)
             result = made if result is None else choice(self, guard, made, result)
         return result

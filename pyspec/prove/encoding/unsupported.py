@@ -22,7 +22,7 @@ def unsupported_recursion(name: str, span: Span) -> SpecError:
     return error("E0881", f"no proof: the recursive function `{name}` cannot be encoded", span, hint)
 
 
-def unsupported_keys(one: str, other: str, span: Span) -> SpecError:
+def unsupported_keys(first: str, other: str, span: Span) -> SpecError:
     """The error for a map that is compared with, or used as, a map with other keys."""
-    message = f"no proof: a map with the keys {one} is used together with one with the keys {other}"
+    message = f"no proof: a map with the keys {first} is used together with one with the keys {other}"
     return error("E0881", message, span, "declare both with the same type, or compare their values key by key")

@@ -20,9 +20,9 @@ WAYS = 12
 
 def witnessed(body: core.Expr, action: core.Action) -> core.Expr | None:
     """The body of a refinement with witnesses substituted; None if there is nothing to substitute."""
-    known = [one for param in action.params for one in _terms(core.Local(value_type(param.type), param.name))]
-    found = _inside(body, known)
-    return None if found == body else found
+    known = [term for param in action.params for term in _terms(core.Local(value_type(param.type), param.name))]
+    stronger = _inside(body, known)
+    return None if stronger == body else stronger
 
 
 def _terms(expr: core.Expr) -> list[core.Expr]:
@@ -30,7 +30,7 @@ def _terms(expr: core.Expr) -> list[core.Expr]:
     if not isinstance(expr.type, ty.Record):
         return [expr]
     fields = (core.Field(value_type(of), expr, name) for name, of in expr.type.fields)
-    return [expr, *(one for field in fields for one in _terms(field))]
+    return [expr, *(term for field in fields for term in _terms(field))]
 
 
 def _inside(body: core.Expr, known: list[core.Expr]) -> core.Expr:
@@ -38,7 +38,7 @@ def _inside(body: core.Expr, known: list[core.Expr]) -> core.Expr:
         return replace(body, body=_inside(body.body, known))
     if isinstance(body, core.Op) and body.op == "or":
         # Only positive positions are changed: under a negation, a stronger part would weaken the claim.
-        return replace(body, args=tuple(_chosen(one, known) for one in body.args))
+        return replace(body, args=tuple(_chosen(allowed, known) for allowed in body.args))
     return body
 
 
