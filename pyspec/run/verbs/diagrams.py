@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,9 +16,11 @@ from pyspec.base.source import Span
 from pyspec.draw import api, saved
 from pyspec.draw.analysis.fields import fields_of
 from pyspec.draw.measures import page
+from pyspec.draw.outdated import open_trace
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
+from pyspec.run.reports.schema import Report
 from pyspec.run.search import tla
 from pyspec.run.verbs.arguments import UsageError
 
@@ -439,25 +442,25 @@ class Maker:
             raise self._no_trace(prop, flaws, report, verdict)
         block = bounds(self.spec, choose_model(self.spec, model), bounds_of)
         instance = instantiate(self.spec, block, dict(wanted.consts), flaws)
-        return saved.trace_of(found["trace"], instance)
+        return saved.trace_of(dict(found["trace"]), instance)
 
-    def _run(self, request: Request) -> dict[str, Any]:
+    def _run(self, request: Request) -> Report:
         """Searches with one thread, so that the trace is deterministic. It has its own cache key, because other
         searches may find other traces.
         """
         from pyspec.run.reports.report import is_complete
         from pyspec.run.search import cache
-        from pyspec.run.search.runner import remember, run
+        from pyspec.run.search.runner import load_cached, remember, run
 
         name = cache.key(request.path, {**request.decides(), "for": "chart"})
-        if name and (known := cache.load(name)):
+        if name and (known := load_cached(name)):
             return known
         report = run(dataclasses.replace(request, threads=1, use_cache=False), None, self.spec)
         if name and is_complete(report):
             remember(name, report, self.spec)
         return report
 
-    def _no_trace(self, prop: str, flaws: tuple[str, ...], report: dict[str, Any], verdict: str) -> Exception:
+    def _no_trace(self, prop: str, flaws: tuple[str, ...], report: Report, verdict: str) -> Exception:
         where = f"in model {report['model']}" + (f" with {', '.join(flaws)}" if flaws else "")
         if report["errors"]:
             first = report["errors"][0]
@@ -483,15 +486,13 @@ class Maker:
         found = saved.traces_in(saved.read_json(path), path)[0]
         model = wanted.model or (found.model if found.model in {block.name for block in self.spec.models} else None)
         flaws = wanted.flaws or tuple(flaw.name for flaw in self.spec.flaws if flaw.name in found.flaws)
-        given = dict(wanted.consts)
-        try:
-            trace = saved.trace_of(found.trace, instantiate(self.spec, model, given, flaws), path)
-        except SpecError:
-            if not found.sizes or given:
-                raise
-            sized = instantiate(self.spec, model, dict(found.sizes), flaws)
-            trace = saved.trace_of(found.trace, sized, path)
-        return self._chart(trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
+        instances = [instantiate(self.spec, model, dict(wanted.consts), flaws)]
+        if found.sizes and not wanted.consts:
+            with suppress(SpecError):  # today's assumptions may exclude the file's sizes
+                instances.append(instantiate(self.spec, model, dict(found.sizes_in(self.spec)), flaws))
+        opened = open_trace(found, instances, path)
+        self.notes += [f"{path}: {note}" for note in opened.notes]
+        return self._chart(opened.trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
 
 
 def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = "E0803") -> None:
