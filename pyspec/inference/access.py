@@ -35,19 +35,19 @@ class Analysis:
         self._functions = {function.name: function for function in spec.functions}
         self._network = {var.name for var in spec.vars if var.kind in ("pool", "channel")}
         self._carrier = {info.type.name: info for info in spec.messages}
-        self._found = Access()
+        self._access = Access()
         self._called: set[tuple[str, frozenset[str]]] = set()
 
     def of_expression(self, expr: core.Expr) -> Access:
         """Return what an expression reads."""
-        self._found = Access()
+        self._access = Access()
         self._called = set()
         self._visit(expr, frozenset())
-        return self._found
+        return self._access
 
     def of_action(self, action: core.Action, own: bool) -> Access:
         """Return what an action uses. Unless it is `own`, the action of a known node, every use is foreign."""
-        self._found = Access()
+        self._access = Access()
         self._called = set()
         me = frozenset([_self_name(action)] if own else [])
         domains = [param.domain for param in action.params]
@@ -60,16 +60,16 @@ class Analysis:
                 domains.pop()
         for part in (*domains, *body):
             self._visit(part, me)
-        return self._found
+        return self._access
 
     def _visit(self, node: object, me: frozenset[str]) -> None:
         if isinstance(node, core.Assign):
             self._assign(node, me)
         elif isinstance(node, core.StateVar):
-            self._found.reads.add(node.name)
-            self._found.foreign.add(node.name)
+            self._access.reads.add(node.name)
+            self._access.foreign.add(node.name)
         elif isinstance(node, core.Op) and node.op == "map.at" and _is_own_cell(node, me):
-            self._found.reads.add(node.args[0].name)  # type: ignore[attr-defined]
+            self._access.reads.add(node.args[0].name)  # type: ignore[attr-defined]
         else:
             if isinstance(node, core.Call):
                 self._call(node, me)
@@ -77,7 +77,7 @@ class Analysis:
                 self._visit(part, me)
 
     def _assign(self, node: core.Assign, me: frozenset[str]) -> None:
-        access = self._found
+        access = self._access
         already_read = node.var in access.reads
         of_pool = node.var in self._network and not node.path and isinstance(node.value, core.Op)
         for part in parts(node.value)[1:] if of_pool else parts(node):

@@ -38,7 +38,9 @@ def check_assumptions(spec: core.Spec, constants: TraceConstants) -> VerdictScop
     """
     checked: list[CheckedClaim] = []
     skipped: list[SkippedClaim] = []
-    for prop in (prop for prop in spec.properties if prop.kind == "assume"):
+    for prop in spec.properties:
+        if prop.kind != "assume":
+            continue
         name = prop.name if spec.origin is None else spec.origin.name(prop.name)
         try:
             holds = _evaluate(spec, prop, constants)

@@ -54,7 +54,8 @@ def _bodies(spec: core.Spec) -> Iterator[object]:
 def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[str]:
     """Yield the constants that appear other than in an upper limit, outside the branches of flaws that are `off`."""
     if isinstance(node, core.Const):
-        yield from () if limit else (node.name,)
+        if not limit:
+            yield node.name
     elif isinstance(node, core.If | core.IfExpr) and isinstance(node.cond, core.Const) and node.cond.name in off:
         for other in node.other if isinstance(node.other, tuple) else (node.other,):
             yield from _other_uses(other, off)

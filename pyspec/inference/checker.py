@@ -14,7 +14,7 @@ from pyspec.inference.greedy import TRIES
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
-from pyspec.inference.verdict import EFFORT, Budget, Run
+from pyspec.inference.verdict import EFFORT, Budget, RunCheck
 from pyspec.inference.views import View, Views
 from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
@@ -94,9 +94,12 @@ class Checker:
         """What every message type tolerates, of "loss", "duplication" and "reordering"."""
         allowed = {"loss", "duplication", "reordering"}
         for info in self.spec.messages:
-            allowed -= {"duplication"} if info.network != "set" and not info.duplicating else set()
-            allowed -= {"reordering"} if info.network == "fifo" else set()
-            allowed -= {"loss"} if info.network == "fifo" and not info.lossy else set()
+            if info.network != "set" and not info.duplicating:
+                allowed.discard("duplication")
+            if info.network == "fifo":
+                allowed.discard("reordering")
+            if info.network == "fifo" and not info.lossy:
+                allowed.discard("loss")
         return frozenset(allowed)
 
     @property
@@ -151,7 +154,7 @@ class Checker:
         The other searches give up when `time.monotonic()` passes `deadline`.
         """
         self._models.trim()
-        return Run(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).outcome()
+        return RunCheck(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).outcome()
 
     def explaining_flaws(self, observations: Sequence[Observation], index: int | None = None) -> list[str]:
         """Return the declared flaws with which the specification explains a rejected run, up to observation `index`."""
@@ -180,4 +183,4 @@ class Checker:
             other = Checker(self.spec, roles, {**(settings or {}), **changes}, model, (*self.flaws, *flaws))
         except SpecError:
             return False
-        return Run(other._models, other._showable, observations, Budget(tries=TRIES // 8)).follow(index)[0] is None
+        return RunCheck(other._models, other._showable, observations, Budget(tries=TRIES // 8)).follow(index)[0] is None

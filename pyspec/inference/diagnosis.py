@@ -68,14 +68,14 @@ class Diagnosis:
             return self._differences(position, "after a crash the specification has", "after the restart the code has")
         explanation = self._differences(position, "was", "the code made it")
         messages = list(dict.fromkeys(islice(messages, MESSAGES)))
-        refused = self._refused(messages)
+        refused = self._find_false_guards(messages)
         handlers = [rule.action.name for rule in self._stepper.rules if rule.action.kind == "handler"]
         if refused and (not messages or not refused.keys().isdisjoint(handlers)):
             return explanation + [line for lines in refused.values() for line in lines]
         explanation += [line for lines in refused.values() for line in lines]
-        return explanation + self._nearest(messages, set(refused)) + self._unsent()
+        return explanation + self._describe_nearest(messages, set(refused)) + self._describe_unsent()
 
-    def _unsent(self) -> list[str]:
+    def _describe_unsent(self) -> list[str]:
         """Return a line on the handlers that could make the change with a message that nobody was able to send."""
         apart = self._target.distances(self._position.own, self._position.shared)
         wrong = {shown.variable for shown, distance in zip(self._target.view, apart, strict=True) if distance}
@@ -118,7 +118,7 @@ class Diagnosis:
                     shared = stepper.shared_of(after)
                     yield Move(rule, args, own, shared, (), received), start
 
-    def _ran(self, move: Move, state: Any) -> list[Ran]:
+    def _run_statements(self, move: Move, state: Any) -> list[Ran]:
         """Return the statements that the real action executes."""
         model = self._stepper.model
         executed: list[Ran] = []
@@ -127,14 +127,14 @@ class Diagnosis:
             executed.extend(runs(move.rule.action.body, scope))
         return executed
 
-    def _refused(self, messages: Sequence[Rec]) -> dict[str, list[str]]:
+    def _find_false_guards(self, messages: Sequence[Rec]) -> dict[str, list[str]]:
         """Return the false guards of the steps that would otherwise lead to the target, by action."""
         refusals: dict[str, list[str]] = {}
         for move, state in self._attempts(messages):
             name = move.rule.action.name
             if name in refusals or self._target.distance(move.own, move.shared):
                 continue
-            ends = [ran for ran in self._ran(move, state) if ran.ends]
+            ends = [ran for ran in self._run_statements(move, state) if ran.ends]
             if ends:
                 refusals[name] = [
                     f"{describe(move)} would make this change, but a guard is false:",
@@ -144,7 +144,7 @@ class Diagnosis:
                 break
         return refusals
 
-    def _nearest(self, messages: Sequence[Rec], reported: set[str]) -> list[str]:
+    def _describe_nearest(self, messages: Sequence[Rec], reported: set[str]) -> list[str]:
         """Return what the step that comes closest to the target does, and the conditions that decide it."""
         target = self._target
         position = self._position
@@ -163,7 +163,7 @@ class Diagnosis:
             return []
         lines = [f"the nearest step is {describe(move)}:"]
         lines += [f"  {line}" for line in self._differences(move, "it gives", "the code has")]
-        for ran in self._ran(move, state):
+        for ran in self._run_statements(move, state):
             if ran.ends or isinstance(ran.statement, core.If):
                 lines += _condition(ran)
         return lines

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from pyspec.inference.observations import Change
+from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
 from pyspec.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
@@ -132,7 +132,7 @@ class Exhaustive:
             if not explained:
                 reached = [self._position(state, change.node) for state in self._reached if not state.detours]
                 return Stuck(change, self._gave_up or self._tokens.overflow, reached)
-        return None if self._relaxed else self._witness(self._groups[""][0].trail)
+        return None if self._relaxed else self._build_witness(self._groups[""][0].trail)
 
     def _group(self, actor: str) -> str:
         return actor if self._separate else ""
@@ -199,9 +199,9 @@ class Exhaustive:
         before = () if change.node in self._unseen else self._views[change.node]
         return any(shown.variable in self._stepper.shared and shown not in before for shown in change.view)
 
-    def _set_status(self, node: str, status: str) -> None:
+    def _set_status(self, node: str, status: NodeStatus) -> None:
         def after(state: _State) -> _State:
-            return self._after_all(state, node, status_moves(self._stepper, self._position(state, node), status))
+            return self._apply_all(state, node, status_moves(self._stepper, self._position(state, node), status))
 
         self._keep(node, [after(state) for state in self._starts(node)])
 
@@ -212,8 +212,9 @@ class Exhaustive:
             return states
         self._outside = 0
         for other, theirs in self._groups.items():
-            for state in theirs if other != node else ():
-                self._outside |= state.sent
+            if other != node:
+                for state in theirs:
+                    self._outside |= state.sent
         return [state._replace(shared=shared) for state in states for shared in self._shared]
 
     def _keep(self, node: str, states: list[_State]) -> None:
@@ -233,7 +234,7 @@ class Exhaustive:
             starts = [*(state._replace(must_crash=True) for state in starts), *starts]
         # The state of an unseen node need not lie on the way to its nearest view.
         self._bounded = change is not None and not change.unseen
-        self._reached = self._closure(starts, target, silent=change is None)
+        self._reached = self._explore(starts, target, silent=change is None)
         unseen = change is None or change.unseen
         matching: dict[object, list[_State]] = {}
         for state in self._reached:
@@ -260,7 +261,7 @@ class Exhaustive:
         alike[:] = [state, *[other for other in alike if not state.covers(other)]]
         return state
 
-    def _closure(self, starts: list[_State], target: Target, silent: bool) -> list[_State]:
+    def _explore(self, starts: list[_State], target: Target, silent: bool) -> list[_State]:
         """Return every state that steps lead to, visiting those nearest to the target first."""
         at = self._actors[target.node]
         order = itertools.count()
@@ -283,18 +284,18 @@ class Exhaustive:
         for state in starts:
             push(state)
         for visits in itertools.count():
-            if not heap or self._exhausted(visits):
+            if not heap or self._give_up_if_exhausted(visits):
                 break
             state = heapq.heappop(heap)[-1]
             # A state that was covered while it waited has nothing to add.
             if any(other is state for other in table[state.owns, state.shared, state.must_crash]):
-                larger = self._with_sends(state, actors)
+                larger = self._send_all(state, actors)
                 state = self._add(table, larger) or state if larger is not state else state
                 for after in self._successors(state, actors, target, distance, silent):
                     push(after)
         return [state for states in table.values() for state in states]
 
-    def _exhausted(self, visits: int) -> bool:
+    def _give_up_if_exhausted(self, visits: int) -> bool:
         if self._relaxed or visits < VISITS:
             return False
         self._gave_up = TOO_MANY
@@ -303,13 +304,13 @@ class Exhaustive:
     def _available(self, state: _State, actor: str) -> int:
         return (state.sent | self._outside) & self._tokens.addressed[actor] & self._known[actor] & ~state.gone
 
-    def _with_sends(self, state: _State, actors: list[str]) -> _State:
+    def _send_all(self, state: _State, actors: list[str]) -> _State:
         """Return the state with every message that can be sent without changing it."""
         while True:
             before = state
             for actor in actors:
                 if self._stepper.awaited:
-                    state = self._filled(state, actor)
+                    state = self._fill(state, actor)
                 position = self._position(state, actor)
                 available = self._available(state, actor)
                 edges = self._tokens.edges(position, available)
@@ -326,12 +327,12 @@ class Exhaustive:
             if state is before:
                 return state
 
-    def _filled(self, state: _State, actor: str) -> _State:
+    def _fill(self, state: _State, actor: str) -> _State:
         """Return the state with the awaited messages that an actor can send without changing anything else."""
         stepper = self._stepper
         tokens = self._tokens
         moves = stepper.fill(self._position(state, actor))
-        state = self._after_all(state, actor, moves)
+        state = self._apply_all(state, actor, moves)
         tokens.spend(len(moves))
         for number in members(self._available(state, actor) & ~tokens.single):
             position = self._position(state, actor)
@@ -339,7 +340,7 @@ class Exhaustive:
             for move in stepper.receive(position, tokens.messages[number]):
                 if stepper.only_fills(position, move.own, move.shared):
                     effect = (move.own, move.shared, move.sent)
-                    state = self._after(
+                    state = self._apply(
                         state, actor, effect, 0, _Trail(state.trail, self._index, position, None, effect, number)
                     )
                     break
@@ -351,7 +352,7 @@ class Exhaustive:
         node = target.node
         at = self._actors[target.node]
         if state.must_crash:
-            crashed = self._after_all(state, node, reboot(self._stepper, self._position(state, node)))
+            crashed = self._apply_all(state, node, reboot(self._stepper, self._position(state, node)))
             yield crashed._replace(must_crash=False, detours=0)
         shown = target.values(state.owns[at], state.shared)
         far = distance(state)
@@ -386,20 +387,20 @@ class Exhaustive:
         available = self._available(state, actor)
         edges = self._tokens.edges(position, available)
         for move in edges.own:
-            yield self._after_all(state, actor, [move]), move.rule.action.kind == "handler"
+            yield self._apply_all(state, actor, [move]), move.rule.action.kind == "handler"
         for effect, messages in list(edges.handled.items()):
             if messages & available:
                 for number, gone in self._tokens.choices(messages & available):
                     trail = _Trail(state.trail, self._index, position, None, effect, number)
-                    yield self._after(state, actor, effect, gone, trail), True
+                    yield self._apply(state, actor, effect, gone, trail), True
 
-    def _after_all(self, state: _State, actor: str, moves: list[Move]) -> _State:
+    def _apply_all(self, state: _State, actor: str, moves: list[Move]) -> _State:
         for move in moves:
             trail = _Trail(state.trail, self._index, self._position(state, actor), move)
-            state = self._after(state, actor, (move.own, move.shared, move.sent), 0, trail)
+            state = self._apply(state, actor, (move.own, move.shared, move.sent), 0, trail)
         return state
 
-    def _after(self, state: _State, actor: str, effect: Effect, gone: int, trail: _Trail) -> _State:
+    def _apply(self, state: _State, actor: str, effect: Effect, gone: int, trail: _Trail) -> _State:
         own, shared, messages = effect
         at = self._actors[actor]
         owns = (*state.owns[:at], own, *state.owns[at + 1 :])
@@ -407,7 +408,7 @@ class Exhaustive:
         kept = None if self._relaxed else trail
         return _State(owns, shared, sent, state.gone | gone, kept, state.must_crash, state.detours)
 
-    def _witness(self, trail: Any) -> Witness:
+    def _build_witness(self, trail: Any) -> Witness:
         """Return the steps of a trail. Of the steps that only send, it keeps those whose messages were received."""
         # The trail runs backwards, so each message is known to be needed before the step that sends it is reached.
         steps: list[Step] = []

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from pyspec.inference.arguments import Hints
-from pyspec.inference.mail import Letter, Mail
+from pyspec.inference.mail import MessageHistory, SentMessage
 from pyspec.inference.observations import Change
 from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
@@ -35,7 +35,7 @@ AGING = 0.5
 #: The most messages that are tried for a delivery that changed no view.
 EAGER_TRIES = 12
 
-Taken = tuple[str, Move, Letter | None]
+Taken = tuple[str, Move, SentMessage | None]
 
 
 def _remaining(distances: list[int]) -> float:
@@ -77,7 +77,7 @@ class Greedy:
         self._hidden = hidden
         self._tries = tries
         self._eager = eager
-        self.mail = Mail(stepper, clocks, tries)
+        self.messages = MessageHistory(stepper, clocks, tries)
         self._causal = clocks is not None
         self._targets = Targets(stepper)
         self._views: dict[str, View] = {}
@@ -88,7 +88,7 @@ class Greedy:
         self._start: Any = None
         #: The positions that the node has left during this change, each with its place in the run.
         self._passed: list[tuple[Position, int]] = []
-        self._found: dict[tuple[str, int | None], Lazy[Letter]] = {}
+        self._candidates: dict[tuple[str, int | None], Lazy[SentMessage]] = {}
 
     def follow(self, changes: Sequence[Change], prefix: Witness | None = None, until: int = -1) -> Change | None:
         """Extend the run to explain the changes. Return the first change for which that failed, if any.
@@ -103,7 +103,7 @@ class Greedy:
         self.owns = {actor: self._stepper.own_of(initial, actor) for actor in self._stepper.private}
         self.shared = self._stepper.shared_of(initial)
         for actor in self.owns:
-            self.mail.record(-1, (), self.position(actor), ())
+            self.messages.record(-1, (), self.position(actor), ())
         for change in changes:
             if change.index <= until:
                 self._adopt(change, given.get(change.index, []))
@@ -113,7 +113,7 @@ class Greedy:
 
     def witness(self) -> Witness:
         """Return the run so far."""
-        steps = sorted([*self._steps, *self.mail.inserted], key=lambda timed: timed[0])
+        steps = sorted([*self._steps, *self.messages.inserted], key=lambda timed: timed[0])
         return Witness(self._start, [step for _, step in steps])
 
     def position(self, actor: str) -> Position:
@@ -136,13 +136,13 @@ class Greedy:
 
     def _adopt(self, change: Change, steps: list[Step]) -> None:
         """Take the steps that another search found for a change."""
-        self.mail.deliver(change)
+        self.messages.deliver(change)
         self._targets.of(change)
         for _, actor, move in steps:
             # A step that only sends is shared between positions, so its own values mean nothing (`Stepper.sends`).
             if not move.rule.writes:
                 move = move._replace(own=self.owns[actor], shared=self.shared)
-            self._take(change, [(actor, move, self.mail.letter_of(move.received))])
+            self._take(change, [(actor, move, self.messages.find_oldest_copy(move.received))])
         self._views.pop(change.node, None)
         if not change.unseen and change.status != "down":
             self._views[change.node] = change.view
@@ -150,13 +150,13 @@ class Greedy:
 
     def _record(self, change: Change) -> None:
         if self._stepper.has_environment:
-            self.mail.record(change.index, (), self.position(ENVIRONMENT), ())
-        self.mail.record(change.index, self._passed, self.position(change.node), change.received)
+            self.messages.record(change.index, (), self.position(ENVIRONMENT), ())
+        self.messages.record(change.index, self._passed, self.position(change.node), change.received)
         self._passed = []
 
     def _explain(self, change: Change) -> bool:
         node = change.node
-        self.mail.deliver(change)
+        self.messages.deliver(change)
         if change.status == "up":
             self._take(change, [(node, move, None) for move in status_moves(self._stepper, self.position(node), "up")])
         self._answer(change)
@@ -164,16 +164,16 @@ class Greedy:
             target = self._targets.of(change)
             taken = self._search(change, target)
             if taken and self._coupled:
-                taken = self._shortened(taken, target)
+                taken = self._shorten(taken, target)
             if taken and change.crash and change.sent:
-                taken = self._with_last_send(taken, node)
+                taken = self._add_last_send(taken, node)
             if taken is None and not change.unseen:
                 return False
             self._take(change, taken or ())
             if taken is not None:
                 self._views[node] = change.view
             if taken:
-                self.mail.settle(node)
+                self.messages.settle(node)
         elif self._eager and change.received:
             self._handle_silently(change)
         if self._stepper.awaited:
@@ -188,39 +188,39 @@ class Greedy:
         return True
 
     def _take(self, change: Change, taken: Sequence[Taken]) -> None:
-        for actor, move, letter in taken:
+        for actor, move, sent in taken:
             # Steps have even places. The odd place before each is for the steps that `consume` inserts.
             time = (change.index, 2 * len(self._steps) + 2)
-            if letter is not None:
-                self.mail.consume(letter, (change.index, time[1] - 1))
+            if sent is not None:
+                self.messages.consume(sent, (change.index, time[1] - 1))
             if actor == change.node:
                 self._passed.append((self.position(actor), time[1] - 1))
             self._steps.append((time, Step(change.index, actor, move)))
             self.owns[actor] = move.own
             self.shared = move.shared
-            self.mail.post(change.index, actor, move)
+            self.messages.post(change.index, actor, move)
 
     def _answer(self, change: Change) -> None:
         """Send the awaited messages with which a node answers what it has received, without changing its state."""
         stepper = self._stepper
         node = change.node
         if stepper.awaited and stepper.handlers[node]:
-            self.mail.begin(())
-            for letter in list(itertools.islice(self.mail.likely(node), 2 * EAGER_TRIES)):
+            self.messages.begin(())
+            for sent in list(itertools.islice(self.messages.likely(node), 2 * EAGER_TRIES)):
                 position = self.position(node)
-                moves = stepper.receive(position, letter.message) if self.mail.available(letter, ()) else ()
+                moves = stepper.receive(position, sent.message) if self.messages.available(sent, ()) else ()
                 filling = [move for move in moves if stepper.only_fills(position, move.own, move.shared)]
-                self._take(change, [(node, move, letter) for move in filling[:1]])
+                self._take(change, [(node, move, sent) for move in filling[:1]])
 
     def _handle_silently(self, change: Change) -> None:
         target = Target(self._stepper, change.node, change.view)
-        self.mail.begin(target.numbers(self.owns[change.node], self.shared))
-        for letter in itertools.islice(self.mail.likely(change.node, change.received), EAGER_TRIES):
+        self.messages.begin(target.numbers(self.owns[change.node], self.shared))
+        for sent in itertools.islice(self.messages.likely(change.node, change.received), EAGER_TRIES):
             position = self.position(change.node)
-            for move in self._stepper.receive(position, letter.message):
+            for move in self._stepper.receive(position, sent.message):
                 private = move.own is not position.own and move.shared is position.shared
                 if private and not target.distance(move.own, move.shared):
-                    self._take(change, [(change.node, move, letter)])
+                    self._take(change, [(change.node, move, sent)])
                     return
 
     def _search(self, change: Change, target: Target) -> Sequence[Taken] | None:
@@ -241,40 +241,42 @@ class Greedy:
         start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
         if start.arrived:
             return ()
-        self.mail.begin(target.numbers(own, self.shared))
-        self._found = {}
-        heap = [(start.rank, next(order), start, self._likely(start, target, change), True, SLICE)]
+        self.messages.begin(target.numbers(own, self.shared))
+        self._candidates = {}
+        heap = [(start.rank, next(order), start, self._likely_steps(start, target, change), True, SLICE)]
         seen = {(crash, self.shared, *self.owns.values())}
         while heap and tries > 0:
             cost, _, path, options, likely, size = heapq.heappop(heap)
             left = size
             aging = AGING
             for option in options:
-                longer = self._extended(path, option, target, seen) if option is not None else None
+                longer = self._extend(path, option, target, seen) if option is not None else None
                 if longer is not None and longer.arrived:
                     return longer.taken
                 if longer is not None:
                     heapq.heappush(
-                        heap, (longer.rank, next(order), longer, self._likely(longer, target, change), True, SLICE)
+                        heap,
+                        (longer.rank, next(order), longer, self._likely_steps(longer, target, change), True, SLICE),
                     )
                     # After a message that comes closer the turn goes on: another one may fit exactly.
                     if longer.rank < path.rank and not (longer.taken and longer.taken[-1][2]):
                         left = 0
                         aging = 0.0
-                left = left - 1
-                tries = tries - 1
+                left -= 1
+                tries -= 1
                 if left <= 0 or tries <= 0:
-                    heapq.heappush(heap, (cost + aging, next(order), path, options, likely, size + size * bool(aging)))
+                    next_size = 2 * size if aging else size
+                    heapq.heappush(heap, (cost + aging, next(order), path, options, likely, next_size))
                     break
             else:
                 if likely:
-                    unlikely = self._unlikely(path, change)
+                    unlikely = self._unlikely_steps(path, change)
                     heapq.heappush(
                         heap, (cost + PATIENCE * (1 + len(path.taken)), next(order), path, unlikely, False, 8 * size)
                     )
         return None
 
-    def _with_last_send(self, taken: Sequence[Taken], node: str) -> Sequence[Taken]:
+    def _add_last_send(self, taken: Sequence[Taken], node: str) -> Sequence[Taken]:
         """Return the steps with one that may have sent something just before the crash, which erased its effect."""
         stepper = self._stepper
         at = next((at for at, (_, move, _) in enumerate(taken) if move.rule.is_crash), None)
@@ -283,7 +285,7 @@ class Greedy:
         own = next((move.own for actor, move, _ in reversed(taken[:at]) if actor == node), self.owns[node])
         position = stepper.position(node, own, taken[at - 1][1].shared if at else self.shared)
         crash = reboot(stepper, position)
-        hints = Hints(None, self.mail.numbers)
+        hints = Hints(None, self.messages.numbers)
         moves = (move for rule in stepper.changing[node] for move in stepper.guesses(position, rule, hints))
         for move in itertools.islice(moves, SLICE):
             again = reboot(stepper, stepper.position(node, move.own, move.shared)) if move.sent else []
@@ -291,35 +293,35 @@ class Greedy:
                 return [*taken[:at], *[(node, step, None) for step in (move, *again)], *taken[at + len(crash) :]]
         return taken
 
-    def _shortened(self, taken: Sequence[Taken], target: Target) -> Sequence[Taken]:
+    def _shorten(self, taken: Sequence[Taken], target: Target) -> Sequence[Taken]:
         """Return the steps without those that are not needed: they may decide hidden variables wrongly."""
         for at in range(len(taken) - 2, -1, -1):
             if not taken[at][1].sent:
-                taken = self._repeated([*taken[:at], *taken[at + 1 :]], target) or taken
+                taken = self._repeat([*taken[:at], *taken[at + 1 :]], target) or taken
         return taken
 
-    def _repeated(self, taken: Sequence[Taken], target: Target) -> list[Taken] | None:
+    def _repeat(self, taken: Sequence[Taken], target: Target) -> list[Taken] | None:
         """Return steps with the same actions and arguments if they lead from the current state to the target."""
         owns = dict(self.owns)
         shared = self.shared
         repeated = []
-        for actor, old, letter in taken:
+        for actor, old, sent in taken:
             moves = self._stepper.again(self._stepper.position(actor, owns[actor], shared), old)
             move = next((candidate for candidate in moves if candidate.sent == old.sent), None)
             if move is None:
                 return None
             owns[actor] = move.own
             shared = move.shared
-            repeated.append((actor, move, letter))
+            repeated.append((actor, move, sent))
         return None if target.distance(owns[target.node], shared) else repeated
 
-    def _extended(self, path: _Path, option: Sequence[Taken], target: Target, seen: set[Any]) -> _Path | None:
+    def _extend(self, path: _Path, option: Sequence[Taken], target: Target, seen: set[Any]) -> _Path | None:
         """Return the path with more steps, or None if they lead nowhere new."""
         owns = path.owns
         shared = path.shared
         must_crash = path.must_crash and bool(option) and not option[0][1].rule.is_crash
-        for actor, move, letter in option:
-            if letter is not None and not self.mail.available(letter, [step[2] for step in path.taken]):
+        for actor, move, sent in option:
+            if sent is not None and not self.messages.available(sent, [step[2] for step in path.taken]):
                 return None
             owns = {**owns, actor: move.own}
             shared = move.shared
@@ -340,74 +342,81 @@ class Greedy:
             wasted += AGING
         return _Path(owns, shared, must_crash, distances, wasted, (*path.taken, *option))
 
-    def _likely(self, path: _Path, target: Target, change: Change) -> Iterator[Sequence[Taken] | None]:
+    def _likely_steps(self, path: _Path, target: Target, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield the node's own actions that can help, and the messages that it has just received."""
         stepper = self._stepper
         node = target.node
-        position = self._of(path, node)
+        position = self._position_after(path, node)
         if path.must_crash:
             yield [(node, move, None) for move in reboot(stepper, position)]
         if stepper.awaited:
             yield [(node, move, None) for move in stepper.fill(position)] or None
         wrong = {shown.variable for shown, distance in zip(target.view, path.distances, strict=True) if distance}
-        actors = [position, *([self._of(path, ENVIRONMENT)] if stepper.has_environment else [])]
-        handled = self._handled(
-            position, itertools.chain(self.mail.within(path.taken, node), self._letters(node, None))
+        actors = [position]
+        if stepper.has_environment:
+            actors.append(self._position_after(path, ENVIRONMENT))
+        handled = self._handle_each(
+            position, itertools.chain(self.messages.within(path.taken, node), self._list_messages(node, None))
         )
         if change.delivered and not path.taken:
             yield from itertools.islice(handled, SLICE)
-        yield from self._guessed(actors, lambda rule: bool(rule.writes & wrong), wrong)
+        yield from self._guess_steps(actors, lambda rule: bool(rule.writes & wrong), wrong)
         yield from handled
-        yield from self._guessed(
+        yield from self._guess_steps(
             actors, lambda rule: not rule.writes & wrong and bool(rule.writes & self._hidden), wrong
         )
 
-    def _guessed(
+    def _guess_steps(
         self, actors: list[Position], useful: Callable[[Rule], bool], wrong: set[str]
     ) -> Iterator[Sequence[Taken]]:
         """Yield the likeliest steps by the useful actions, first those that write least besides the wrong variables."""
-        hints = Hints(None, self.mail.numbers)
+        hints = Hints(None, self.messages.numbers)
         for position in actors:
             for rule in sorted(
                 filter(useful, self._stepper.changing[position.actor]), key=lambda rule: len(rule.writes - wrong)
             ):
                 yield from ([(position.actor, move, None)] for move in self._stepper.guesses(position, rule, hints))
 
-    def _unlikely(self, path: _Path, change: Change) -> Iterator[Sequence[Taken] | None]:
+    def _unlikely_steps(self, path: _Path, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield all steps of the node and the environment, and of other nodes if they share hidden variables."""
         actors = [change.node, *(a for a in path.owns if a != change.node and (self._coupled or a == ENVIRONMENT))]
         for actor in actors:
-            position = self._of(path, actor)
+            position = self._position_after(path, actor)
             for rule in self._stepper.changing[actor]:
                 moves = self._stepper.moves(position, rule)
-                yield from ([(actor, move, None)] for move in moves if self._allowed(position, move, change))
+                yield from ([(actor, move, None)] for move in moves if self._keeps_other_views(position, move, change))
         for actor in actors:
-            position = self._of(path, actor)
-            letters = itertools.chain(self.mail.within(path.taken, actor), self._letters(actor, change.index))
-            for option in self._handled(position, letters) if self._stepper.handlers[actor] else ():
-                yield option if option and self._allowed(position, option[0][1], change) else None
-
-    def _letters(self, actor: str, until: int | None) -> Lazy[Letter]:
-        """Return the likely messages for an actor, or all in the past of an observation; computed once per search."""
-        if (actor, until) not in self._found:
-            self._found[actor, until] = Lazy(
-                self.mail.likely(actor) if until is None else self.mail.every(actor, until)
+            position = self._position_after(path, actor)
+            sent_messages = itertools.chain(
+                self.messages.within(path.taken, actor), self._list_messages(actor, change.index)
             )
-        return self._found[actor, until]
+            if self._stepper.handlers[actor]:
+                for option in self._handle_each(position, sent_messages):
+                    yield option if option and self._keeps_other_views(position, option[0][1], change) else None
 
-    def _allowed(self, position: Position, move: Move, change: Change) -> bool:
+    def _list_messages(self, actor: str, until: int | None) -> Lazy[SentMessage]:
+        """Return the likely messages for an actor, or all in the past of an observation; computed once per search."""
+        if (actor, until) not in self._candidates:
+            self._candidates[actor, until] = Lazy(
+                self.messages.likely(actor) if until is None else self.messages.every(actor, until)
+            )
+        return self._candidates[actor, until]
+
+    def _keeps_other_views(self, position: Position, move: Move, change: Change) -> bool:
         """Return whether a step leaves the views of the other nodes as they are."""
         if position.actor in (change.node, ENVIRONMENT):
             return True
         other = Target(self._stepper, position.actor, self._views.get(position.actor, ()))
         return not other.distance(move.own, move.shared)
 
-    def _handled(self, position: Position, letters: Iterator[Letter]) -> Iterator[Sequence[Taken] | None]:
-        for letter in letters:
+    def _handle_each(
+        self, position: Position, sent_messages: Iterator[SentMessage]
+    ) -> Iterator[Sequence[Taken] | None]:
+        for sent in sent_messages:
             yield None  # counts as a try
-            for move in self._stepper.receive(position, letter.message):
+            for move in self._stepper.receive(position, sent.message):
                 if move.own is not position.own or move.shared is not position.shared:
-                    yield [(position.actor, move, letter)]
+                    yield [(position.actor, move, sent)]
 
-    def _of(self, path: _Path, actor: str) -> Position:
+    def _position_after(self, path: _Path, actor: str) -> Position:
         return self._stepper.position(actor, path.owns[actor], path.shared)

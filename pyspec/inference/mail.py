@@ -27,10 +27,10 @@ AFTER = 1 << 60
 Time = tuple[int, int]
 
 
-class Letter(NamedTuple):
+class SentMessage(NamedTuple):
     """A message with its origin.
 
-    `step` is the step that sends it if that is not yet part of the run; `request` is the letter that this step answers.
+    `step` is the step that sends it if that is not yet part of the run; `request` is what this step answers.
     `serial` tells copies apart and orders a channel. It is None for a message that can be sent any number of times.
     """
 
@@ -38,7 +38,7 @@ class Letter(NamedTuple):
     time: Time
     serial: int | None = None
     step: Step | None = None
-    request: Letter | None = None
+    request: SentMessage | None = None
 
 
 class _Moment(NamedTuple):
@@ -50,7 +50,7 @@ class _Moment(NamedTuple):
     received: tuple[int, ...]
 
 
-class Mail:
+class MessageHistory:
     """The messages of one run. Without `clocks` it is not known which step can have influenced which."""
 
     def __init__(self, stepper: Stepper, clocks: Callable[[], list[dict[str, int]]] | None, tries: int) -> None:
@@ -59,7 +59,7 @@ class Mail:
         self._clocks = clocks
         self._moments: dict[int, _Moment] = {}
         self._history: dict[str, list[_Moment]] = {actor: [] for actor in stepper.private}
-        self._outbox: dict[str, list[Letter]] = {actor: [] for actor in stepper.private}
+        self._outbox: dict[str, list[SentMessage]] = {actor: [] for actor in stepper.private}
         self._recent: dict[str, tuple[int, ...]] = dict.fromkeys(stepper.private, ())
         self._consumed: set[int] = set()
         self._channels: dict[tuple[object, ...], int] = {}
@@ -100,58 +100,58 @@ class Mail:
         """Note the messages of a step of the run."""
         for message in move.sent:
             self._serials += 1
-            self._outbox[actor].append(Letter(message, (index, AFTER), self._serials))
+            self._outbox[actor].append(SentMessage(message, (index, AFTER), self._serials))
 
-    def available(self, letter: Letter, also_used: Sequence[Letter | None]) -> bool:
-        """Return whether the network can still deliver a letter after the run so far and these further ones."""
+    def available(self, sent: SentMessage, also_used: Sequence[SentMessage | None]) -> bool:
+        """Return whether the network can still deliver a message after the run so far and these further ones."""
         # A step that only sends can be repeated for each receipt, so its message is never used up.
-        name = letter.message._name
-        if letter.serial is None or name not in self._network.single:
+        name = sent.message._name
+        if sent.serial is None or name not in self._network.single:
             return True
         used = [other for other in also_used if other is not None and other.serial is not None]
-        if letter.serial in self._consumed or any(other.serial == letter.serial for other in used):
+        if sent.serial in self._consumed or any(other.serial == sent.serial for other in used):
             return False
         if name not in self._network.ordered:
             return True
-        channel = self._network.channel(letter.message)
+        channel = self._network.channel(sent.message)
         later = [other.serial or 0 for other in used if self._network.channel(other.message) == channel]
-        return letter.serial > max([self._channels.get(channel, 0), *later])
+        return sent.serial > max([self._channels.get(channel, 0), *later])
 
-    def letter_of(self, message: Rec | None) -> Letter | None:
+    def find_oldest_copy(self, message: Rec | None) -> SentMessage | None:
         """Return the oldest copy of a message that can be received only once and is still in the network."""
         if message is None or message._name not in self._network.single:
             return None
         copies = (posted for outbox in self._outbox.values() for posted in outbox if posted.message == message)
         return next((posted for posted in copies if self.available(posted, ())), None)
 
-    def consume(self, letter: Letter, now: Time) -> None:
-        """Note that a step of the run receives a letter, and insert the steps that send it."""
-        if letter.request is not None:
-            self._insert(letter.request, now)
-        if letter.step is not None:
+    def consume(self, sent: SentMessage, now: Time) -> None:
+        """Note that a step of the run receives a message, and insert the steps that send it."""
+        if sent.request is not None:
+            self._insert(sent.request, now)
+        if sent.step is not None:
             # The step changes no variable, so it can be inserted into the past without changing any later step.
-            self.inserted.append((min(letter.time, now), letter.step))
-        elif letter.serial is not None and letter.message._name in self._network.single:
-            self._consumed.add(letter.serial)
-            if letter.message._name in self._network.ordered:
-                self._channels[self._network.channel(letter.message)] = letter.serial
+            self.inserted.append((min(sent.time, now), sent.step))
+        elif sent.serial is not None and sent.message._name in self._network.single:
+            self._consumed.add(sent.serial)
+            if sent.message._name in self._network.ordered:
+                self._channels[self._network.channel(sent.message)] = sent.serial
 
-    def _insert(self, letter: Letter, now: Time) -> None:
-        if letter.step is not None:
-            self.consume(letter, now)
+    def _insert(self, sent: SentMessage, now: Time) -> None:
+        if sent.step is not None:
+            self.consume(sent, now)
 
     # ----------------------------------------------------------------------------------------- candidates
 
-    def within(self, taken: Iterable[tuple[str, Move, Letter | None]], receiver: str) -> Iterator[Letter]:
+    def within(self, taken: Iterable[tuple[str, Move, SentMessage | None]], receiver: str) -> Iterator[SentMessage]:
         """Yield the messages of steps that are not yet part of the run, with the serials that they will get."""
         serial = self._serials
         for _, move, _ in taken:
             for message in move.sent:
                 serial += 1
                 if self._is_for(message, receiver):
-                    yield Letter(message, (AFTER, AFTER), serial)
+                    yield SentMessage(message, (AFTER, AFTER), serial)
 
-    def likely(self, receiver: str, causes: Sequence[int] | None = None, depth: int = 2) -> Iterator[Letter]:
+    def likely(self, receiver: str, causes: Sequence[int] | None = None, depth: int = 2) -> Iterator[SentMessage]:
         """Yield what the senders of a node's recent deliveries sent, or could have sent, at the time."""
         if self._clocks is None:
             moments = [history[-1] for history in self._history.values()]
@@ -164,25 +164,26 @@ class Mail:
         tried: set[tuple[Position, tuple[int, ...]]] = set()
         for at, moment in enumerate(moments):
             if senders.index(senders[at]) == at:
-                yield from self._posted(
+                yield from self._list_posted(
                     senders[at], receiver, moment.observation, RECENT_MESSAGES + senders.count(senders[at])
                 )
             if (moment.after, moment.received) not in tried:
                 tried.add((moment.after, moment.received))
-                yield from self._possible(moment, receiver, 1)
-        yield from self._posted(receiver, receiver, AFTER, 1, RECENT_DELIVERIES)
-        for moment in {(past.after, past.received): past for past in moments}.values() if depth > 1 else ():
-            yield from self._possible(moment, receiver, depth)
+                yield from self._list_possible(moment, receiver, 1)
+        yield from self._list_posted(receiver, receiver, AFTER, 1, RECENT_DELIVERIES)
+        if depth > 1:
+            for moment in {(past.after, past.received): past for past in moments}.values():
+                yield from self._list_possible(moment, receiver, depth)
         if self._stepper.has_environment:
-            yield from self._posted(ENVIRONMENT, receiver, AFTER, RECENT_MESSAGES)
-            yield from self._possible(self._history[ENVIRONMENT][-1], receiver, 1)
+            yield from self._list_posted(ENVIRONMENT, receiver, AFTER, RECENT_MESSAGES)
+            yield from self._list_possible(self._history[ENVIRONMENT][-1], receiver, 1)
 
-    def every(self, receiver: str, now: int) -> Iterator[Letter]:
+    def every(self, receiver: str, now: int) -> Iterator[SentMessage]:
         """Yield what any node sent or could have sent in the past of an observation, the newest first."""
         clock = None if self._clocks is None or self._stepper.has_environment else self._clocks()[now]
         known = {actor: now if clock is None else clock.get(actor, -1) for actor in self._history}
         for sender, index in known.items():
-            yield from self._posted(sender, receiver, index, AFTER)
+            yield from self._list_posted(sender, receiver, index, AFTER)
         moments = [
             past for actor, history in self._history.items() for past in history if past.observation <= known[actor]
         ]
@@ -192,58 +193,68 @@ class Mail:
             for moment in moments:
                 if self._work > limit:
                     break
-                for letter in self._possible(moment, receiver, 3, numbers):
-                    if letter.message not in seen:
-                        seen.add(letter.message)
-                        yield letter
+                for sent in self._list_possible(moment, receiver, 3, numbers):
+                    if sent.message not in seen:
+                        seen.add(sent.message)
+                        yield sent
 
     def _is_for(self, message: Rec, receiver: str) -> bool:
         handled = message._name in self._stepper.handlers[receiver]
         return handled and self._network.receiver(message) in (None, receiver)
 
-    def _posted(self, sender: str, receiver: str, until: int, most: int, reach: int = AFTER) -> Iterator[Letter]:
+    def _list_posted(
+        self, sender: str, receiver: str, until: int, most: int, reach: int = AFTER
+    ) -> Iterator[SentMessage]:
         """Yield the last messages of the run from one actor to another; in a fifo channel the oldest comes first."""
-        letters: list[Letter] = []
+        sent_messages: list[SentMessage] = []
         outbox = self._outbox[sender]
         for at in range(len(outbox) - 1, max(-1, len(outbox) - 1 - reach), -1):
-            letter = outbox[at]
-            if letter.time[0] <= until and self._is_for(letter.message, receiver):
-                if len(letters) == most or not self.available(letter, ()):
-                    if len(letters) == most or letter.message._name in self._network.ordered:
+            sent = outbox[at]
+            if sent.time[0] <= until and self._is_for(sent.message, receiver):
+                if len(sent_messages) == most or not self.available(sent, ()):
+                    if len(sent_messages) == most or sent.message._name in self._network.ordered:
                         break
                     continue
-                letters.append(letter)
-        return iter(letters[::-1] if self._network.ordered else letters)
+                sent_messages.append(sent)
+        return iter(sent_messages[::-1] if self._network.ordered else sent_messages)
 
-    def _possible(
+    def _list_possible(
         self, moment: _Moment, receiver: str, depth: int, numbers: tuple[int, ...] | None = None
-    ) -> Iterator[Letter]:
+    ) -> Iterator[SentMessage]:
         """Yield what a node could have sent without changing its state, on its own or as an answer."""
         actor = moment.after.actor
         hints = Hints(self._stepper.nodes.get(receiver), self.numbers if numbers is None else numbers)
         for position, place in moment.places:
             time = (moment.observation, place)
             for move in islice(chain(*self._stepper.sends(position, hints)), max(0, self._tries - self._work)):
-                yield from self._letters(move, receiver, time, Step(moment.observation, actor, move), None)
+                yield from self._list_messages(move, receiver, time, Step(moment.observation, actor, move), None)
         if depth == 1 or self._work > self._tries or not self._stepper.handlers[actor]:
             return
         for position, place in moment.places:
             time = (moment.observation, place)
             for request in islice(self._requests(moment, depth - 1), MOST_REQUESTS):
                 self._work += 1
-                for move in self._stepper.receive(position, request.message) if request.time <= time else ():
+                if request.time > time:  # an answer cannot precede its request
+                    continue
+                for move in self._stepper.receive(position, request.message):
                     if move.own is position.own and move.shared is position.shared:
-                        yield from self._letters(move, receiver, time, Step(moment.observation, actor, move), request)
+                        yield from self._list_messages(
+                            move, receiver, time, Step(moment.observation, actor, move), request
+                        )
 
-    def _requests(self, moment: _Moment, depth: int) -> Iterator[Letter]:
+    def _requests(self, moment: _Moment, depth: int) -> Iterator[SentMessage]:
         actor = moment.after.actor
         if self._clocks is not None:
             yield from self.likely(actor, moment.received, depth)
         for sender in self._history if self._clocks is None else [ENVIRONMENT]:
             earlier = [past for past in self._history[sender] if past.observation <= moment.observation]
-            yield from self._posted(sender, actor, moment.observation, RECENT_MESSAGES)
-            yield from self._possible(earlier[-1], actor, 1)
+            yield from self._list_posted(sender, actor, moment.observation, RECENT_MESSAGES)
+            yield from self._list_possible(earlier[-1], actor, 1)
 
-    def _letters(self, move: Move, receiver: str, time: Time, step: Step, request: Letter | None) -> list[Letter]:
+    def _list_messages(
+        self, move: Move, receiver: str, time: Time, step: Step, request: SentMessage | None
+    ) -> list[SentMessage]:
         self._work += 1
-        return [Letter(message, time, None, step, request) for message in move.sent if self._is_for(message, receiver)]
+        return [
+            SentMessage(message, time, None, step, request) for message in move.sent if self._is_for(message, receiver)
+        ]

@@ -45,11 +45,11 @@ class _Known:
         """Yield the variables that a block may decrease."""
         for one in block:
             if isinstance(one, core.Let):
-                self._names[one.name] = self._expanded(one.value)
+                self._names[one.name] = self._expand(one.value)
             elif isinstance(one, core.When):
-                self._facts += self._facts_of(self._expanded(one.cond))
+                self._facts += self._facts_of(self._expand(one.cond))
             elif isinstance(one, core.If):
-                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expanded(one.cond))]).decreases(
+                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expand(one.cond))]).decreases(
                     one.then
                 )
                 yield from _Known(self._names, self._facts).decreases(one.other)
@@ -66,7 +66,7 @@ class _Known:
         self._names = {name: value for name, value in self._names.items() if stays(value)}
         self._facts = [fact for fact in self._facts if all(map(stays, fact))]
 
-    def _expanded(self, expr: core.Expr) -> core.Expr:
+    def _expand(self, expr: core.Expr) -> core.Expr:
         return rewritten(expr, lambda part: self._names.get(part.name) if isinstance(part, core.Local) else None)
 
     def _facts_of(self, cond: core.Expr) -> list[Fact]:
@@ -75,16 +75,20 @@ class _Known:
         if cond.op == "and":
             return [fact for part in cond.args for fact in self._facts_of(part)]
         # A strict inequality is kept as a weak one, which is all that `_grows` needs.
-        below = [(cond.args[0], cond.args[1])] if cond.op in ("lt", "le", "eq") else []
-        return [*below, *([(cond.args[1], cond.args[0])] if cond.op in ("gt", "ge", "eq") else [])]
+        facts: list[Fact] = []
+        if cond.op in ("lt", "le", "eq"):
+            facts.append((cond.args[0], cond.args[1]))
+        if cond.op in ("gt", "ge", "eq"):
+            facts.append((cond.args[1], cond.args[0]))
+        return facts
 
     def _grows(self, assign: core.Assign) -> bool:
         old: core.Expr = core.StateVar(ty.Int(), assign.var)
         for step in assign.path:
             if not isinstance(step, core.IndexStep):
                 return False
-            old = core.Op(ty.Int(), "map.at", (old, self._expanded(step.key)))
-        new = self._expanded(assign.value)
+            old = core.Op(ty.Int(), "map.at", (old, self._expand(step.key)))
+        new = self._expand(assign.value)
         lower = [new, *(low for low, high in self._facts if _shape(high) == _shape(new))]
         return any(_at_least(bound, _shape(old)) for bound in lower)
 

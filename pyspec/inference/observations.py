@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from pyspec.inference.views import View
+
+NodeStatus = Literal["down", "up"]
 
 
 class Observation(NamedTuple):
@@ -42,7 +44,7 @@ class Change:
     crash: bool = False
     unseen: bool = False
     #: After a crash: "down" until the restart, then "up".
-    status: str | None = None
+    status: NodeStatus | None = None
 
 
 def changes(observations: Sequence[Observation]) -> list[Change]:

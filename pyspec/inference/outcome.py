@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import Literal
 
 from pyspec.inference.diagnosis import describe
 from pyspec.inference.targets import Step
@@ -17,7 +18,7 @@ class Outcome:
     it: each has `observation`, `actor` and `move`. `goals` names the `reachable` goals that the run reached.
     """
 
-    verdict: str
+    verdict: Literal["accepted", "rejected", "violated", "unknown"]
     index: int | None = None
     reason: tuple[str, ...] = ()
     invariant: str | None = None

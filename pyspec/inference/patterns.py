@@ -6,7 +6,7 @@ A verdict depends on whether a distance is 0, which is exact. Its size orders th
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.model.data.values import Bag, Rec, show
 from pyspec.model.persistent.values import Cells, Long, plain
@@ -19,7 +19,7 @@ Pattern = object
 class Partial:
     """A "seq" or "record" whose parts are patterns, or a "map" whose parts are pairs of a key and a pattern."""
 
-    kind: str
+    kind: Literal["seq", "record", "map"]
     parts: tuple[Any, ...]
     name: str = ""
 

@@ -143,18 +143,16 @@ class Monitor:
         """
         results = Replay()
         state = self._start(witness.initial)
-        for predicate in self._at_start if witness.steps else ():
-            self._decided(predicate, state, witness.steps[0].observation, results)
+        if witness.steps:
+            for predicate in self._at_start:
+                self._decide(predicate, state, witness.steps[0].observation, results)
         left = [candidate for candidate in self._on_states if goals or not candidate.is_goal]
         if start_shown_at is not None:
             # That observation has no steps, so the loop below passes over it.
             due = self._on_states if witness.steps else [*self._at_start, *self._on_states, *self.at_end]
             for predicate in due:
-                if (
-                    not predicate.is_goal
-                    and self._decided(predicate, state, start_shown_at, results)
-                    and predicate in left
-                ):
+                violated = not predicate.is_goal and self._decide(predicate, state, start_shown_at, results)
+                if violated and predicate in left:
                     left.remove(predicate)
         on_steps = list(self._on_steps)
         slots = self._model.attributes
@@ -162,41 +160,41 @@ class Monitor:
             taken = []
             for step in group:
                 before = state
-                state = self._after(state, step)
+                state = self._take_step(state, step)
                 rule = step.move.rule
                 written = self._writes[rule.action.name] | rule.writes
                 changed = {name for name in written if getattr(state, slots[name]) != getattr(before, slots[name])}
                 taken.append((step, before, state, changed))
             for predicate in list(on_steps):
-                if self._broken_by(
-                    predicate, [row for row in taken if not predicate.reads.isdisjoint(row[3])], results
-                ):
+                relevant = [row for row in taken if not predicate.reads.isdisjoint(row[3])]
+                if self._check_steps(predicate, relevant, results):
                     on_steps.remove(predicate)
             changed = changed.union(*[row[3] for row in taken])
             # After the first evaluation, a property keeps its value until a variable that it reads changes.
             for predicate in [pending for pending in left if not number or not pending.reads.isdisjoint(changed)]:
-                if self._decided(predicate, state, step.observation, results):
+                if self._decide(predicate, state, step.observation, results):
                     left.remove(predicate)
-        for predicate in self.at_end if witness.steps else ():
-            if goals or not predicate.is_goal:
-                self._decided(predicate, state, witness.steps[-1].observation, results)
+        if witness.steps:
+            for predicate in self.at_end:
+                if goals or not predicate.is_goal:
+                    self._decide(predicate, state, witness.steps[-1].observation, results)
         return results
 
-    def _broken_by(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], results: Replay) -> bool:
+    def _check_steps(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], results: Replay) -> bool:
         """Record the first of an observation's steps that violates a step property, and return whether one does."""
         for step, before, after, _ in taken:
-            if self._decided(predicate, before, step.observation, results, after):
+            if self._decide(predicate, before, step.observation, results, after):
                 results.violations[-1] = results.violations[-1]._replace(between_views=len(taken) > 1)
                 return True
         return False
 
-    def _decided(self, predicate: Predicate, state: Any, observation: int, results: Replay, after: Any = None) -> bool:
+    def _decide(self, predicate: Predicate, state: Any, observation: int, results: Replay, after: Any = None) -> bool:
         """Record a goal that is reached or a property that is violated, and return whether there is one."""
         following = [getattr(after, self._model.attributes[name]) for name in predicate.following]
         try:
             if bool(predicate.holds(state, *following)) != predicate.is_goal:
                 return False
-            lines = [] if predicate.is_goal else self._why(predicate, state, after)
+            lines = [] if predicate.is_goal else self._explain(predicate, state, after)
         except EvaluationError as problem:
             # The instance's bounds may be the cause, so this is no violation. The caller tries a larger one.
             if problem.kind in ("range", "capacity", "key"):
@@ -210,7 +208,7 @@ class Monitor:
             results.violations.append(Violation(predicate, observation, lines))
         return True
 
-    def _why(self, predicate: Predicate, state: Any, after: Any) -> list[str]:
+    def _explain(self, predicate: Predicate, state: Any, after: Any) -> list[str]:
         def primed(expr: core.Expr) -> core.Expr | None:
             if isinstance(expr, core.Local) and expr.name.startswith(_NEXT):
                 return core.Prime(expr.type, core.StateVar(expr.type, expr.name.removeprefix(_NEXT)))
@@ -228,7 +226,7 @@ class Monitor:
                 return state
         raise TooSmall("no initial state matches")
 
-    def _after(self, state: Any, step: Step) -> Any:
+    def _take_step(self, state: Any, step: Step) -> Any:
         move = step.move
         network = self._stepper.network
         state = state._unsent()

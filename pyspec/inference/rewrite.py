@@ -33,12 +33,13 @@ def for_inference(spec: core.Spec) -> core.Spec:
     budgets = {var.name for var in spec.vars if var.kind == "budget"}
     sets = {var.name for var in spec.vars if var.kind == "pool" and isinstance(var.type, ty.Set)}
     actions = [
-        _unbudgeted(action, budgets) if action.kind == "fault" else _resending(action, sets) for action in spec.actions
+        _drop_budget(action, budgets) if action.kind == "fault" else _allow_resending(action, sets)
+        for action in spec.actions
     ]
     return dataclasses.replace(spec, actions=tuple(actions))
 
 
-def _unbudgeted(action: core.Action, budgets: set[str]) -> core.Action:
+def _drop_budget(action: core.Action, budgets: set[str]) -> core.Action:
     body = [
         statement
         for statement in action.body
@@ -47,7 +48,7 @@ def _unbudgeted(action: core.Action, budgets: set[str]) -> core.Action:
     return dataclasses.replace(action, body=tuple(body))
 
 
-def _resending(action: core.Action, sets: set[str]) -> core.Action:
+def _allow_resending(action: core.Action, sets: set[str]) -> core.Action:
     """Drop `when M not in network` from an action that only sends M: sending it again changes nothing."""
     writes = [node for node in nodes(action) if isinstance(node, core.Assign)]
     if len(writes) != 1 or writes[0].var not in sets or not isinstance(writes[0].value, core.Op):

@@ -204,8 +204,9 @@ class Stepper:
         """Empty the caches if they are large. Call it only between runs: it invalidates every `Values`."""
         if self.work - self._cleared_at > CACHE_LIMIT:
             for position in self._positions.values():
+                # Suspended generators refer back to their position.
                 position.sends = {}
-                position.guesses = {}  # suspended generators refer back to their position
+                position.guesses = {}
             self._values = {}
             self._positions = {}
             self._sends = {}
@@ -213,7 +214,7 @@ class Stepper:
 
     # ------------------------------------------------------------------------------------------------ states
 
-    def _interned(self, items: tuple[Any, ...]) -> Values:
+    def _intern(self, items: tuple[Any, ...]) -> Values:
         values = self._values.get(items)
         if values is None:
             values = self._values[items] = Values(items)
@@ -222,11 +223,11 @@ class Stepper:
     def own_of(self, state: Any, actor: str) -> Values:
         """Return the private variables of an actor in a whole state."""
         me = self.nodes.get(actor)
-        return self._interned(tuple([getattr(state, slot)[me] for slot in self._private_slots[actor]]))
+        return self._intern(tuple([getattr(state, slot)[me] for slot in self._private_slots[actor]]))
 
     def shared_of(self, state: Any) -> Values:
         """Return the shared variables of a whole state."""
-        return self._interned(tuple([getattr(state, slot) for slot in self._shared_slots]))
+        return self._intern(tuple([getattr(state, slot) for slot in self._shared_slots]))
 
     def position(self, actor: str, own: Values, shared: Values) -> Position:
         """Return the one position with these values."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from pyspec.inference.arguments import numbers_in
-from pyspec.inference.observations import Change
+from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.patterns import distance, size
 from pyspec.inference.stepper import Move, Position, Stepper, Values
 from pyspec.inference.views import Shown
@@ -132,7 +132,7 @@ def reboot(stepper: Stepper, position: Position) -> list[Move]:
     return moves
 
 
-def status_moves(stepper: Stepper, position: Position, status: str) -> list[Move]:
+def status_moves(stepper: Stepper, position: Position, status: NodeStatus) -> list[Move]:
     """Return the steps that take a node with `restart later` "down" or bring it "up"."""
     if "restart" not in stepper.faults[position.actor]:
         return []

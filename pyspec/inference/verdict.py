@@ -43,7 +43,7 @@ class Budget:
     deadline: float = math.inf
 
 
-class Run:
+class RunCheck:
     """The check of one run. `showable` names the variables that each node has."""
 
     def __init__(
@@ -94,10 +94,10 @@ class Run:
         repairs = 1
         while True:
             failed, greedy = self.follow(prefix=prefix)
-            before = self._with_properties(greedy.witness(), failed)
+            before = self._check_properties(greedy.witness(), failed)
             if failed is None or before.verdict == "violated":
                 return before
-            undone, unnoticed = self._after_rollback(failed)
+            undone, unnoticed = self._check_after_rollback(failed)
             if undone and (undone.verdict == "accepted" or (unnoticed and (undone.index or 0) > failed.index)):
                 return undone
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
@@ -105,11 +105,11 @@ class Run:
             if isinstance(decided, Stuck):
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
-                return self._failure(decided, greedy if decided.change is failed else None, before)
+                return self._report_failure(decided, greedy if decided.change is failed else None, before)
             prefix = (decided, until)
             repairs = repairs + 1
 
-    def _after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
+    def _check_after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
         """Return the verdict without the steps that a crash may have undone, and whether those sent nothing."""
         # A single node has no witness but its clients, whose replies are not seen.
         if not failed.crash or len(self._showable) == 1:
@@ -117,7 +117,7 @@ class Run:
         earlier = rolled_back(self._observations, failed, {var.name for var in self._models.spec.vars if var.stable})
         if earlier is None:
             return None, False
-        return Run(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
+        return RunCheck(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
 
     def _decide(self, failed: Change, until: int) -> Witness | Stuck:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
@@ -125,20 +125,20 @@ class Run:
             return Stuck(failed, "only the fast search ran", [])
         # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
         # nothing.
-        result = self._exhaustive(until, relaxed=True)
+        result = self._search_exhaustively(until, relaxed=True)
         if not isinstance(result, Stuck) or result.gave_up is not None:
-            result = self._exhaustive(until, relaxed=False)
+            result = self._search_exhaustively(until, relaxed=False)
         assert result is not None
         return Stuck(failed, result.gave_up, []) if isinstance(result, Stuck) and result.gave_up else result
 
-    def _exhaustive(self, until: int, relaxed: bool) -> Witness | Stuck | None:
+    def _search_exhaustively(self, until: int, relaxed: bool) -> Witness | Stuck | None:
         tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
         search = Exhaustive(self._stepper, self._clocks, self._hidden, relaxed, tokens)
         return search.follow(self.changes, until)
 
     # ------------------------------------------------------------------------------------------------ reasons
 
-    def _failure(self, stuck: Stuck, greedy: Greedy | None, before: Outcome) -> Outcome:
+    def _report_failure(self, stuck: Stuck, greedy: Greedy | None, before: Outcome) -> Outcome:
         change = stuck.change
         name = self._models.spec.name
         earlier = (
@@ -146,9 +146,9 @@ class Run:
         )
         last = next((other.view for other in earlier), ())
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
-        lines = self._diagnosis(stuck, greedy, last) if self._budget.effort else []
+        lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
-        gave_up = self._too_small(change) or stuck.gave_up
+        gave_up = self._find_exceeded_bound(change) or stuck.gave_up
         if gave_up is None:
             reason = (f"no steps of {name} explain {what}", *lines)
         else:
@@ -156,7 +156,7 @@ class Run:
                 f"found no steps of {name} that explain {what}",
                 *lines,
                 f"no verdict: {gave_up}",
-                *self._advice(),
+                *self._advise(),
             )
         return Outcome(
             "unknown" if gave_up else "rejected",
@@ -167,7 +167,7 @@ class Run:
             differing=tuple(shown.name for shown in change.view if shown not in last),
         )
 
-    def _diagnosis(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
+    def _diagnose(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
         change = stuck.change
         stepper = self._stepper
         unmoved = Target(stepper, change.node, last)
@@ -178,17 +178,17 @@ class Run:
         if not positions and greedy is None:
             return []
         position = greedy.position(change.node) if greedy and not positions else positions[0]
-        letters = islice(greedy.mail.likely(change.node), MESSAGES) if greedy else ()
+        sent_messages = islice(greedy.messages.likely(change.node), MESSAGES) if greedy else ()
         target = Target(stepper, change.node, change.view)
         diagnosis = Diagnosis(stepper, self._models.unguarded(stepper), position, target)
-        return diagnosis.lines([letter.message for letter in letters], change.crash)
+        return diagnosis.lines([sent.message for sent in sent_messages], change.crash)
 
-    def _advice(self) -> list[str]:
+    def _advise(self) -> list[str]:
         names = self._hidden & self._stepper.written & set().union(*self._showable.values())
         short = sorted(name.rpartition(".")[2] for name in names)
         return [f"it may help to show {', '.join(short)} in the view, whole"] if short else []
 
-    def _too_small(self, change: Change) -> str | None:
+    def _find_exceeded_bound(self, change: Change) -> str | None:
         """Return which bound of the instance a view exceeds, if any."""
         constants = self._stepper.model.instance.constants
         for shown in change.view:
@@ -205,7 +205,7 @@ class Run:
             return None
         return None if witness.steps and witness.steps[0].observation <= first.index else first.index
 
-    def _with_properties(self, witness: Witness, failed: Change | None) -> Outcome:
+    def _check_properties(self, witness: Witness, failed: Change | None) -> Outcome:
         """Return the verdict on the part of the run that the specification explains: all before `failed`."""
         start_shown_at = self._find_shown_start(witness, failed)
         try:

@@ -87,7 +87,7 @@ class Views:
             if name not in last or last[name][0] != value:
                 # The copy is for the next comparison: the program may change its own object in place.
                 shown = self._shown(node, name, value)
-                last[name] = (_copied(value), shown)
+                last[name] = (_copy_value(value), shown)
         made = tuple([last[name][1] for name in view])
         self._whole[node] = ({name: last[name][0] for name in view}, made)
         return made
@@ -152,15 +152,15 @@ def _extends(value: object, old: object) -> bool:
     return type(value) is list and type(old) is list and value[: len(old)] == old
 
 
-def _copied(value: Any) -> object:
+def _copy_value(value: Any) -> object:
     """Return a copy that later changes of the program's data do not reach."""
     kind = type(value)
     if kind in _IMMUTABLE:
         return value
     if kind is list or kind is tuple:
-        return kind([item if type(item) in _IMMUTABLE else _copied(item) for item in value])
+        return kind([item if type(item) in _IMMUTABLE else _copy_value(item) for item in value])
     if kind is dict:
-        return {key: item if type(item) in _IMMUTABLE else _copied(item) for key, item in value.items()}
+        return {key: item if type(item) in _IMMUTABLE else _copy_value(item) for key, item in value.items()}
     if kind is set and _IMMUTABLE.issuperset(map(type, value)):
         return set(value)
     try:

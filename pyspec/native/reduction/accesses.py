@@ -118,9 +118,9 @@ class Accesses:
         try:
             return facts_of(evaluate(expr, Scope(functions=self.functions, locals=known)))
         except (KeyError, EvaluationError):  # it reads the state, or a name that is not known
-            return self._in_part(expr, names)
+            return self._facts_of_parts(expr, names)
 
-    def _in_part(self, expr: core.Expr, names: Names) -> Facts:
+    def _facts_of_parts(self, expr: core.Expr, names: Names) -> Facts:
         if isinstance(expr, core.Field) and isinstance(expr.item, core.Local | core.Field):  # others may fail
             return {path[1:]: fact for path, fact in self.facts(expr.item, names).items() if path[:1] == (expr.name,)}
         items: list[tuple[object, core.Expr]] = list(enumerate(expr.items)) if isinstance(expr, core.TupleExpr) else []
@@ -178,7 +178,7 @@ class Accesses:
 
     def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
         if function.cycle:
-            return self._in_cycle(function.cycle)
+            return self._reads_of_cycle(function.cycle)
         # `fronts` decides between HEAD and READ in the body, so it is part of the key.
         key = (function.name, frozenset(self.fronts), *[frozenset(facts_known.items()) for facts_known in args])
         if key not in self._calls:
@@ -186,7 +186,7 @@ class Accesses:
             self._calls[key] = frozenset(self.reads(function.body, given))
         return self._calls[key]
 
-    def _in_cycle(self, cycle: tuple[str, ...]) -> frozenset[Access]:
+    def _reads_of_cycle(self, cycle: tuple[str, ...]) -> frozenset[Access]:
         """What the functions of a cycle read, for any arguments."""
         key = (cycle, frozenset(self.fronts))
         if key not in self._calls:

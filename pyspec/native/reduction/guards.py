@@ -37,7 +37,7 @@ class Guards:
                 for cond in conjuncts(one.cond):
                     if not self._total(cond, names):
                         return
-                    yield from self._passed(cond)
+                    yield from self._pass_guard(cond)
             elif isinstance(one, core.Let) and self._total(one.value, names):
                 names[one.name] = accesses.facts(one.value, names)
                 self._unknown |= set() if () in names[one.name] else {one.name}
@@ -48,7 +48,7 @@ class Guards:
             else:
                 return
 
-    def _passed(self, cond: core.Expr) -> Iterator[core.Expr]:
+    def _pass_guard(self, cond: core.Expr) -> Iterator[core.Expr]:
         reads = set(self.accesses.reads(cond, self.names))
         # The guard is tested in the state before the step, outside the action. So it may not depend on a choice, on
         # what the action has written, or on an earlier guard (as HEAD does).

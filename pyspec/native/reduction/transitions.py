@@ -36,7 +36,7 @@ INT = ty.Int()
 
 
 @dataclass(frozen=True)
-class Divided:
+class DividedAction:
     """An action whose only parameter is the index of its transition, starting at `first`. `passed` counts its leading
     guards that hold. `others` are later guards that can be tested without the earlier ones."""
 
@@ -55,7 +55,7 @@ class Transitions:
     that can overflow, the transitions that remove items from it.
     """
 
-    actions: tuple[Divided, ...]
+    actions: tuple[DividedAction, ...]
     needs: tuple[tuple[int, ...], ...]
     instead: tuple[tuple[int, ...], ...]
     drains: tuple[int, ...]
@@ -199,7 +199,7 @@ class _Parts:
             self.free[0] = replace(self.free[0], cond=core.Op(BOOL, "eq", (to, core.Local(of, RECEIVER))))
         return pool
 
-    def divided(self, first: int) -> Divided:
+    def divided(self, first: int) -> DividedAction:
         """The action with the number of a row in place of its parameters."""
         of = ty.Range(0, len(self.rows) - 1)
         lets = [core.Let(name, _by_row(kind, [row[name] for row in self.rows])) for name, kind in self.fixed.items()]
@@ -210,7 +210,7 @@ class _Parts:
             guards.append(core.When(there))
         number = core.Param(NUMBER, of, core.Domain(ty.Set(of), of))
         action = replace(self.action, params=(number,), body=(*lets, *self.free, *self.action.body))
-        return Divided(action, first, _passed(guards, 0), self.others)
+        return DividedAction(action, first, _count_passed(guards, 0), self.others)
 
     def uses(self, row: dict[str, Value]) -> list[set[Access]]:
         """For each guard, the accesses that could change its result or make it fail; then all accesses of the row."""
@@ -235,15 +235,16 @@ class _Parts:
                     reads = {(Mode.HEAD, queue)}
                 # The weaker modes hold only for a guard that is true. The entry for the false guard, above, has the
                 # plain reads.
-                reads = self._lasting(guard.cond, names) or reads
+                reads = self._lasting_accesses(guard.cond, names) or reads
             whole |= reads
             earlier |= reads if isinstance(guard, core.Let) or any(map(may_fail, expressions(guard))) else set()
         if pool := accesses.place(self.pool, names):
             whole = {(Mode.TAKE, pool.below(names[self.free[0].var]))}
             per_guard.append(whole)
-        return [*per_guard, whole | set(accesses.block((*self.free[bool(pool) :], *self.rest), names))]
+        choices = self.free[1:] if pool else self.free  # TAKE stands for the choice of the message
+        return [*per_guard, whole | set(accesses.block((*choices, *self.rest), names))]
 
-    def _lasting(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
+    def _lasting_accesses(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
         """The accesses of a guard that stays true when a queue shrinks or a set grows; empty for other guards."""
         accesses = self.accesses
         less = operands(cond, "lt", "le")
@@ -264,10 +265,10 @@ def _names(row: dict[str, Value]) -> dict[str, Facts]:
     return {name: facts_of(value) for name, value in row.items()}
 
 
-def _passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
+def _count_passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
     if not any(isinstance(guard, core.When) for guard in guards):
         return core.Lit(INT, count)
     first, *rest = guards
     if isinstance(first, core.Let):
-        return core.LetExpr(INT, first.name, first.value, _passed(rest, count))
-    return core.IfExpr(INT, first.cond, _passed(rest, count + 1), core.Lit(INT, count))
+        return core.LetExpr(INT, first.name, first.value, _count_passed(rest, count))
+    return core.IfExpr(INT, first.cond, _count_passed(rest, count + 1), core.Lit(INT, count))

@@ -167,15 +167,15 @@ def _ranks(described: Mapping[Key, _Description]) -> dict[Key, tuple[int, str, s
     references = {
         key: [to for to in description.references if to in described] for key, description in described.items()
     }
-    colours = _refined(shapes, references)
+    colours = _refine(shapes, references)
     while tied := [colour for colour, count in Counter(colours.values()).items() if count > 1]:
         # Such declarations are nearly always symmetric, and then it does not matter which one is singled out.
         chosen = next(key for key, colour in colours.items() if colour == min(tied))
-        colours = _refined(colours | {chosen: "chosen"}, references)
+        colours = _refine(colours | {chosen: "chosen"}, references)
     return {key: (len(description.words), shapes[key], colours[key]) for key, description in described.items()}
 
 
-def _refined(colours: dict[Key, str], references: Mapping[Key, list[Key]]) -> dict[Key, str]:
+def _refine(colours: dict[Key, str], references: Mapping[Key, list[Key]]) -> dict[Key, str]:
     """Mixes the colours of neighbours into each colour, until that separates no more declarations."""
     while True:
         users: dict[Key, list[tuple[str, int]]] = {key: [] for key in colours}

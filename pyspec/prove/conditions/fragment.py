@@ -64,7 +64,7 @@ class Arithmetic:
 
 
 @dataclass
-class Found:
+class GraphContribution:
     """The contribution of one formula to the sort graph. `positions`: the ordered sorts whose indices it uses."""
 
     arcs: set[Arc] = field(default_factory=set)
@@ -120,11 +120,11 @@ def explain(spec: core.Spec, flaws: tuple[str, ...] = (), only: Container[str] |
     """Analyzes the sort graphs of a specification's obligations for any size, or of those named in `only`."""
     problem = Obligations(without_crashes(spec), flaws=flaws)
     unsupported = problem.leave_out_unsupported()
-    known: dict[tuple[int, bool], tuple[Truth, Found]] = {}  # keeps the formula, so z3 cannot reuse its id
+    known: dict[tuple[int, bool], tuple[Truth, GraphContribution]] = {}  # keeps the formula, so z3 cannot reuse its id
 
-    def read(formula: Truth, positive: bool) -> Found:
+    def read(formula: Truth, positive: bool) -> GraphContribution:
         if isinstance(formula, bool):
-            return Found()
+            return GraphContribution()
         key = formula.get_id(), positive
         if key not in known:
             known[key] = formula, found_in(formula, positive)
@@ -132,16 +132,18 @@ def explain(spec: core.Spec, flaws: tuple[str, ...] = (), only: Container[str] |
 
     analyses = []
     arcs = set()
-    for obligation in (candidate for candidate in problem.all() if only is None or candidate.name in only):
+    for obligation in problem.all():
+        if only is not None and obligation.name not in only:
+            continue
         places = _places(spec, obligation, {name: axiom.text for name, axiom in problem.encoder.u.axioms.items()})
-        graph, arithmetic = _together(obligation, read, places)
+        graph, arithmetic = _combine(obligation, read, places)
         arcs |= graph
         analyses.append(Analysis(obligation.name, cycles({arc for arc, _ in graph}), tuple(sorted(arithmetic))))
     return Explanation(tuple(analyses), tuple(sorted(arcs)), unsupported)
 
 
-def _together(
-    obligation: Obligation, read: Callable[[Truth, bool], Found], places: Callable[[str], Place]
+def _combine(
+    obligation: Obligation, read: Callable[[Truth, bool], GraphContribution], places: Callable[[str], Place]
 ) -> tuple[set[tuple[Arc, Place]], set[tuple[Arithmetic, Place]]]:
     """The arcs and arithmetic of an obligation's hypotheses and negated goal. The order axiom of a sort is ignored if
     its indices are only compared, since the solver then sees a plain order relation."""
@@ -164,7 +166,7 @@ _ARITHMETIC = {
 _COMPARED = (z3.Z3_OP_LE, z3.Z3_OP_LT, z3.Z3_OP_GE, z3.Z3_OP_GT, z3.Z3_OP_EQ)
 
 
-def found_in(formula: Any, positive: bool) -> Found:
+def found_in(formula: Any, positive: bool) -> GraphContribution:
     """The contribution to the sort graph of a formula that is asserted (`positive`) or negated."""
     visitor = _Visitor()
     visitor.visit(formula, positive, ())
@@ -175,7 +177,7 @@ def found_in(formula: Any, positive: bool) -> Found:
 class _Visitor:
     """Traverses a formula. `positive` is the polarity, None where a subformula occurs with both."""
 
-    found: Found = field(default_factory=Found)
+    found: GraphContribution = field(default_factory=GraphContribution)
     _seen: set[tuple[int, bool | None, Scope]] = field(default_factory=set)
     _free: dict[int, frozenset[int]] = field(default_factory=dict)
 
@@ -292,7 +294,7 @@ def cycles(arcs: Iterable[Arc]) -> tuple[tuple[str, ...], ...]:
     for arc in arcs:
         after.setdefault(arc.source, set()).add(arc.target)
     paths = {_shortest_path(after, target, source) for source, targets in after.items() for target in targets}
-    return tuple(sorted({_rotated(path) for path in paths if path}, key=lambda path: (len(path), path)))
+    return tuple(sorted({_rotate(path) for path in paths if path}, key=lambda path: (len(path), path)))
 
 
 def _shortest_path(after: Mapping[str, set[str]], start: str, end: str) -> tuple[str, ...]:
@@ -309,7 +311,7 @@ def _shortest_path(after: Mapping[str, set[str]], start: str, end: str) -> tuple
     return ()
 
 
-def _rotated(path: tuple[str, ...]) -> tuple[str, ...]:
+def _rotate(path: tuple[str, ...]) -> tuple[str, ...]:
     first = path.index(min(path))
     return (*path[first:], *path[:first])
 

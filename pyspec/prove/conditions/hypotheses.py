@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import Any, Literal
 
 import z3
 
@@ -57,7 +57,7 @@ class Hypotheses:
     @cached_property
     def goal(self) -> frozenset[str]:
         """The symbols in the goal and in the definitions of the functions that it calls."""
-        return self._unfolded(self.named[-1])
+        return self._unfold(self.named[-1])
 
     @cached_property
     def _meanings(self) -> Mapping[str, frozenset[str]]:
@@ -71,7 +71,7 @@ class Hypotheses:
         """The functions in the goal that have a definition."""
         return [name for name in self._meanings if name in self.named[-1]]
 
-    def _unfolded(self, names: frozenset[str]) -> frozenset[str]:
+    def _unfold(self, names: frozenset[str]) -> frozenset[str]:
         return names.union(*(self._meanings.get(name, frozenset()) for name in names))
 
     @cached_property
@@ -86,7 +86,7 @@ class Hypotheses:
             return next(weights) / (next(weights) or 1)
 
         def distance(label: str) -> tuple[bool, float]:
-            names = self._unfolded(named.get(label, frozenset()))
+            names = self._unfold(named.get(label, frozenset()))
             similar = share(names & touched, names) + share(names & self.goal, names | self.goal)
             return property_of(label) != property_of(self.near[0]), -similar
 
@@ -97,7 +97,7 @@ class Hypotheses:
         """Growing sets of `near`. The first has those that mention only variables of the goal, the step and the axioms.
         Each next one allows the further variables that admit the most, and the best ranked."""
         pairs = zip(self.labels, self.named, strict=True)
-        named = {label: frozenset(_PART.sub("", x) for x in self._unfolded(names)) for label, names in pairs}
+        named = {label: frozenset(_PART.sub("", x) for x in self._unfold(names)) for label, names in pairs}
         always = (names for label, names in named.items() if label == STEP or label.startswith(("axiom ", "assume ")))
         allowed = named[self.labels[-1]].union(*always)
         weights = {label: 1 / (rank + 3) for rank, label in enumerate(self.ranked) if label in named}
@@ -125,7 +125,7 @@ class Selection:
     """A rule for selecting among the hypotheses of an obligation."""
 
     closeness: float = 0.0  # the minimum fraction of a hypothesis's symbols that also occur in the goal
-    meanings: str = "all"  # which definitions to include: "all", those used in the "goal", or "none"
+    meanings: Literal["all", "goal", "none"] = "all"  # which definitions to include; "goal" for those that it uses
     neighbours: int = 0  # how many invariants and lemmas, the most similar to the goal first; 0 for all
     share: float = 1.0  # the fraction of those to keep, chosen at random by `seed`
     seed: int = 0
@@ -202,19 +202,19 @@ def promises(formula: Any, positive: bool) -> bool:
 
 def flattened(formula: Any) -> Any:
     """Merges a formula's leading universal quantifiers, even across implications, so that z3 picks other patterns."""
-    variables, guards, rest = _stripped(formula)
+    variables, guards, rest = _strip_quantifiers(formula)
     if not variables:
         return formula
     return z3.ForAll(variables, z3.Implies(z3.And(guards), rest) if guards else rest)
 
 
-def _stripped(formula: Any) -> tuple[list[Any], list[Any], Any]:
+def _strip_quantifiers(formula: Any) -> tuple[list[Any], list[Any], Any]:
     if z3.is_quantifier(formula) and formula.is_forall() and not formula.num_patterns():
         # Variables are named by depth (`pyspec.prove.encoding.universe`), so none is captured.
         variables = [z3.Const(formula.var_name(at), formula.var_sort(at)) for at in range(formula.num_vars())]
-        more, guards, rest = _stripped(z3.substitute_vars(formula.body(), *reversed(variables)))
+        more, guards, rest = _strip_quantifiers(z3.substitute_vars(formula.body(), *reversed(variables)))
         return [*variables, *more], guards, rest
     if z3.is_implies(formula):
-        more, guards, rest = _stripped(formula.arg(1))
+        more, guards, rest = _strip_quantifiers(formula.arg(1))
         return more, [formula.arg(0), *guards], rest
     return [], [], formula

@@ -31,6 +31,7 @@ from pyspec.prove.conditions.parts import (
     STEPS,
     Given,
     Obligation,
+    ObligationKind,
     Part,
     conjuncts,
     parts_of,
@@ -178,7 +179,7 @@ class Obligations:
     def _premise(self, part: Part, env: Env) -> Truth:
         return by_cases(self.encoder.u, part.body, self.encoder.truth(part.body, env))
 
-    def _afterwards(self, state: Mapping[str, Val], without: frozenset[str]) -> Given:
+    def _assume_afterwards(self, state: Mapping[str, Val], without: frozenset[str]) -> Given:
         """The invariants and lemmas in a post-state, except those in `without`."""
         hypotheses = []
         for part in self.parts:
@@ -196,10 +197,10 @@ class Obligations:
     def relative(self, action: core.Action, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """The obligations that an action preserves a conjunct if it preserves the others, except those in `without`."""
         for number, (run, given) in enumerate(self.runs(action)):
-            after = self._afterwards(run.state, without | {part.label})
-            yield from (obligation for obligation in self._of_run(action, number, run, [*given, *after], part.label))
+            after = self._assume_afterwards(run.state, without | {part.label})
+            yield from self._of_run(action, number, run, [*given, *after], part.label)
 
-    def _axioms(self, kind: str, part: Part | None) -> Given:
+    def _axioms(self, kind: ObligationKind, part: Part | None) -> Given:
         """The axioms about the symbols used so far."""
         axioms = self.encoder.u.axioms.items()
         everything = kind == "initial" or (kind != "step" and part is not None and _has_majority(part.body))
@@ -207,7 +208,7 @@ class Obligations:
         return [(f"axiom {name}", axiom.formula) for name, axiom in used]
 
     def _obligation(
-        self, kind: str, action: str | None, part: Part | None, given: Given, goal: Truth, span: Span
+        self, kind: ObligationKind, action: str | None, part: Part | None, given: Given, goal: Truth, span: Span
     ) -> Obligation:
         named = [*self.encoder.opaque.definitions(), *self._axioms(kind, part), *given]
         kept = tuple((label, formula) for label, formula in named if formula is not True)
@@ -234,7 +235,8 @@ class Obligations:
     def all(self) -> Iterator[Obligation]:
         """Every obligation of the specification."""
         yield from self.initial()
-        yield from self.initial_values() if self.about_states else ()
+        if self.about_states:
+            yield from self.initial_values()
         for action in self.spec.actions:
             yield from self.steps(action)
         yield from self.definitions()
@@ -284,7 +286,9 @@ class Obligations:
 
     def ranges(self) -> Given:
         """The hypotheses, for any size, that the variables' types are not empty: `var x: 0..N` implies N >= 0."""
-        several = () if self.encoder.finite else inhabited(self.spec)
+        if self.encoder.finite:
+            return []
+        several = inhabited(self.spec)
         return [self._hypothesis(ASSUMED + text, partial(self._truth_before, cond)) for text, cond in several]
 
     def initial_values(self) -> Iterator[Obligation]:
@@ -329,7 +333,7 @@ class Obligations:
         return self.encoder.truth(with_greatest(part.body) if self.encoder.finite_sets else part.body, env)
 
     def _goal(
-        self, kind: str, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
+        self, kind: ObligationKind, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
     ) -> Iterator[Obligation]:
         with self.encoder.u.collecting() as facts:
             goal = make()
@@ -364,7 +368,7 @@ class Obligations:
         env = Env(run.state)
         steps = Env(self.before, run.state)
         if only in (None, ""):
-            yield from self._safe(name, run, given, action.span)
+            yield from self._no_error(name, run, given, action.span)
         # The run has no successor. Its errors were checked above, since they may precede the false guard.
         if False in run.conds:
             return
@@ -392,13 +396,14 @@ class Obligations:
     def _both_sides(self, run: Run, given: Given) -> Given:
         """All hypotheses about a step and both its states. Only for goals that no other proof depends on."""
         steps = self._step_hypotheses(Env(self.before, run.state))
-        return [*given, *self._afterwards(run.state, frozenset()), *steps]
+        return [*given, *self._assume_afterwards(run.state, frozenset()), *steps]
 
     def witnessed(self, action: core.Action, part: Part) -> Iterator[Obligation]:
         """The obligations that an action refines an abstract action, with its own parameters as witnesses."""
         body = witnessed(part.body, action)
-        for number, (run, given) in enumerate(self.runs(action) if body is not None else ()):
-            assert body is not None
+        if body is None:
+            return
+        for number, (run, given) in enumerate(self.runs(action)):
             name = _name_of(action, number)
             env = Env(self.before, run.state, run.locals)
             make = partial(self.encoder.truth, body, env)
@@ -435,7 +440,7 @@ class Obligations:
             step = (STEP, conj((*facts, *run.conds)))
             yield run, [*self.assumptions(), *self.types(), *self.induction(), step]
 
-    def _safe(self, name: str, run: Run, given: Given, span: Span) -> Iterator[Obligation]:
+    def _no_error(self, name: str, run: Run, given: Given, span: Span) -> Iterator[Obligation]:
         """The obligation that a run has no evaluation error. Its guards are not assumed: an error can come before a
         guard that fails."""
         if not run.checks:

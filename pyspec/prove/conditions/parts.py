@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Container
 from dataclasses import dataclass
+from typing import Literal
 
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
@@ -20,6 +21,7 @@ EVALUATION = ""
 NAMED = "what the conjunct names"
 #: The label prefix of a hypothesis that the report lists as assumed; the rest of the label describes it.
 ASSUMED = "assumed that "
+ObligationKind = Literal["initial", "step", "implied", "follows", "defined", "law"]
 #: Hypotheses, each with its label.
 Given = list[tuple[str, Truth]]
 #: Kinds of properties of steps, which are proved from the inductive ones.
@@ -53,7 +55,7 @@ class Obligation:
     follows from other conjuncts), "defined" (the action, property or `subject` evaluates without error), or "law".
     """
 
-    kind: str
+    kind: ObligationKind
     action: str | None
     part: Part | None
     hypotheses: tuple[tuple[str, Truth], ...]

@@ -29,7 +29,7 @@ def without_clamping(spec: core.Spec) -> core.Spec:
     # A strict slice equals the clamped one wherever it is defined. So it may stand only where that is an obligation.
     starts = (*((var.init, var.choices) for var in spec.vars), spec.init_where)
     kept = reachable(callees(starts) | {f.name for f in spec.functions if f.in_constants}, graph)
-    functions = tuple(f if f.name in kept else changed(f, _strict) for f in spec.functions)
+    functions = tuple(f if f.name in kept else changed(f, _make_strict) for f in spec.functions)
     altered = {f.name for f, strict in zip(spec.functions, functions, strict=True) if f != strict}
     others = tuple((p.second, None if p.kind in DEFINED else p.body) for p in spec.properties)
     copied = {name for name in reachable(callees(others), graph) if reachable([name], graph) & altered}
@@ -40,22 +40,24 @@ def without_clamping(spec: core.Spec) -> core.Spec:
         return replace(expr, name=expr.name + COPY, args=changed(expr.args, clamping))
 
     def strict(p: core.Property) -> core.Property:
-        body = rewritten(p.body, _strict if p.kind in DEFINED else clamping)
+        body = rewritten(p.body, _make_strict if p.kind in DEFINED else clamping)
         return replace(p, body=body, second=changed(p.second, clamping))
 
     copies = (replace(changed(f, clamping), name=f.name + COPY) for f in spec.functions if f.name in copied)
     properties = tuple(map(strict, spec.properties))
-    return replace(spec, functions=(*functions, *copies), actions=changed(spec.actions, _strict), properties=properties)
+    return replace(
+        spec, functions=(*functions, *copies), actions=changed(spec.actions, _make_strict), properties=properties
+    )
 
 
-def _strict(expr: core.Expr) -> core.Expr | None:
+def _make_strict(expr: core.Expr) -> core.Expr | None:
     if not isinstance(expr, core.Op) or expr.op != "seq.slice":
         return None
     items, low, high = expr.args
-    parts = (items, _unclamped(low, "max2", expr), _unclamped(high, "min2", expr))
-    return replace(expr, args=tuple(rewritten(part, _strict) for part in parts))
+    parts = (items, _unclamp(low, "max2", expr), _unclamp(high, "min2", expr))
+    return replace(expr, args=tuple(rewritten(part, _make_strict) for part in parts))
 
 
-def _unclamped(end: core.Expr, clamp: str, whole: core.Expr) -> core.Expr:
+def _unclamp(end: core.Expr, clamp: str, whole: core.Expr) -> core.Expr:
     """An end of a slice as it was written. The front end gives its clamp the span of the whole slice."""
     return end.args[0] if isinstance(end, core.Op) and end.op == clamp and end.span == whole.span != NOWHERE else end

@@ -14,7 +14,7 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import z3
 
@@ -28,6 +28,7 @@ from pyspec.prove.encoding.ground import grounded
 from pyspec.prove.encoding.symbols import tracker
 from pyspec.prove.encoding.triggers import clausal
 
+Status = Literal["proved", "refuted", "unknown"]
 #: All hypotheses.
 EVERYTHING = Selection()
 
@@ -169,7 +170,7 @@ class Outcome:
     """The result of a task: "proved", "refuted" (the solver found a model) or "unknown". `core` has the labels of the
     hypotheses that the proof used, and `by` names the attempt that decided it."""
 
-    status: str
+    status: Status
     seconds: float
     by: str = ""
     core: tuple[str, ...] = ()
@@ -197,13 +198,13 @@ def solve(task: Task) -> Outcome:
             break
         # z3 orders terms by id and reuses the ids of freed ones, so a collection would change its search.
         with limits.without_collection():
-            status, used = (_ask_second if attempt.second else _try)(given, attempt, task)
+            status, used = (_ask_cvc5 if attempt.second else _ask_z3)(given, attempt, task)
         if status != "unknown":
             return Outcome(status, cpu_time() - started, attempt.name, used)
     return Outcome("unknown", cpu_time() - started)
 
 
-def _try(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+def _ask_z3(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tuple[str, ...]]:
     """One attempt of z3, in a context of its own, so that earlier attempts do not affect it."""
     numbers = attempt.uses.choose(given)
     context = z3.Context()
@@ -250,7 +251,7 @@ def _skolems_in_triggers(allowed: bool) -> Iterator[None]:
             z3.set_param("pi.avoid_skolems", before)
 
 
-def _ask_second(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+def _ask_cvc5(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tuple[str, ...]]:
     numbers = attempt.uses.choose(given)
     head, texts = given.anonymous(numbers)
     seconds = min(attempt.share * task.seconds, (task.until - cpu_time()) / limits.SLACK)
@@ -288,7 +289,7 @@ def _outcomes(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[
     latest = max(task.until for task in tasks)
     done = 0
     relative = [replace(task, until=task.until - now) for task in tasks]
-    with closing(_in_workers(relative, threads, partial(_from_now, solver))) as outcomes:
+    with closing(_solve_in_workers(relative, threads, partial(_solve_from_now, solver))) as outcomes:
         while done < len(tasks) and now <= latest:
             outcome = next(outcomes)
             now = now + outcome.seconds
@@ -299,7 +300,7 @@ def _outcomes(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[
     yield from [Outcome("unknown", 0.0)] * (len(tasks) - done)
 
 
-def _in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
+def _solve_in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
     done = 0
     while done < len(tasks):
         try:
@@ -308,17 +309,17 @@ def _in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generato
                     done += 1
                     yield outcome
         except BrokenProcessPool:  # a solver crashed, possibly on the first unfinished task
-            outcome = _alone(tasks[done], solver)
+            outcome = _solve_alone(tasks[done], solver)
             done += 1
             yield outcome
 
 
-def _from_now(solver: Solver, task: Task) -> Outcome:
+def _solve_from_now(solver: Solver, task: Task) -> Outcome:
     """Solves a task whose deadline is relative to its start."""
     return solver(replace(task, until=cpu_time() + task.until))
 
 
-def _alone(task: Task, solver: Solver) -> Outcome:
+def _solve_alone(task: Task, solver: Solver) -> Outcome:
     """Solves a task in its own process. If that crashes, the outcome is unknown."""
     with worker_pool(1) as pool:
         try:

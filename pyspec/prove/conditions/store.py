@@ -30,10 +30,10 @@ def load(task: Task) -> Outcome | None:
         core = tuple(task.labels[number] for number in kept["core"])
         return Outcome(kept["status"], float(kept["seconds"]), kept["by"], core, cached=True)
     except (OSError, ValueError, KeyError, TypeError, IndexError):
-        return _from_fewer(task)  # missing or damaged
+        return _load_proof_from_fewer(task)  # missing or damaged
 
 
-def _from_fewer(task: Task) -> Outcome | None:
+def _load_proof_from_fewer(task: Task) -> Outcome | None:
     """A cached proof of the goal from a subset of the task's hypotheses."""
     # The goal and the cached core are unsatisfiable together, and more assertions keep them so. A digest covers the
     # text of an assertion and its declarations, so it does not matter what the symbols stood for then.

@@ -22,7 +22,7 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     outer = loop.body[0]
     inner = outer if isinstance(outer, core.For) and isinstance(outer.domain.type, ty.Set) else None
     append = inner.body[0] if inner and len(inner.body) == 1 else outer
-    if not isinstance(append, core.Assign) or (parts := _appended(append)) is None:
+    if not isinstance(append, core.Assign) or (parts := _split_append(append)) is None:
         return None
     keys, queue, item = parts
     fixed = [*keys, inner.domain] if inner else keys
@@ -42,7 +42,7 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     return core.If(any_at_all, (replace(inner, body=(longer,)) if inner else longer,), (), span=loop.span)
 
 
-def _appended(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Expr] | None:
+def _split_append(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Expr] | None:
     """Splits `v += [item]` or `v[key] += [item]` into the keys, the sequence and the item."""
     match assign.value:
         case core.Op(op="seq.concat", args=(queue, core.SeqLit(items=(item,)))):

@@ -80,7 +80,9 @@ def assume_few_byzantine(e: Encoder, state: Mapping[str, Val]) -> None:
 
 def byzantine_quorums(spec: core.Spec) -> Iterator[tuple[core.Var, core.ConstDecl]]:
     """Each set of Byzantine nodes with each Byzantine quorum system of its sort."""
-    for var in (var for var in spec.vars if var.kind == "byzantine"):
+    for var in spec.vars:
+        if var.kind != "byzantine":
+            continue
         assert isinstance(var.type, ty.Set)
         for decl in spec.consts:
             if decl.quorum == "byzantine" and spec.types.get(decl.quorum_of or "") == var.type.item:

@@ -19,7 +19,7 @@ from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
 from pyspec.prove.encoding.opaque import Opaque
 from pyspec.prove.encoding.operators import LAZY, SIZES, STRICT, choose, has_capped_set, sized, within_capacity
-from pyspec.prove.encoding.repeated import Repeated
+from pyspec.prove.encoding.repeated import ConditionCache
 from pyspec.prove.encoding.structure import (
     choice,
     each_key,
@@ -79,7 +79,7 @@ class Encoder:
         self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
         self.checks_capacities = False  # whether a store beyond a capacity is an error; otherwise it is no step
         self.opaque = Opaque(self)
-        self.repeated = Repeated(self)
+        self.repeated = ConditionCache(self)
 
     def number(self, bound: core.Expr | int) -> Term:
         """A bound or capacity of a type."""
@@ -183,7 +183,7 @@ def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
 
     def contains(x: Val) -> Truth:
         # `exists v: f(v) == x` needs no quantifier for a variable that is a field of f: only that field of x can be v.
-        known = _inverted(expr.body, x, variables) or {}
+        known = _invert(expr.body, x, variables) or {}
         exact = _is_pattern(expr.body, variables)
         return walk("exists", known, 0, env, lambda s: True if exact else equal(e.u, e.value(expr.body, s), x))
 
@@ -225,13 +225,13 @@ def _member(e: Encoder, domain: Val, x: Val) -> Truth:
     return truth
 
 
-def _inverted(body: core.Expr, x: Val, variables: set[str]) -> dict[str, Val] | None:
+def _invert(body: core.Expr, x: Val, variables: set[str]) -> dict[str, Val] | None:
     """The values that a comprehension's variables must have for its body to equal x, where the body determines them."""
     if isinstance(body, core.Local) and body.name in variables:
         return {body.name: x}
     values: dict[str, Val] = {}
     for part, item in zip(_fields(body), getattr(x, "items", ()), strict=False):
-        values = {**(_inverted(part, item, variables) or {}), **values}
+        values = {**(_invert(part, item, variables) or {}), **values}
     return values
 
 

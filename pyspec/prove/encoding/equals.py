@@ -25,14 +25,14 @@ def is_congruence(expr: core.Expr, functions: Functions) -> bool:
     given, then = expr.args
     if not (isinstance(then, core.Op) and then.op == "eq"):
         return is_congruence(then, functions)
-    left, right = (_inlined(side, functions, _names(expr)) for side in then.args)
+    left, right = (_inline(side, functions, _names(expr)) for side in then.args)
     for premise in given.args if isinstance(given, core.Op) and given.op == "and" else (given,):
         if isinstance(premise, core.Op) and premise.op == "eq":
-            left, right = (_with(side, *premise.args) for side in (left, right))
+            left, right = (_substitute(side, *premise.args) for side in (left, right))
     return left == right
 
 
-def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
+def _substitute(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
     """Replaces `old` by `new`, except under a prime, where both are read in another state."""
 
     def change(part: core.Expr) -> core.Expr | None:
@@ -43,7 +43,7 @@ def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
     return rewritten(expr, change)
 
 
-def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:
+def _inline(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:
     """Inlines function calls, except recursive ones and where that would capture a name."""
 
     def body(part: core.Expr) -> core.Expr | None:
@@ -56,7 +56,7 @@ def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Exp
             return None
         inside = rewritten(function.body, lambda node: given.get(node.name) if isinstance(node, core.Local) else None)
         others = {name: other for name, other in functions.items() if name != part.name}
-        return _inlined(inside, others, taken | own)
+        return _inline(inside, others, taken | own)
 
     return rewritten(expr, body)
 

@@ -86,33 +86,33 @@ def block(e: Encoder, statements: Iterable[core.Stmt], run: Run) -> list[Run]:
     return [replace(after, locals=run.locals) for after in runs]
 
 
-def _evaluated(e: Encoder, expr: core.Expr, run: Run) -> Run:
+def _check_defined(e: Encoder, expr: core.Expr, run: Run) -> Run:
     if e.checks_capacities:
         return run  # the main proof covers errors up to the first store that exceeds a capacity
     return run.check(defined(e, expr, run.env), "an undefined value", expr.span)
 
 
 def _when(e: Encoder, s: core.When, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     return [run.when(e.truth(s.cond, run.env))]
 
 
 def _let(e: Encoder, s: core.Let, run: Run) -> list[Run]:
-    run = _evaluated(e, s.value, run)
+    run = _check_defined(e, s.value, run)
     return [run.bind(s.name, e.value(s.value, run.env), narrowed(s.value, run.types))]
 
 
 def _assert(e: Encoder, s: core.Assert, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     return [run.check(e.truth(s.cond, run.env), s.message or "an assertion", s.span)]
 
 
 def _any(e: Encoder, s: core.Any, run: Run) -> list[Run]:
-    run = _evaluated(e, s.domain, run)
+    run = _check_defined(e, s.domain, run)
     value, guard = e.value(s.domain, run.env).pick(s.var)
     run = run.bind(s.var, value, item_type(s.domain, run.types)).when(guard)
     if s.cond is not None:
-        run = _evaluated(e, s.cond, run)
+        run = _check_defined(e, s.cond, run)
         run = run.when(e.truth(s.cond, run.env))
     return [run]
 
@@ -122,11 +122,11 @@ def _either(e: Encoder, s: core.Either, run: Run) -> list[Run]:
 
 
 def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     cond = e.truth(s.cond, run.env)
     if isinstance(cond, bool):
         return block(e, s.then if cond else s.other, run)
-    cond = _named(e, cond)
+    cond = _name_condition(e, cond)
     yes = block(e, s.then, run.when(cond))
     no = block(e, s.other, run.when(neg(cond)))
     if len(yes) == 1 and len(no) == 1:
@@ -135,7 +135,7 @@ def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
     return [*yes, *no]
 
 
-def _named(e: Encoder, cond: Term) -> Truth:
+def _name_condition(e: Encoder, cond: Term) -> Truth:
     """Replaces a quantified condition by a fresh symbol, so that it is not copied into every term of the branches."""
     if e.finite or e.u.bound or not any(word in cond.sexpr() for word in ("(forall ", "(exists ")):
         return cond
@@ -161,8 +161,8 @@ def merged(e: Encoder, cond: Truth, before: Run, yes: Run, no: Run) -> Run:
 def _assign(e: Encoder, s: core.Assign, run: Run) -> list[Run]:
     for step in s.path:
         if isinstance(step, core.IndexStep):
-            run = _evaluated(e, step.key, run)
-    run = _evaluated(e, s.value, run)
+            run = _check_defined(e, step.key, run)
+    run = _check_defined(e, s.value, run)
     keys = tuple(e.value(step.key, run.env) if isinstance(step, core.IndexStep) else step.name for step in s.path)
     value = e.value(s.value, run.env)
     var = next(var for var in e.spec.vars if var.name == s.var)
@@ -212,7 +212,7 @@ def store(
 
 
 def _for(e: Encoder, s: core.For, run: Run) -> list[Run]:
-    return loop(e, s, _evaluated(e, s.domain, run), block)
+    return loop(e, s, _check_defined(e, s.domain, run), block)
 
 
 STATEMENTS: dict[type, Callable[..., list[Run]]] = {

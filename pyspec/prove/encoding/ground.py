@@ -42,7 +42,7 @@ def skolemized(formula: Any, context: z3.Context) -> Any:
     return z3.Tactic("snf", ctx=context)(goal).as_expr()
 
 
-def _several(formula: Any, numbers: Iterator[int]) -> list[Clause]:
+def _first_clauses(formula: Any, numbers: Iterator[int]) -> list[Clause]:
     """The first MOST_INSTANCES + 1 clauses of a formula."""
     # Dropping clauses weakens an asserted formula, which is sound. The extra one shows the caller that there are too
     # many.
@@ -61,7 +61,7 @@ def clauses(formula: Any, numbers: Iterator[int]) -> Iterator[Clause]:
         for part in formula.children():
             yield from clauses(part, numbers)
     elif z3.is_or(formula) and "(forall" in formula.sexpr():
-        for parts in itertools.product(*(_several(part, numbers) for part in formula.children())):
+        for parts in itertools.product(*(_first_clauses(part, numbers) for part in formula.children())):
             yield [variable for variables, _ in parts for variable in variables], disj([body for _, body in parts])
     else:
         yield [], formula
@@ -110,7 +110,7 @@ class _Instances:
 
     def of(self, formula: Any) -> list[Any]:
         """The instances of a formula, or the formula itself if there are too many."""
-        several = _several(formula, self.numbers)
+        several = _first_clauses(formula, self.numbers)
         choices = [self._choices(variables, body) for variables, body in several]
         if max(len(several), sum(math.prod(map(len, choice)) for choice in choices)) > MOST_INSTANCES:
             return [formula]
@@ -127,11 +127,9 @@ class _Instances:
 
     def _choices(self, variables: list[Any], body: Any) -> list[list[Any]]:
         """For each variable the terms to substitute, or the variable itself if it stays quantified."""
-        made = (
-            node
-            for node in _nodes([body] if self.members else [])
-            if z3.is_app(node) and node.sort().name() in self.kept
-        )
+        if not self.members:
+            return [self._values(variable) for variable in variables]
+        made = (node for node in _nodes([body]) if z3.is_app(node) and node.sort().name() in self.kept)
         leading = {x.get_id() for node in made if node.decl().kind() == z3.Z3_OP_UNINTERPRETED for x in node.children()}
         return [
             [term for term in self.terms.get(variable.sort().name(), []) if not term.num_args()]

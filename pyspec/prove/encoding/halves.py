@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """Encodes `2 * len(q) > len(c)` or `len(q) > len(c) // 2`, also mirrored or negated; None for anything else."""
-    if e.finite or (compared := _compared(expr)) is None:
+    if e.finite or (compared := _match_comparison(expr)) is None:
         return None
     sort, part, whole = compared
     items = e.value(part, env)
@@ -36,34 +36,38 @@ def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
 
 def configurations(operations: Iterable[core.Op]) -> set[ty.Type]:
     """The sorts whose subsets are used as configurations in majority comparisons."""
-    return {sort for sort, _, whole in filter(None, map(_compared, operations)) if not isinstance(whole, core.Domain)}
+    return {
+        sort
+        for sort, _, whole in filter(None, map(_match_comparison, operations))
+        if not isinstance(whole, core.Domain)
+    }
 
 
-def _compared(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
+def _match_comparison(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
     """The sort, the subset and the configuration of a majority comparison; None for any other operation."""
     if expr.op not in ("gt", "le", "lt", "ge"):
         return None
     large, small = expr.args if expr.op in ("gt", "le") else expr.args[::-1]
-    if doubled := _with_two(large, "mul"):
-        part = _counted(doubled)
-        whole = _counted(small)
+    if doubled := _match_times_or_over_two(large, "mul"):
+        part = _match_size(doubled)
+        whole = _match_size(small)
     else:
-        part = _counted(large)
-        whole = _counted(_with_two(small, "div"))
+        part = _match_size(large)
+        whole = _match_size(_match_times_or_over_two(small, "div"))
     sort = getattr(part and part.type, "item", None)
     if part is None or whole is None or not isinstance(sort, ty.Sort) or getattr(whole.type, "item", None) != sort:
         return None
     return sort, part, whole
 
 
-def _with_two(expr: core.Expr, op: str) -> core.Expr | None:
+def _match_times_or_over_two(expr: core.Expr, op: str) -> core.Expr | None:
     if not isinstance(expr, core.Op) or expr.op != op:
         return None
     ways = (expr.args, expr.args[::-1]) if op == "mul" else (expr.args,)
     return next((rest for rest, two in ways if isinstance(two, core.Lit) and two.value == 2), None)
 
 
-def _counted(expr: core.Expr | None) -> core.Expr | None:
+def _match_size(expr: core.Expr | None) -> core.Expr | None:
     return expr.args[0] if isinstance(expr, core.Op) and expr.op == "set.size" else None
 
 

@@ -48,14 +48,14 @@ def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
         )
     if isinstance(domain, SeqVal):
         longest = e.longest(s.domain, domain, "a `for` loop over a sequence")
-        return _one_by_one(e, s, run, [(domain.at(at), at < domain.length) for at in range(longest)], block)
+        return _unroll(e, s, run, [(domain.at(at), at < domain.length) for at in range(longest)], block)
     if e.finite:
         values = e.elements(s.domain, run.env, "a `for` loop")
-        return _one_by_one(e, s, run, [(value, domain.contains(value)) for value in values], block)
-    return [_at_once(e, s, run, domain, _writes(e, s), block)]
+        return _unroll(e, s, run, [(value, domain.contains(value)) for value in values], block)
+    return [_run_at_once(e, s, run, domain, _writes(e, s), block)]
 
 
-def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
+def _unroll(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
     """Unrolls the loop, guarding each iteration with the condition that its element is present."""
     of = item_type(s.domain, run.types)
     runs = [run]
@@ -69,7 +69,7 @@ def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]
 # ---------------------------------------------------------------------------------------------------- all at once
 
 
-def _at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
+def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
     # An iteration that starts from an empty set ends with just what it adds. It cannot tell, since it may not read the
     # set.
     blank = {name: literal_set(e.u, run.state[name].item, ()) for name, how in writes.items() if how == "added"}
@@ -135,14 +135,14 @@ def _writes(e: Encoder, s: core.For) -> Writes:
             raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
     for node in assigned:
         of = next(var.type for var in e.spec.vars if var.name == node.var)
-        how = None if isinstance(of, ty.Seq) else _how(s.var, node, allowed)
+        how = None if isinstance(of, ty.Seq) else _classify_write(s.var, node, allowed)
         if how is None or writes.setdefault(node.var, how) != how:
             raise unsupported(f"a `for` loop whose iterations share {node.var}", node.span, HINT)
-    _reads_its_own(e, s, writes, allowed)
+    _require_own_reads(e, s, writes, allowed)
     return writes
 
 
-def _how(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
+def _classify_write(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
     if node.path and isinstance(node.path[0], core.IndexStep):
         # Different elements give different keys, so no two iterations meet in a cell.
         return _place(var, node.path[0].key)
@@ -166,7 +166,7 @@ def _place(var: str, key: core.Expr) -> int | str | None:
     return None
 
 
-def _reads_its_own(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
+def _require_own_reads(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
     """Raises SpecError if the body reads a written variable outside the iteration's own cells."""
     for node in (node for statement in s.body for node in nodes(statement)):
         if isinstance(node, core.Op) and node.op == "map.at" and isinstance(node.args[0], core.StateVar):

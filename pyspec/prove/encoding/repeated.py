@@ -18,7 +18,7 @@ MOST = 200_000
 
 
 @dataclass
-class Repeated:
+class ConditionCache:
     """A cache keyed by the ids of expressions and values. Each entry keeps those objects alive."""
 
     encoder: Encoder

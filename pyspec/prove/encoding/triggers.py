@@ -26,10 +26,10 @@ def clausal(formula: Any, triggers: bool) -> Any:
     several = list(itertools.islice(clauses(skolemized(formula, formula.ctx), itertools.count()), MOST_CLAUSES + 1))
     if not 0 < len(several) <= MOST_CLAUSES:
         return formula
-    return conj([_closed(variables, body, triggers) if variables else body for variables, body in several])
+    return conj([_close(variables, body, triggers) if variables else body for variables, body in several])
 
 
-def _closed(variables: list[Any], body: Any, triggers: bool) -> Any:
+def _close(variables: list[Any], body: Any, triggers: bool) -> Any:
     if not triggers:
         return z3.ForAll(variables, body)
     clause = _Clause(variables, body)
@@ -81,11 +81,11 @@ class _Clause:
         """The premises together, and each smallest other term that has all variables."""
         safe = [term for term in self.candidates if not self._loops(term)]
         pools = ([term for term in safe if not z3.is_bool(term.node)], safe, self.candidates)
-        chosen = [self._completed(self.premises, pools)] if self.premises else []
+        chosen = [self._complete(self.premises, pools)] if self.premises else []
         whole = [term for term in safe if term.variables == self.variables]
         inner = [term for term in whole if not any(self._visit(child) in whole for child in term.node.children())]
         chosen += [[term] for term in inner if term not in self.premises]
-        chosen = [terms for terms in chosen if terms] or [self._completed([], pools[1:])]
+        chosen = [terms for terms in chosen if terms] or [self._complete([], pools[1:])]
         return [[term.node for term in terms] for terms in chosen if terms]
 
     def _loops(self, term: _Term) -> bool:
@@ -94,7 +94,7 @@ class _Clause:
             other.depth > 1 and other.node.decl().eq(term.node.decl()) for other in self.candidates
         )
 
-    def _completed(self, start: list[_Term], pools: Sequence[list[_Term]]) -> list[_Term]:
+    def _complete(self, start: list[_Term], pools: Sequence[list[_Term]]) -> list[_Term]:
         """`start` with terms for its missing variables, from the first pool that has them; empty if none has."""
         for pool in pools:
             terms = list(start)

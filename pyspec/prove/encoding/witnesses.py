@@ -21,7 +21,7 @@ WAYS = 12
 def witnessed(body: core.Expr, action: core.Action) -> core.Expr | None:
     """The body of a refinement with witnesses substituted; None if there is nothing to substitute."""
     known = [term for param in action.params for term in _terms(core.Local(value_type(param.type), param.name))]
-    stronger = _inside(body, known)
+    stronger = _substitute(body, known)
     return None if stronger == body else stronger
 
 
@@ -33,23 +33,23 @@ def _terms(expr: core.Expr) -> list[core.Expr]:
     return [expr, *(term for field in fields for term in _terms(field))]
 
 
-def _inside(body: core.Expr, known: list[core.Expr]) -> core.Expr:
+def _substitute(body: core.Expr, known: list[core.Expr]) -> core.Expr:
     if isinstance(body, core.LetExpr):
-        return replace(body, body=_inside(body.body, known))
+        return replace(body, body=_substitute(body.body, known))
     if isinstance(body, core.Op) and body.op == "or":
         # Only positive positions are changed: under a negation, a stronger part would weaken the claim.
-        return replace(body, args=tuple(_chosen(allowed, known) for allowed in body.args))
+        return replace(body, args=tuple(_try_witnesses(allowed, known) for allowed in body.args))
     return body
 
 
-def _chosen(allowed: core.Expr, known: list[core.Expr]) -> core.Expr:
+def _try_witnesses(allowed: core.Expr, known: list[core.Expr]) -> core.Expr:
     """The disjunction of an abstract action over every well-typed combination of witnesses."""
     params, body = _params(allowed)
     fitting = [[term for term in known if term.type == _item(param)] for param in params]
     ways = list(itertools.islice(itertools.product(*fitting), WAYS + 1))
     if not params or not 0 < len(ways) <= WAYS:
         return allowed
-    return core.Op(BOOL, "or", tuple(_bound(params, way, body) for way in ways), span=allowed.span)
+    return core.Op(BOOL, "or", tuple(_bind_witnesses(params, way, body) for way in ways), span=allowed.span)
 
 
 def _params(expr: core.Expr) -> tuple[list[core.Quant], core.Expr]:
@@ -64,7 +64,7 @@ def _item(param: core.Quant) -> ty.Type | None:
     return value_type(of.item) if isinstance(of, ty.Set) else None
 
 
-def _bound(params: list[core.Quant], way: tuple[core.Expr, ...], body: core.Expr) -> core.Expr:
+def _bind_witnesses(params: list[core.Quant], way: tuple[core.Expr, ...], body: core.Expr) -> core.Expr:
     for param, term in reversed(list(zip(params, way, strict=True))):
         name = core.Local(term.type, param.var)
         # The witness has the parameter's type, but need not lie in its domain.
