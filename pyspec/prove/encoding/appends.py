@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
-from pyspec.prove.encoding.reading import reads
+from pyspec.lang.core.walk import descendants, variables_read
 
 
 def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> core.Stmt | None:
@@ -27,7 +26,7 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     keys, queue, item = parts
     fixed = [*keys, inner.domain] if inner else keys
     # All items are now computed in the state before the loop. They are the same only if none sees an earlier append.
-    if any(append.var in reads(expr, functions) for expr in (*fixed, item, domain)):
+    if any(append.var in variables_read(expr, functions) for expr in (*fixed, item, domain)):
         return None
     # Every iteration must append to the same queues, and exchanging the two loops must not capture a name.
     if any(_names(expr, loop.var) for expr in fixed) or (
@@ -55,4 +54,4 @@ def _split_append(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core
 
 
 def _names(expr: core.Expr, local: str) -> bool:
-    return any(isinstance(node, core.Local) and node.name == local for node in nodes(expr))
+    return any(isinstance(node, core.Local) and node.name == local for node in descendants(expr))
