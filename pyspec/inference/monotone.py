@@ -43,20 +43,20 @@ class _Known:
 
     def decreases(self, block: core.Block) -> Iterator[str]:
         """Yield the variables that a block may decrease."""
-        for one in block:
-            if isinstance(one, core.Let):
-                self._names[one.name] = self._expand(one.value)
-            elif isinstance(one, core.When):
-                self._facts += self._facts_of(self._expand(one.cond))
-            elif isinstance(one, core.If):
-                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expand(one.cond))]).decreases(
-                    one.then
+        for statement in block:
+            if isinstance(statement, core.Let):
+                self._names[statement.name] = self._expand(statement.value)
+            elif isinstance(statement, core.When):
+                self._facts += self._facts_of(self._expand(statement.cond))
+            elif isinstance(statement, core.If):
+                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expand(statement.cond))]).decreases(
+                    statement.then
                 )
-                yield from _Known(self._names, self._facts).decreases(one.other)
-            elif not isinstance(one, core.Assign) or not self._grows(one):
-                yield from variables_written([one])
+                yield from _Known(self._names, self._facts).decreases(statement.other)
+            elif not isinstance(statement, core.Assign) or not self._grows(statement):
+                yield from variables_written([statement])
             # What was known of a variable's old value says nothing about its new one.
-            self._forget(variables_written([one]))
+            self._forget(variables_written([statement]))
 
     def _forget(self, variables: set[str]) -> None:
         def stays(expr: object) -> bool:  # a function may read any variable

@@ -172,11 +172,11 @@ class Accesses:
             yield from (*self.keys(args[1], names), *self.reads(args[0], names))
         else:
             if isinstance(expr, core.Call):
-                yield from self._called(self.functions[expr.name], [self.facts(one, names) for one in expr.args])
+                yield from self._reads_of_call(self.functions[expr.name], [self.facts(arg, names) for arg in expr.args])
             for part in children(expr):
                 yield from self.reads(part, names)
 
-    def _called(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
+    def _reads_of_call(self, function: core.Function, args: list[Facts]) -> frozenset[Access]:
         if function.cycle:
             return self._reads_of_cycle(function.cycle)
         # `fronts` decides between HEAD and READ in the body, so it is part of the key.
@@ -198,39 +198,42 @@ class Accesses:
 
     def block(self, block: core.Block, names: Names) -> Iterator[Access]:
         """What statements read and write."""
-        for one in block:
-            if isinstance(one, core.Assign):
-                yield from self._assign(one, names)
+        for statement in block:
+            if isinstance(statement, core.Assign):
+                yield from self._assign(statement, names)
                 continue
-            for part in children(one):
-                yield from () if isinstance(part, core.Stmt) else self.reads(part, names)
-            if isinstance(one, core.Let):
-                names = {**names, one.name: self.facts(one.value, names)}
+            for part in children(statement):
+                if not isinstance(part, core.Stmt):
+                    yield from self.reads(part, names)
+            if isinstance(statement, core.Let):
+                names = {**names, statement.name: self.facts(statement.value, names)}
             before = self.grown
-            for inner, more in self._blocks(one, names):
+            for inner, more in self._blocks(statement, names):
                 # Branches are alternatives, and each starts from `before`. The iterations of a loop follow each other.
                 earlier = self.grown
-                self.grown = self.grown if isinstance(one, core.For) else before
+                self.grown = self.grown if isinstance(statement, core.For) else before
                 yield from self.block(inner, {**names, **more})
                 self.grown = self.grown | earlier
-            if _may_end_run(one):  # such a run has no successor, but fails if other steps filled the container
+            if _may_end_run(statement):  # such a run has no successor, but fails if other steps filled the container
                 yield from ((Mode.READ, place) for place in self.grown)
 
-    def _blocks(self, one: core.Stmt, names: Names) -> list[tuple[core.Block, Names]]:
-        if isinstance(one, core.If):
-            known = self.facts(one.cond, names).get(())
-            return [(block, {}) for block, never in ((one.then, False), (one.other, True)) if known is not never]
-        if isinstance(one, core.For):
+    def _blocks(self, statement: core.Stmt, names: Names) -> list[tuple[core.Block, Names]]:
+        if isinstance(statement, core.If):
+            known = self.facts(statement.cond, names).get(())
+            return [
+                (block, {}) for block, never in ((statement.then, False), (statement.other, True)) if known is not never
+            ]
+        if isinstance(statement, core.For):
             # An iteration may follow one that wrote, so what the guards established is forgotten before the body.
-            for var in {node.var for node in descendants(one) if isinstance(node, core.Assign)}:
-                self._written(Place(var))
-            values = self.facts(one.domain, names).get(())
+            for var in {node.var for node in descendants(statement) if isinstance(node, core.Assign)}:
+                self._forget_written(Place(var))
+            values = self.facts(statement.domain, names).get(())
             if isinstance(values, frozenset | tuple) and len(values) <= UNROLLED:
-                return [(one.body, {one.var: facts_of(value)}) for value in values]
-            return [(one.body, {})]
-        if isinstance(one, core.Either):
-            return [(branch, {}) for branch in one.branches]
-        assert not any(isinstance(part, core.Stmt) for part in children(one)), (
+                return [(statement.body, {statement.var: facts_of(value)}) for value in values]
+            return [(statement.body, {})]
+        if isinstance(statement, core.Either):
+            return [(branch, {}) for branch in statement.branches]
+        assert not any(isinstance(part, core.Stmt) for part in children(statement)), (
             "a statement with blocks that is not known"
         )
         return []
@@ -248,7 +251,7 @@ class Accesses:
         # An index into a sequence is not a level. Such an assignment counts as a write of the whole sequence.
         changes = len(place.levels) == len(assign.path) and list(self._change(place, target, assign.value, names))
         yield from changes or ((Mode.WRITE, place), *self.reads(assign.value, names))
-        self._written(place)
+        self._forget_written(place)
 
     def _change(self, place: Place, target: core.Expr, value: core.Expr, names: Names) -> Iterator[Access]:
         """The accesses of `target = value` if that only adds to a collection, or takes from it."""
@@ -274,15 +277,16 @@ class Accesses:
             self.grown = self.grown | {place}
         yield from [(mode, place.below(self.facts(item, names))) for item in items] or [(mode, place)]
 
-    def _written(self, place: Place) -> None:
+    def _forget_written(self, place: Place) -> None:
         self.fronts = {front for front in self.fronts if not front.overlaps(place)}
         self.taken = {name: pool for name, pool in self.taken.items() if not pool.overlaps(place)}
 
 
-def _may_end_run(one: core.Stmt) -> bool:
+def _may_end_run(statement: core.Stmt) -> bool:
     """Whether a statement is a guard or a choice, or a loop that contains one."""
     return any(
-        isinstance(node, core.When | core.Any) for node in (descendants(one) if isinstance(one, core.For) else (one,))
+        isinstance(node, core.When | core.Any)
+        for node in (descendants(statement) if isinstance(statement, core.For) else (statement,))
     )
 
 

@@ -32,19 +32,23 @@ class Guards:
         """The conditions that need only names with known values."""
         accesses = self.accesses
         names = self.names
-        for one in block:
-            if isinstance(one, core.When):
-                for cond in conjuncts(one.cond):
-                    if not self._total(cond, names):
+        for statement in block:
+            if isinstance(statement, core.When):
+                for cond in conjuncts(statement.cond):
+                    if not self._is_total(cond, names):
                         return
                     yield from self._pass_guard(cond)
-            elif isinstance(one, core.Let) and self._total(one.value, names):
-                names[one.name] = accesses.facts(one.value, names)
-                self._unknown |= set() if () in names[one.name] else {one.name}
-            elif isinstance(one, core.Any) and all(self._total(part, names) for part in children(one)):
-                self._unknown.add(one.var)
-            elif isinstance(one, core.Assign) and {mode for mode, _ in accesses.block((one,), names)} in _TAKING:
-                self._written.add(one.var)
+            elif isinstance(statement, core.Let) and self._is_total(statement.value, names):
+                names[statement.name] = accesses.facts(statement.value, names)
+                if () not in names[statement.name]:
+                    self._unknown.add(statement.name)
+            elif isinstance(statement, core.Any) and all(self._is_total(part, names) for part in children(statement)):
+                self._unknown.add(statement.var)
+            elif (
+                isinstance(statement, core.Assign)
+                and {mode for mode, _ in accesses.block((statement,), names)} in _TAKING
+            ):
+                self._written.add(statement.var)
             else:
                 return
 
@@ -61,14 +65,14 @@ class Guards:
         if (queue := self.accesses.place(not_empty(cond), self.names)) and queue.exact:
             self.accesses.fronts.add(queue)
 
-    def _total(self, node: object, names: Names) -> bool:
+    def _is_total(self, node: object, names: Names) -> bool:
         """Whether an expression is defined in every state in which the earlier guards hold."""
         accesses = self.accesses
         if not isinstance(node, core.Expr):
             return False
         if () in accesses.facts(node, names):
             return True
-        if not all(self._total(part, names) for part in children(node)):
+        if not all(self._is_total(part, names) for part in children(node)):
             return False
         if isinstance(node, core.CaseField):
             return (node.item, node.case) in self._cases

@@ -237,7 +237,8 @@ class _Parts:
                 # plain reads.
                 reads = self._lasting_accesses(guard.cond, names) or reads
             whole |= reads
-            earlier |= reads if isinstance(guard, core.Let) or any(map(may_fail, expressions(guard))) else set()
+            if isinstance(guard, core.Let) or any(map(may_fail, expressions(guard))):
+                earlier |= reads
         if pool := accesses.place(self.pool, names):
             whole = {(Mode.TAKE, pool.below(names[self.free[0].var]))}
             per_guard.append(whole)

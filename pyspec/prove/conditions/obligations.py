@@ -73,7 +73,7 @@ class Obligations:
         self.step_parts = self._parts(STEPS)
         self.law_parts = self._parts(("law",))
         self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
-        self._assumed: dict[str, Truth] = {}
+        self._encoded: dict[str, Truth] = {}
         self._written = {
             node.var for action in spec.actions for node in descendants(action) if isinstance(node, core.Assign)
         }
@@ -119,12 +119,12 @@ class Obligations:
 
     def _hypothesis(self, label: str, make: Callable[[], Truth]) -> tuple[str, Truth]:
         """A labelled hypothesis, with the side facts of its encoding. Cached by label."""
-        if label not in self._assumed:
+        if label not in self._encoded:
             with self.encoder.u.collecting() as facts:
                 formula = make()
             # The facts stay with their formula, so that a selection of hypotheses has both or neither.
-            self._assumed[label] = conj((*facts, formula))
-        return label, self._assumed[label]
+            self._encoded[label] = conj((*facts, formula))
+        return label, self._encoded[label]
 
     def assumptions(self) -> Given:
         """The specification's assumptions about its constants."""

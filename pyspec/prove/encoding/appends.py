@@ -29,8 +29,8 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     if any(append.var in variables_read(expr, functions) for expr in (*fixed, item, domain)):
         return None
     # Every iteration must append to the same queues, and exchanging the two loops must not capture a name.
-    if any(_names(expr, loop.var) for expr in fixed) or (
-        inner and (inner.var == loop.var or _names(domain, inner.var))
+    if any(_mentions(expr, loop.var) for expr in fixed) or (
+        inner and (inner.var == loop.var or _mentions(domain, inner.var))
     ):
         return None
     numbers = replace(domain, op="range.seq", type=ty.Seq(domain.args[0].type))
@@ -53,5 +53,5 @@ def _split_append(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core
     return None
 
 
-def _names(expr: core.Expr, local: str) -> bool:
+def _mentions(expr: core.Expr, local: str) -> bool:
     return any(isinstance(node, core.Local) and node.name == local for node in descendants(expr))

@@ -62,19 +62,22 @@ def _principle(goal: core.Quant) -> core.Expr | None:
 
 def tested_both_ways(spec: core.Spec) -> set[int]:
     """The ids of the outermost quantifiers in branch and filter conditions of actions, where both outcomes matter."""
-    functions, found, inner = {function.name: function.body for function in spec.functions}, set(), set[int]()
+    functions = {function.name: function.body for function in spec.functions}
+    tested = set()
+    inner = set[int]()
     branching = (
-        one for a in spec.actions for one in descendants(a) if isinstance(one, core.If | core.IfExpr | core.SetComp)
+        part for a in spec.actions for part in descendants(a) if isinstance(part, core.If | core.IfExpr | core.SetComp)
     )
-    todo = [one.cond for one in branching if one.cond is not None]
+    todo = [part.cond for part in branching if part.cond is not None]
     while todo:
         for node in expressions(todo.pop()):
             if isinstance(node, core.Call) and node.name in functions:
                 todo.append(functions.pop(node.name))
             elif isinstance(node, core.Quant):
-                found.add(id(node))
-                inner |= {id(node.body)} if node.kind == "all" else set()
-    return found - inner
+                tested.add(id(node))
+                if node.kind == "all":
+                    inner.add(id(node.body))
+    return tested - inner
 
 
 def last_exists(bound: core.Quant) -> core.Expr | None:
@@ -108,17 +111,18 @@ _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
 
 def has_infinite_sets(spec: core.Spec) -> bool:
     """Whether an infinite set is used as a value, and not only to bind a name or to test membership."""
-    found, harmless = set(), set()
+    unbounded = set()
+    harmless = set()
     for node in (node for body in bodies(spec) for node in descendants(body)):
         if isinstance(node, core.Domain) and _is_unbounded(node.of):
-            found.add(id(node))
+            unbounded.add(id(node))
         elif isinstance(node, core.Quant | core.Param | core.Any):
             harmless.add(id(node.domain))
         elif isinstance(node, core.Var):
             harmless.add(id(node.choices))
         elif isinstance(node, core.Op) and node.op == "set.in":
             harmless.add(id(node.args[1]))
-    return bool(found - harmless)
+    return bool(unbounded - harmless)
 
 
 def _is_unbounded(of: ty.Type) -> bool:

@@ -346,10 +346,10 @@ def literal_seq(u: Universe, item: ty.Type, items: tuple[Val, ...]) -> SeqVal:
     def at(position: Term) -> Val:
         if isinstance(position, int):
             return items[position] if 0 <= position < len(items) else u.junk(item)
-        found = items[-1] if items else u.junk(item)
+        result = items[-1] if items else u.junk(item)
         for number in reversed(range(len(items) - 1)):
-            found = choice(u, position == number, items[number], found)
-        return found
+            result = choice(u, position == number, items[number], result)
+        return result
 
     return SeqVal(item, len(items), at, most=len(items))
 
