@@ -47,7 +47,7 @@ LAYERS: dict[str, set[str]] = {
 }
 LAYERS["run"] = set(LAYERS)
 LAYERS["lsp"] = LAYERS["mcp"] = LAYERS["ext"] = set(LAYERS)
-LAYERS["cli"] = set(LAYERS)
+LAYERS["cli"] = set(LAYERS) - {"refine", "histories", "codecheck"}  # their verdicts come through pyspec.run
 MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "setdefault", "update"}
 MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Counter", "OrderedDict"}
 

@@ -14,6 +14,16 @@ def home() -> Path:
     return inside if inside.is_dir() else _PACKAGE.parent
 
 
+def manual_folder() -> Path:
+    """The folder with the pages of the manual. A wheel has them too."""
+    return home() / "docs"
+
+
+def manual_page(name: str) -> str:
+    """How a message names a page of the manual: `docs/NAME` in a checkout, else its full path."""
+    return f"docs/{name}" if home() == _PACKAGE.parent else str(manual_folder() / name)
+
+
 def library() -> dict[str, Path]:
     """The file of each specification in the library, by name."""
     return {path.stem: path for path in sorted((home() / "specs").glob("*.pspec"))}

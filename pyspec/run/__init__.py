@@ -1,5 +1,4 @@
-"""The commands of pyspec as functions: `check`, `flaws`, `diff`, `prove`, `mutate`, `simulate`, `validate`,
-`observe`, `refine` and `export`.
+"""The commands of pyspec as functions: one for each command that gives a verdict. docs/python.md lists them.
 
 Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
 its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
@@ -16,6 +15,14 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.arguments import UsageError as UsageError
     from pyspec.run.verbs.check import CheckRun as CheckRun
     from pyspec.run.verbs.check import check as check
+    from pyspec.run.verbs.cores.conclusion import CoreRun as CoreRun
+    from pyspec.run.verbs.cores.live import live as live
+    from pyspec.run.verbs.cores.mutants import CoreMutantsRun as CoreMutantsRun
+    from pyspec.run.verbs.cores.mutants import mutate_core as mutate_core
+    from pyspec.run.verbs.cores.mutants import plant_mutants as plant_mutants
+    from pyspec.run.verbs.cores.searches import campaign as campaign
+    from pyspec.run.verbs.cores.searches import exhaustive as exhaustive
+    from pyspec.run.verbs.cores.searches import guided as guided
     from pyspec.run.verbs.diff import DiffRun as DiffRun
     from pyspec.run.verbs.diff import VerdictChange as VerdictChange
     from pyspec.run.verbs.diff import diff as diff
@@ -23,8 +30,15 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.export import export as export
     from pyspec.run.verbs.flaws import FlawsRun as FlawsRun
     from pyspec.run.verbs.flaws import flaws as flaws
+    from pyspec.run.verbs.histories.files import HistoriesRun as HistoriesRun
+    from pyspec.run.verbs.histories.linearizable import linearizable as linearizable
+    from pyspec.run.verbs.histories.maelstrom import MaelstromRun as MaelstromRun
+    from pyspec.run.verbs.histories.maelstrom import maelstrom as maelstrom
+    from pyspec.run.verbs.histories.transactions import transactions as transactions
     from pyspec.run.verbs.importing import ImportRun as ImportRun
     from pyspec.run.verbs.importing import import_tla as import_tla
+    from pyspec.run.verbs.merge import MergeRun as MergeRun
+    from pyspec.run.verbs.merge import merge as merge
     from pyspec.run.verbs.mutate import MutateRun as MutateRun
     from pyspec.run.verbs.mutate import mutate as mutate
     from pyspec.run.verbs.observe import ObservedTrace as ObservedTrace
@@ -57,6 +71,15 @@ _EXPORTS = {
     "verbs.validate": ("validate", "ValidateRun"),
     "verbs.observe": ("observe", "ObserveRun", "ObservedTrace"),
     "verbs.refine": ("refine", "RefineRun"),
+    "verbs.merge": ("merge", "MergeRun"),
+    "verbs.histories.files": ("HistoriesRun",),
+    "verbs.histories.linearizable": ("linearizable",),
+    "verbs.histories.transactions": ("transactions",),
+    "verbs.histories.maelstrom": ("maelstrom", "MaelstromRun"),
+    "verbs.cores.conclusion": ("CoreRun",),
+    "verbs.cores.searches": ("campaign", "exhaustive", "guided"),
+    "verbs.cores.live": ("live",),
+    "verbs.cores.mutants": ("plant_mutants", "mutate_core", "CoreMutantsRun"),
     "verbs.importing": ("import_tla", "ImportRun"),
     "verbs.results": ("Result", "Search", "PropertyVerdict", "FlawVerdict"),
     "verbs.arguments": ("UsageError",),

@@ -56,15 +56,9 @@ def program(folder: Path, *words: str) -> str:
 
 
 def test_campaigns_keep_nothing_in_the_users_folder(tmp_path: Path) -> None:
-    asked = (
-        "import click, refinement.__main__ as r, hypothesis.configuration as c\n"
-        "try: r.main(['campaign', '--help'], standalone_mode=False)\n"
-        "finally: print('kept in', c.storage_directory('examples').path)"
-    )
-    environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYSPEC_CACHE": str(tmp_path / "cache")}
-    command = [sys.executable, "-c", asked]
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
-    assert f"kept in {tmp_path / 'cache'}" in done.stdout
+    said = program(tmp_path, "refine", "campaign", "crdt_counter", "--seconds", "0.1", "--jobs", "1")
+    assert "every step was a step of the specification" in said
+    assert not list(tmp_path.iterdir())
 
 
 def test_every_protocol_is_named_whole_in_the_help(tmp_path: Path) -> None:

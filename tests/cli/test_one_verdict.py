@@ -8,7 +8,9 @@ import re
 import subprocess
 import sys
 import xml.etree.ElementTree as ET
+from contextlib import nullcontext
 from dataclasses import dataclass
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -189,6 +191,118 @@ def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, thr
     assert looks_red(agree("merge 1.json", code, "p.pspec:1")) == bool(code)
 
 
+def as_history(*calls: tuple[str, object, object]) -> str:
+    """One client's calls in turn, each as (function, argument, result)."""
+    rows = []
+    for function, argument, result in calls:
+        rows.append({"process": 0, "type": "invoke", "f": function, "value": argument})
+        rows.append({"process": 0, "type": "ok", "f": function, "value": result})
+    return "".join(f"{json.dumps(row)}\n" for row in rows)
+
+
+APPEND = ("txn", [["append", "x", 1]], [["append", "x", 1]])
+INPUTS = {
+    "holds.pspec": HOLDS,
+    "fails.pspec": BASE + "invariant small: n < 2\n",
+    "longer.pspec": HOLDS.replace("n < 2", "n < 3"),
+    "fresh": as_history(("write", 1, 1), ("read", None, 1)),
+    "stale": as_history(("write", 1, 1), ("read", None, 2)),
+    "serial": as_history(APPEND, ("txn", [["r", "x", None]], [["r", "x", [1]]])),
+    "invented": as_history(APPEND, ("txn", [["r", "x", None]], [["r", "x", [7]]])),
+    "garbage": "no history\n",
+    "map.toml": '[after]\nn = "n"\n[[event]]\nname = "up"\naction = "up"\n',
+    "counts.jsonl": '{"event": "up", "n": 1}\n',
+    "skips.jsonl": '{"event": "up", "n": 1}\n{"event": "up", "n": 3}\n',
+    "a.monitor": '1.0 [0 127.0.0.1:7] "SET" "lock" "ann" "NX" "PX" "9000"\n',
+}
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "place"),
+    [
+        ("simulate holds.pspec --runs 5", 0, ""),
+        ("simulate fails.pspec --runs 5", 1, "fails.pspec:6"),
+        ("diff holds.pspec holds.pspec --engine python", 0, ""),
+        ("diff holds.pspec longer.pspec --engine python", 1, "longer.pspec:1"),
+        ("trace validate holds.pspec counts.jsonl --map map.toml", 0, ""),
+        ("trace validate holds.pspec skips.jsonl --map map.toml", 1, ""),
+        ("observe redis-lock a.monitor", 0, ""),
+        ("trace linearizable fresh --model register", 0, ""),
+        ("trace linearizable stale --model register", 1, "stale:3"),
+        ("trace linearizable fresh stale --model register", 1, "stale:3"),
+        ("trace linearizable garbage --model register", 2, "garbage:1"),
+        ("trace linearizable garbage stale --model register", 2, "garbage:1"),
+        ("trace transactions serial", 0, ""),
+        ("trace transactions invented serial", 1, "invented:"),
+        ("trace transactions missing serial", 2, "missing:1"),
+    ],
+)
+def test_the_other_commands_on_files(agree: Any, line: str, code: int, place: str) -> None:
+    for name, text in INPUTS.items():
+        Path(name).write_text(text)
+    agree(line, code, place)
+
+
+@pytest.mark.parametrize(
+    ("line", "mutant", "code"),
+    [
+        ("campaign crdt_counter --jobs 1 --max-seconds 0.1", False, 0),
+        ("campaign crdt_counter --jobs 1 --max-seconds 600", True, 1),
+        ("campaign crdt_counter --jobs 1 --max-seconds 600 --shard 1/2", True, 1),
+        ("exhaustive crdt_counter --max-seconds 600", True, 1),
+        ("guided crdt_counter --max-seconds 600", True, 1),
+    ],
+)
+def test_the_searches_of_a_core(agree: Any, line: str, mutant: bool, code: int) -> None:
+    from tests.impl.mutants.crdt_counter import MUTANTS
+
+    with MUTANTS[0].planted() if mutant else nullcontext():
+        agree(f"refine {line}", code)
+
+
+@pytest.mark.parametrize(("problems", "code"), [([], 0), (["no call was answered"], 1)])
+def test_a_live_run(agree: Any, monkeypatch: pytest.MonkeyPatch, problems: list[str], code: int) -> None:
+    """tests/refinement starts the real processes."""
+    from pyspec.refine.strategies import live
+
+    monkeypatch.setattr(live, "live", lambda *_, **__: live.LiveRun("crdt_counter", 0, problems=problems))
+    agree("refine live crdt_counter", code)
+
+
+@pytest.mark.parametrize(("failed_check", "code"), [("not a step", 0), (None, 1)])
+def test_listed_mutants(agree: Any, monkeypatch: pytest.MonkeyPatch, failed_check: str | None, code: int) -> None:
+    from pyspec.refine.strategies import mutants
+
+    monkeypatch.setattr(mutants, "table_row", lambda *_: [mutants.Caught("walks", 0.0, failed_check)])
+    agree("refine mutants crdt_counter", code)
+
+
+def test_a_generated_mutant_that_is_not_found_fails_nothing(agree: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    from pyspec.refine.strategies import mutants
+
+    Path("core.py").write_text("")
+    monkeypatch.setattr(mutants, "sampled", lambda *_: [mutants.Change(os.path.abspath("core.py"), 1, "and/or", "")])
+    monkeypatch.setattr(mutants, "run_mutant", lambda *_: mutants.Caught("campaign", 0.0, None))
+    assert "0 of 1 found" in agree("refine mutate crdt_counter", 0)
+    assert ET.parse("j.xml").find(".//skipped") is not None
+
+
+def test_a_core_that_is_already_imported_is_not_mutated(agree: Any) -> None:
+    """Its mutants would all be the original, and none would be found."""
+    import_module("impl.crdt_counter")
+    assert "already imported" in agree("refine mutate crdt_counter --count 1", 2)
+
+
+@pytest.mark.parametrize(("verdict", "code"), [("holds", 0), ("violated", 1), ("unknown", 3)])
+def test_maelstrom(agree: Any, monkeypatch: pytest.MonkeyPatch, verdict: str, code: int) -> None:
+    """tests/codecheck starts the real processes."""
+    from pyspec.codecheck.processes import MaelstromResult
+    from pyspec.run.verbs.histories import maelstrom
+
+    monkeypatch.setattr(maelstrom, "check_maelstrom", lambda *_, **__: MaelstromResult("lin-kv", verdict, (), ()))
+    agree("refine maelstrom lin-kv node", code)
+
+
 @pytest.mark.parametrize(
     "line",
     [
@@ -204,6 +318,19 @@ def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, thr
         "flaws missing.pspec",
         "flaws p.pspec --flaw missing",
         "mutate missing.pspec",
+        "simulate missing.pspec",
+        "trace linearizable missing --model register",
+        "trace linearizable p.pspec --model missing",
+        "trace transactions p.pspec --level missing",
+        "observe missing",
+        "refine missing.py",
+        "refine maelstrom missing node",
+        "refine campaign missing",
+        "refine exhaustive crdt_counter --configuration missing",
+        "refine guided missing.py",
+        "refine live missing",
+        "refine mutants missing.py",
+        "refine mutate missing",
         "merge missing.json",
         "merge p.pspec",
         "merge 1.json",

@@ -7,12 +7,12 @@ from random import Random
 import pytest
 
 from pyspec.base.user_modules import LoadError
-from pyspec.cli.commands.refine import told
 from pyspec.inference import Checker, Outcome
 from pyspec.refine import Bounds, ProtocolMapping
 from pyspec.refine.checker import scenario
 from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.strategies import campaign, chaos, report
+from pyspec.run.verbs.cores.conclusion import conclude
 from pyspec.runtime.core.effects import Persist, Receive, Rewrite
 from tests.test_installed import examples
 
@@ -81,8 +81,8 @@ def test_a_step_without_an_action_is_rejected(mapping):
 
 def test_an_undecided_run_is_neither_a_pass_nor_a_violation(mapping, monkeypatch):
     monkeypatch.setattr(Checker, "check", lambda *_, **__: Outcome("unknown", 0, ("gave up",)))
-    result = told(mapping, {"verdict": "violated"}, next(failures(mapping)), False, None)
-    assert result.code == 3 and result.text.startswith("no verdict: gave up")
+    result = conclude(mapping, {"verdict": "violated"}, next(failures(mapping)))
+    assert result.exit_code == 3 and result.text.startswith("no verdict: gave up")
 
 
 @pytest.mark.parametrize(

@@ -67,6 +67,13 @@ def test_help_and_a_cached_verdict_load_no_parser(tmp_path: Path) -> None:
     assert not cached & {"lark", "pyspec.lang", "pyspec.model", "multiprocessing", "pyspec.run.verbs.prove"}
 
 
+def test_checking_a_users_program_loads_no_cluster_runtime(tmp_path: Path) -> None:
+    code = "from pyspec.cli.main import guarded\nassert guarded(['refine', 'absent.py']) == 2"
+    loaded = loaded_by(code, tmp_path)
+    assert "pyspec.run.verbs.refine" in loaded
+    assert not loaded & {"pyspec.runtime", "pyspec.refine", "cryptography"}
+
+
 def test_no_import_cycle_is_hidden_by_a_late_import() -> None:
     """Imports inside functions and under TYPE_CHECKING count too."""
     packages = ("pyspec.cli.", "pyspec.conform.", "pyspec.histories.", "pyspec.observe.", "pyspec.run.")

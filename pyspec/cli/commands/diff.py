@@ -11,6 +11,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, fenced, inline
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import Report
 from pyspec.run.reports.scope import write_scope
@@ -18,7 +19,7 @@ from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs.diff.report import CONCLUSIONS, introduction, sections
 
 
-@click.command("diff")
+@click.command("diff", cls=ReportingCommand)
 @click.argument("spec", metavar="OLD")
 @click.argument("new", metavar="[NEW]", required=False)
 @click.option("--base", metavar="REV", help="Compare one specification with its version in this git revision.")

@@ -1,4 +1,4 @@
-"""`pyspec observe`: check the logs and data files of real servers."""
+"""`pyspec observe`: compare the logs and data files of real servers."""
 
 from __future__ import annotations
 
@@ -8,12 +8,14 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.observe.systems import systems
 
 
-@click.command("observe", epilog=f"Bundled systems: {', '.join(systems())}.")
+@click.command("observe", cls=ReportingCommand, epilog=f"Bundled systems: {', '.join(systems())}.\n\n{MANUAL}")
 @click.argument("name", metavar="SYSTEM")
 @click.argument("sources", nargs=-1, metavar="SOURCE...", type=click.Path(path_type=Path))
 @click.option("--demo", is_flag=True, help="Run a small local cluster of the real server, and check its files.")

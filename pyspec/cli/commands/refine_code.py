@@ -7,13 +7,22 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 
 
-@click.command("test")
+@click.command("test", cls=ReportingCommand, epilog=MANUAL, short_help="Check your own program in the simulator.")
 @click.argument("target", metavar="FILE[::CLASS]")
-@click.option("--seconds", type=click.FloatRange(0, 1e9, min_open=True), metavar="S", help="Search for S seconds.")
+@click.option(
+    "--seconds",
+    "--max-seconds",
+    "seconds",
+    type=click.FloatRange(0, 1e9, min_open=True),
+    metavar="S",
+    help="Search for S seconds.",
+)
 @click.option("--runs", type=click.IntRange(1), metavar="N", help="Search N runs (default: the decorator's `runs`).")
 @click.option("--seed", type=int, default=0, show_default=True, help="The same seed gives the same runs.")
 @click.option("--jobs", type=click.IntRange(1), help="How many processes (default: one for each processor).")

@@ -2,21 +2,27 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import Any
 
 import click
 
-from pyspec.base.files import write_whole
+from pyspec import run
+from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
-from pyspec.run.reports import exits
-from pyspec.run.reports.text import plain
+from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 
 SECONDS = click.FloatRange(0, 1e6)
 
 
-@click.command("maelstrom", context_settings={"show_default": True})
+@click.command(
+    "maelstrom",
+    cls=ReportingCommand,
+    epilog=MANUAL,
+    short_help="Run Maelstrom nodes, in any language, under partitions.",
+    context_settings={"show_default": True},
+)
 @click.argument("workload")
 @click.argument("program", nargs=-1, required=True, metavar="-- COMMAND...")
 @click.option("--nodes", type=int, default=3, help="How many processes to start.")
@@ -28,9 +34,7 @@ SECONDS = click.FloatRange(0, 1e6)
 @click.option("--seed", type=int, default=0, help="Seed for requests, delays and partitions.")
 @click.option("--history", type=click.Path(path_type=Path, dir_okay=False), help="Write the history to this file.")
 @options.output_options()
-def command(
-    workload: str, program: tuple[str, ...], partitions: float, history: Path | None, as_json: bool, **given: Any
-) -> int:
+def command(workload: str, program: tuple[str, ...], **given: Any) -> int:
     """Run unmodified Maelstrom nodes under partitions, and check their clients' history.
 
     WORKLOAD is lin-kv or txn-list-append: `pyspec refine maelstrom lin-kv -- ./my-node`. See docs/other-languages.md.
@@ -38,10 +42,4 @@ def command(
     Exit codes: 0 the history is consistent, 1 it is not, 2 a node broke the protocol or the command line is wrong, 3 no
     verdict.
     """
-    from pyspec.codecheck.processes import check_maelstrom
-
-    result = check_maelstrom(program, workload, partitions=partitions or None, **given)
-    click.echo(json.dumps(result.to_json()) if as_json else "\n".join(map(plain, result.lines())))
-    if history is not None:
-        write_whole(history, "".join(f"{json.dumps(row)}\n" for row in result.history))
-    return {"holds": exits.OK, "violated": exits.FAILED}.get(result.verdict, exits.BUDGET)
+    return call(run.maelstrom, workload, program, **given).exit_code

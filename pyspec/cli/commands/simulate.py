@@ -9,10 +9,11 @@ import click
 from pyspec import run
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.verbs.simulate import FEW
 
 
-@click.command("simulate")
+@click.command("simulate", cls=ReportingCommand)
 @options.spec_argument()
 @options.model_options()
 @click.option("--runs", type=click.IntRange(min=1), default=100, show_default=True, help="The number of runs.")

@@ -9,20 +9,24 @@ import click
 from pyspec import run
 from pyspec.cli.commands.histories import linearizable
 from pyspec.cli.commands.transactions import transactions
+from pyspec.cli.output.help import MANUAL, UncutGroup
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
+from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.verbs.validate import report, story
 
 # Earlier releases defined the imported names here.
 __all__ = ["command", "report", "story", "validate"]
 
 
-@click.group("trace")
+@click.group("trace", cls=UncutGroup)
 def command() -> None:
     """Validate logs against a specification, or check client histories."""
 
 
-@command.command("validate")
+@command.command(
+    "validate", cls=ReportingCommand, epilog=MANUAL, short_help="Check that logs are behaviours of a specification."
+)
 @options.spec_argument()
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...")
 @click.option("--map", "mapping", required=True, metavar="MAP.toml", help="The mapping from log events to actions.")

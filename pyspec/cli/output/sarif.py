@@ -45,6 +45,26 @@ RULES = {
         "Add a property that kills the listed mutants, or explain each with a comment `# survives: why`.",
     ),
     "campaign": ("An implementation failed its refinement campaign.", "Run the campaign again with the same seed."),
+    "core": (
+        "A check of a protocol core against its specification failed or did not finish.",
+        "Run the same `pyspec refine` command with the same seed; with --save it writes a regression test.",
+    ),
+    "core_mutant": (
+        "No strategy found a listed mutant of a protocol core.",
+        "Give it more time with `pyspec refine mutants PROTOCOL --only NAME --max-seconds S`, or add a check.",
+    ),
+    "diff": (
+        "The behaviour of a specification changed, or the comparison did not finish.",
+        "Run `pyspec diff` to see the runs that are newly possible or no longer possible.",
+    ),
+    "history": (
+        "A client history is not consistent, or its check did not finish.",
+        "The message has the operations that no order explains, or the reason why there is no verdict.",
+    ),
+    "trace": (
+        "A log is not accepted as a behaviour of the system, or its check did not finish.",
+        "The log of the job has the event at which it was rejected.",
+    ),
     "run": ("The run ended without a result.", "The log of the job has the reason."),
 }
 

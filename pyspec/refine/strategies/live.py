@@ -103,7 +103,7 @@ class _Cluster:
                 number -= 100
             time.sleep(random.uniform(0.0, 0.02))
 
-    def inject_faults(self, until: float, told: Callable[[str], None]) -> None:
+    def inject_faults(self, until: float, told: Callable[[str], object]) -> None:
         """Injects one fault at a time, using every kind before repeating one."""
         faults: list[Callable[[], None]] = []
         while self.now() < until:
@@ -196,7 +196,7 @@ def live(
     seed: int,
     nodes: int = 3,
     clients: int = 4,
-    told: Callable[[str], None] = lambda line: None,
+    told: Callable[[str], object] = lambda line: None,
     judging: float = math.inf,
 ) -> LiveRun:
     """Runs clients and faults for `seconds`, heals the cluster, and checks the history and the traces.

@@ -20,6 +20,10 @@ class UsageError(ValueError):
     """An argument is invalid, or two arguments exclude each other. The message names command-line options."""
 
 
+class UnusableInput(UsageError):
+    """An argument is well-formed, but what it names cannot be used: a damaged report, a mapping that does not load."""
+
+
 def as_paths(given: Paths) -> tuple[str, ...]:
     """One path or several, as strings."""
     return (os.fspath(given),) if isinstance(given, str | os.PathLike) else tuple(os.fspath(one) for one in given)

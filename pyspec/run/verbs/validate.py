@@ -101,10 +101,10 @@ def validate(
     scope = _join_scopes(results, path)
     whole |= scope.to_json()
     found += tuple(outcomes.of_skipped({**whole, "file": path}, "traces", found))
-    whole["exit_code"] = code = RunResult(found).exit_code
+    whole |= RunResult(found).to_json()
     return ValidateRun(
         scope=scope,
-        exit_code=code,
+        exit_code=whole["exit_code"],
         text=out.text,
         outcomes=found,
         _json=whole,

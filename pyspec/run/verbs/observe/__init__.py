@@ -97,7 +97,8 @@ def observe(
         report = _validated(out, chosen, paths, folder, options)
     traces = _traces(report)
     found = tuple(outcomes.of_log(report["protocol"], one.name, one.verdict, _EXITS[one.verdict]) for one in traces)
-    report["exit_code"] = code = RunResult(found).exit_code
+    report |= RunResult(found).to_json()
+    code = report["exit_code"]
     suspects = tuple(report["suspects"])
     return ObserveRun(exit_code=code, text=out.text, outcomes=found, _json=report, traces=traces, suspects=suspects)
 
@@ -224,7 +225,7 @@ def _demonstrate(out: Transcript, chosen: System, folder: Path, seconds: float, 
         named = replace(options, chart=chart and chart.with_stem(f"{chart.stem}-{number}"))
         runs.append({"setting": words, **_validated(out, chosen, sources, inside / "events", named)})
         out.print()
-    report = {"system": chosen.name, "version": version, "runs": runs, "exit_code": exits.OK}
+    report = {"system": chosen.name, "version": version, "runs": runs, **RunResult(()).to_json()}
     traces = tuple(one for run in runs for one in _traces(run))
     return ObserveRun(exit_code=exits.OK, text=out.text, outcomes=(), _json=report, traces=traces)
 

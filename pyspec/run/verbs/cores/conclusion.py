@@ -1,0 +1,106 @@
+"""Turns what a strategy found into a result: its text, its JSON, its exit code, and a regression test."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+from pyspec.refine import saving, unevaluated
+from pyspec.refine.loading import reference
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.strategies import report
+from pyspec.refine.strategies.campaign import Found
+from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.verbs.arguments import PathLike
+from pyspec.run.verbs.results import Result
+
+#: Called with each line that says how far a long run is. These lines are not part of the result's text.
+OnProgress = Callable[[str], object]
+
+
+def ignore_progress(line: str) -> None:
+    """The default `OnProgress`."""
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class CoreRun(Result):
+    """The result of `campaign`, `exhaustive`, `guided` or `live`."""
+
+    verdict: str = "error"  # or "holds", "violated", "incomplete"; "unknown" if sampled runs found nothing
+
+
+@dataclass(frozen=True)
+class CoreConclusion:
+    """How a strategy ended. It is plain data, because a worker process cannot send the failure itself."""
+
+    text: str
+    data: dict[str, Any]
+    exit_code: int
+    problem: str = ""  # one line, unless the exit code is 0
+    test: str | None = None  # the source of a regression test
+
+
+def conclude(
+    mapping: ProtocolMapping,
+    data: dict[str, Any],
+    failure: Found | None,
+    save: PathLike | None = None,
+    protocol: str | None = None,
+    left_out: list[unevaluated.Unevaluated] | None = None,
+) -> CoreConclusion:
+    """Adds the failure, if any, and the properties that were `left_out` to a strategy's JSON `data`.
+
+    `protocol` is the command's argument, by which a test at `save` finds the mapping again.
+    """
+    if left_out is not None:
+        data = data | {"not_evaluated": [asdict(row) for row in left_out]}
+    notes = list(unevaluated.lines(left_out or []))
+    if failure is None:
+        text = "\n".join([data["summary"], *(f"    {note}" for note in notes)])
+        data = data | {"failure": None}
+        if data["verdict"] == "incomplete":
+            return CoreConclusion(text, data, exits.BUDGET, "the time ran out before everything was covered")
+        return CoreConclusion(text, data, exits.OK)
+    mapping = failure.mapping or mapping
+    text = "\n".join([report.failure_text(mapping, failure), *notes])
+    data = data | {"failure": report.failure_data(mapping, failure)}
+    problem = report.headline(failure.rejection)[0]
+    test = None
+    if save is not None:
+        test = saving.as_test(mapping, failure, Path(save), reference(protocol) if protocol else None)
+    if failure.rejection.kind == "unknown":  # inference gave up on a run, which is neither a pass nor a violation
+        return CoreConclusion(text, data | {"verdict": "incomplete"}, exits.BUDGET, problem, test)
+    return CoreConclusion(text, data, exits.FAILED, problem, test)
+
+
+def publish(
+    conclusion: CoreConclusion, save: PathLike | None, on_line: OnLine | None, on_progress: OnProgress
+) -> CoreRun:
+    """Writes the text, saves the regression test, and returns the result."""
+    Transcript(on_line).print(conclusion.text)
+    if conclusion.test is not None and save is not None:
+        Path(save).parent.mkdir(parents=True, exist_ok=True)
+        Path(save).write_text(conclusion.test, encoding="utf-8")
+        on_progress(f"saved as {save}")
+    data = conclusion.data
+    outcome = Outcome(
+        file="",
+        suite=data["protocol"],
+        name=data["way"],
+        problem=conclusion.problem,
+        story=conclusion.text if conclusion.problem else "",
+        code="core",
+        severity=conclusion.exit_code,
+    )
+    result = RunResult((outcome,))
+    return CoreRun(
+        exit_code=result.exit_code,
+        text=conclusion.text,
+        outcomes=result.outcomes,
+        _json=data | result.to_json(),
+        verdict=data["verdict"],
+    )

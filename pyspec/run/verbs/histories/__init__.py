@@ -1,0 +1,1 @@
+"""The commands that check what clients saw: `linearizable`, `transactions` and `maelstrom`."""
