@@ -1,6 +1,7 @@
 """A Hatch build hook that puts `impl` and `refinement` into the wheel as subpackages of `pyspec.bundled`.
 
 Their imports of each other are rewritten to the new names, as pip does with the libraries that it vendors.
+It also adds the pages of the manual, because help texts and hints name them.
 """
 
 import re
@@ -11,6 +12,7 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 IMPORT = re.compile(rb"^(\s*from )((?:impl|refinement)(?:\.\w+)* import )", re.MULTILINE)
+PAGES = ("docs/*.md", "docs/servers/*.md", "docs/decisions/*.md")
 FORWARD = b"""
 if "." not in __name__:  # found through PYTHONPATH: let pyspec.base.moved find the submodules, so each runs once
     __path__ = []
@@ -32,6 +34,9 @@ class Bundle(BuildHookInterface[Any]):
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 copy.write_bytes(text + FORWARD if path == top / "__init__.py" else text)
             build_data["force_include"][str(Path(self.copies.name, package))] = f"pyspec/bundled/{package}"
+        for pattern in PAGES:
+            for page in Path(self.root).glob(pattern):
+                build_data["force_include"][str(page)] = f"pyspec/bundled/{page.relative_to(self.root).as_posix()}"
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self.copies.cleanup()

@@ -67,6 +67,13 @@ def test_the_reference_of_the_language_is_installed(installed: Path, tmp_path: P
     assert done.stdout.startswith("### Flaws")
 
 
+def test_help_and_hints_lead_to_the_installed_manual(installed: Path, tmp_path: Path) -> None:
+    folder = installed.resolve() / "pyspec" / "bundled" / "docs"
+    assert {page.name for page in folder.glob("*.md")} == {page.name for page in (ROOT / "docs").glob("*.md")}
+    assert str(folder) in run(installed, tmp_path, "refine", "--help")
+    assert str(folder / "other-languages.md") in run(installed, tmp_path, "explain", "E0868")
+
+
 def test_the_library_is_found_by_name_and_a_file_of_that_name_wins(installed: Path, tmp_path: Path) -> None:
     assert "two_phase_commit" in run(installed, tmp_path, "list")
     assert "34 states" in run(installed, tmp_path, "check", "two_phase_commit", "-c", "RM=2").replace("\n", " ")

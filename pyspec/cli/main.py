@@ -19,35 +19,49 @@ import pyspec
 from pyspec.base.cache import size_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
+from pyspec.cli.output.help import MANUAL
 from pyspec.run.reports import exits
 
-#: command -> its module in pyspec.cli.commands (imported only when it runs) and its help in the list of commands
-COMMANDS: Final[dict[str, tuple[str, str]]] = {
-    "check": ("check", "Model-check: explore every reachable state and check the properties."),
-    "flaws": ("flaws", "Enable each declared flaw and check that the properties catch it."),
-    "diff": ("diff", "Show how the behaviour of a specification changed."),
-    "merge": ("merge", "Merge the reports of a command that ran in shards."),
-    "prove": ("prove", "Prove invariants for any number of nodes."),
-    "simulate": ("simulate", "Check the properties along random walks."),
-    "trace": ("trace", "Validate logs against a specification, or check client histories."),
-    "observe": ("observe", "Validate the logs of real servers, such as etcd or ZooKeeper."),
-    "mutate": ("mutate", "Mutation testing: list small changes that no property detects."),
-    "diagram": ("diagram", "Draw state machines, state graphs, message charts and protocol maps."),
-    "repl": ("repl", "Step through a model in the terminal."),
-    "explore": ("explore", "Explore a model in the browser."),
-    "watch": ("watch", "Check again whenever a specification is saved."),
-    "lsp": ("lsp", "Run the language server for editors."),
-    "mcp": ("mcp", "Run the Model Context Protocol server for assistants."),
-    "import": ("import_tla", "Translate a TLA+ module and its configuration into a specification."),
-    "show": ("show", "Show a specification: summary, core, or Python."),
-    "export": ("export", "Write a specification as TLA+, for TLC."),
-    "fmt": ("fmt", "Format specifications in place."),
-    "list": ("list", "List the specifications that come with pyspec."),
-    "new": ("new", "Create a specification from a template, or copy one to edit."),
-    "explain": ("explain", "Explain the code of an error or warning."),
-    "cluster": ("cluster", "Run a cluster of an implemented protocol."),
-    "refine": ("refine", "Test that an implementation refines its specification."),
+#: task -> command -> its module in pyspec.cli.commands (imported only when it runs) and its line in `--help`
+TASKS: Final[dict[str, dict[str, tuple[str, str]]]] = {
+    "Write a specification": {
+        "new": ("new", "Create a specification from a template, or copy one to edit."),
+        "list": ("list", "List the specifications that come with pyspec."),
+        "show": ("show", "Show a specification: summary, core, or Python."),
+        "fmt": ("fmt", "Format specifications in place."),
+        "import": ("import_tla", "Translate a TLA+ module and its configuration into a specification."),
+        "export": ("export", "Write a specification as TLA+, for TLC."),
+        "explain": ("explain", "Explain the code of an error or warning."),
+    },
+    "Check a specification": {
+        "check": ("check", "Model-check: explore every reachable state and check the properties."),
+        "simulate": ("simulate", "Check the properties along random walks."),
+        "prove": ("prove", "Prove invariants for any number of nodes."),
+        "watch": ("watch", "Check again whenever a specification is saved."),
+        "merge": ("merge", "Merge the reports of a command that ran in shards."),
+    },
+    "Test the properties, and review a change": {
+        "flaws": ("flaws", "Enable each declared flaw and check that the properties catch it."),
+        "mutate": ("mutate", "Mutation testing: list small changes that no property detects."),
+        "diff": ("diff", "Show how the behaviour of a specification changed."),
+    },
+    "See what a protocol does": {
+        "repl": ("repl", "Step through a model in the terminal."),
+        "explore": ("explore", "Explore a model in the browser."),
+        "diagram": ("diagram", "Draw state machines, state graphs, message charts and protocol maps."),
+    },
+    "Check and run implementations": {
+        "refine": ("refine", "Test that an implementation refines its specification."),
+        "trace": ("trace", "Validate logs against a specification, or check client histories."),
+        "observe": ("observe", "Compare the files of real servers, such as etcd or ZooKeeper."),
+        "cluster": ("cluster", "Run a cluster of an implemented protocol."),
+    },
+    "Connect other tools": {
+        "lsp": ("lsp", "Run the language server for editors."),
+        "mcp": ("mcp", "Run the Model Context Protocol server for assistants."),
+    },
 }
+COMMANDS: Final = {name: entry for commands in TASKS.values() for name, entry in commands.items()}
 
 
 class LazyGroup(click.Group):
@@ -76,11 +90,15 @@ class LazyGroup(click.Group):
         return super().resolve_command(ctx, args)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, text) for name, (_, text) in COMMANDS.items()])
+        width = max(map(len, COMMANDS))  # one column for all groups
+        for task, commands in TASKS.items():
+            with formatter.section(task):
+                formatter.write_dl([(name.ljust(width), text) for name, (_, text) in commands.items()])
 
 
-@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100})
+@click.group(
+    cls=LazyGroup, epilog=MANUAL, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}
+)
 @click.version_option(pyspec.__version__, prog_name="pyspec")
 def cli() -> None:
     """A model checker, prover and trace validator for distributed protocols.

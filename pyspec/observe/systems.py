@@ -18,7 +18,7 @@ from types import ModuleType
 from typing import Any, Protocol
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.library import library
+from pyspec.base.library import library, manual_page
 from pyspec.base.user_modules import describe
 from pyspec.observe.cluster import Cluster, DemoError
 from pyspec.observe.comparison import Comparison
@@ -176,13 +176,13 @@ class System:
     def _load(self, module: str, required: Sequence[str]) -> ModuleType:
         file = self.folder / f"{module}.py"
         if not file.is_file():
-            hint = "--demo needs it to run the servers" if module == "drive" else "see docs/observing.md"
+            hint = "--demo needs it to run the servers" if module == "drive" else f"see {manual_page('observing.md')}"
             raise unfit(f"this folder has no {file.name}", self.folder, hint)
         package = f"pyspec.observe.{self.folder.name}" if self._is_bundled else _as_package(self.folder)
         with self.user_errors(file.name):
             loaded = importlib.import_module(f"{package}.{module}")
         if missing := [name for name in required if not hasattr(loaded, name)]:
-            raise unfit(f"this file does not define {', '.join(missing)}", file, "see docs/observing.md")
+            raise unfit(f"this file does not define {', '.join(missing)}", file, f"see {manual_page('observing.md')}")
         return loaded
 
 

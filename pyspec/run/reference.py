@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from difflib import get_close_matches
 from pathlib import Path
 
 from pyspec.base.codes import codes
-from pyspec.base.library import library
+from pyspec.base.library import library, manual_page
 from pyspec.run.reports.text import plain
 from pyspec.run.verbs.arguments import UsageError
 
@@ -19,7 +20,8 @@ def explain_code(code: str) -> str:
     if found is None:
         near = get_close_matches(code.upper(), codes(), 1)
         raise UsageError(f"there is no code {code[:20]!r}" + (f"; did you mean {near[0]}?" if near else ""))
-    parts = [f"{found.code}: {found.title}", found.explanation]
+    explanation = re.sub(r"\bdocs/([\w-]+\.md)", lambda page: manual_page(page[1]), found.explanation)
+    parts = [f"{found.code}: {found.title}", explanation]
     parts += [f"wrong:\n{_indented(found.wrong)}"] if found.wrong else []
     parts += [f"right:\n{_indented(found.fixed)}"] if found.fixed else []
     return "\n\n".join(filter(None, parts))

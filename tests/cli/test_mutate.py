@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
+from pyspec import run
 from pyspec.cli.main import cli
 
 SPEC = """protocol steps
@@ -202,3 +203,13 @@ def test_nothing_to_mutate_has_no_score(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("least", "code"), [("1", 0), ("100", 1)])
 def test_a_threshold_decides(tmp_path: Path, least: str, code: int) -> None:
     assert mutate(tmp_path, "--threshold", least)["exit_code"] == code
+
+
+def test_a_run_that_is_out_of_time_has_no_score(tmp_path: Path) -> None:
+    (tmp_path / "steps.pspec").write_text(SPEC)
+    result = run.mutate(tmp_path / "steps.pspec", max_seconds=1e-6)
+    assert (result.exit_code, result.score, result.failures[0].code) == (3, None, "E0912")
+
+
+def test_neither_jobs_nor_an_ample_time_limit_change_a_fate(tmp_path: Path) -> None:
+    assert mutate(tmp_path, "--jobs", "1", "--max-seconds", "100000") == mutate(tmp_path, "--jobs", "2")

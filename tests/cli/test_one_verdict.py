@@ -253,9 +253,14 @@ def test_the_other_commands_on_files(agree: Any, line: str, code: int, place: st
         ("guided crdt_counter --max-seconds 600", True, 1),
     ],
 )
-def test_the_searches_of_a_core(agree: Any, line: str, mutant: bool, code: int) -> None:
+def test_the_searches_of_a_core(
+    agree: Any, monkeypatch: pytest.MonkeyPatch, line: str, mutant: bool, code: int
+) -> None:
+    from pyspec.refine.strategies import coverage
     from tests.impl.mutants.crdt_counter import MUTANTS
 
+    classes = coverage.classes  # `guided` would first list the behaviours of 20,000 states
+    monkeypatch.setattr(coverage, "classes", lambda small, _, until: classes(small, 100, until))
     with MUTANTS[0].planted() if mutant else nullcontext():
         agree(f"refine {line}", code)
 

@@ -14,6 +14,7 @@ from typing import Any
 
 import click
 
+from pyspec.base.library import manual_folder
 from tests.docs import library
 
 ROOT = Path(__file__).resolve().parent.parent.parent
@@ -50,7 +51,8 @@ def _help(command: click.Command, name: str, parent: click.Context | None) -> st
         "help_option_names": ["-h", "--help"],
     }
     command._help_option = None  # click keeps the names that the first caller in this process gave it
-    return f"```text\n{click.Context(command, parent, name, **wide).get_help()}\n```"
+    text = click.Context(command, parent, name, **wide).get_help()
+    return f"```text\n{text.replace(str(manual_folder()), '<installation>/docs')}\n```"
 
 
 CLI_HEAD = """# The command line

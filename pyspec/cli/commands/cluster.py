@@ -12,6 +12,7 @@ import click
 
 from pyspec.base import user_modules
 from pyspec.cli.commands import record_layout
+from pyspec.cli.output.help import MANUAL, UncutGroup
 from pyspec.runtime.core import protocol
 from pyspec.runtime.processes import certs, cluster, plan, replacement, startup
 from pyspec.runtime.processes.node import run
@@ -27,7 +28,7 @@ class Usage(click.ClickException):
     exit_code = 2
 
 
-class Group(click.Group):
+class Group(UncutGroup):
     """A command group that reports invalid requests as messages instead of tracebacks."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -46,7 +47,7 @@ class Group(click.Group):
             raise Usage(in_user_code) from problem
 
 
-@click.group("cluster", cls=Group)
+@click.group("cluster", cls=Group, epilog=MANUAL)
 def main() -> None:
     """Run a local cluster for ordinary clients, and inject faults into it.
 

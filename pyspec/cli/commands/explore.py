@@ -9,12 +9,13 @@ import webbrowser
 import click
 
 from pyspec.cli.output.console import make_console
+from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.search import tla
 
 
-@click.command("explore")
+@click.command("explore", epilog=MANUAL)
 @options.spec_argument()
 @options.model_options()
 @click.option("--trace", metavar="FILE", help="Open a saved trace: the output of --json, or of `save` in the repl.")

@@ -8,12 +8,13 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.run.verbs.importing import MOST_STATES
 
 
-@click.command("import")
+@click.command("import", epilog=MANUAL)
 @click.argument("spec", metavar="SPEC.tla")
 @click.argument("config", metavar="[SPEC.cfg]", required=False)
 @click.option("-o", "--output", metavar="OUT.pspec", help="The file to write (default: SPEC.pspec in this folder).")

@@ -5,10 +5,11 @@ from __future__ import annotations
 import click
 
 from pyspec.base.diagnostics import error
+from pyspec.cli.output.help import MANUAL
 from pyspec.run.reports import exits
 
 
-@click.command("lsp")
+@click.command("lsp", epilog=MANUAL)
 def command() -> int:
     """Run the language server (LSP) on standard input and output.
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import click
 
 from pyspec.base.diagnostics import error
+from pyspec.cli.output.help import MANUAL
 from pyspec.run.reports import exits
 
 
-@click.command("mcp")
+@click.command("mcp", epilog=MANUAL)
 def command() -> int:
     """Run the Model Context Protocol server on standard input and output.
 

@@ -55,6 +55,13 @@ __all__ = [
 @options.model_options()
 @click.option("--then", metavar="MODEL", multiple=True, help="Also check the survivors in this model. Repeatable.")
 @click.option("--threshold", type=click.FloatRange(0, 100), default=0.0, help="Fail below this score (in per cent).")
+@click.option("--jobs", type=click.IntRange(1, 256), help="How many processes (default: one for each processor).")
+@click.option(
+    "--max-seconds",
+    type=click.FloatRange(0, 1e9, min_open=True),
+    metavar="S",
+    help="Stop after S seconds, with no score.",
+)
 @shards.option("mutant")
 @options.output_options()
 def command(spec: str, as_json: bool, **given: Any) -> int:

@@ -26,7 +26,13 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option(
     "--seconds", type=click.FloatRange(min=0.1), default=20.0, show_default=True, help="Solver work per obligation."
 )
-@click.option("--threads", type=click.IntRange(1, 256), help="Obligations solved at once (default: processors).")
+@click.option(
+    "--threads",
+    "--jobs",
+    "threads",
+    type=click.IntRange(1, 256),
+    help="Obligations solved at once (default: processors).",
+)
 @click.option("--no-search", is_flag=True, help="Do not model-check for violations before the proof.")
 @click.option("--laws", is_flag=True, help="Prove only the laws of functions, not the protocol.")
 @click.option("--no-refinement", is_flag=True, help="Do not prove refinement; `pyspec check` checks it in a model.")

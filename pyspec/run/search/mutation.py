@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.deadline import OutOfTime, is_overdue, seconds_left
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.resources import processors
 from pyspec.base.text import lines_of, read_text
@@ -84,7 +85,9 @@ class _Searched:
     distinct: int | None = None
 
 
-def search_mutants(request: Request, more: tuple[str, ...], shard: Shard) -> list[MutantResult]:
+def search_mutants(
+    request: Request, more: tuple[str, ...], shard: Shard, jobs: int | None = None
+) -> list[MutantResult]:
     """The outcome of each mutant, in source order. A mutant is searched in further models until it is killed."""
     from pyspec.check.mutants import mutants
     from pyspec.model.instances.instance import choose_model
@@ -93,12 +96,13 @@ def search_mutants(request: Request, more: tuple[str, ...], shard: Shard) -> lis
     models = [choose_model(spec, name).name for name in (request.model, *more)]
     every = list(mutants(spec))[shard.number - 1 :: shard.of]
     fates: dict[int, MutantResult] = {}
-    with worker_pool(WORKERS) as pool:
+    workers = jobs or WORKERS
+    with worker_pool(workers) as pool:
         for name in models:
             left = [i for i in range(len(every)) if i not in fates or fates[i].fate != "killed"]
             if left:
                 found = _in_model(
-                    pool, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
+                    pool, workers, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
                 )
                 fates |= {i: _worse(fates.get(i), fate) for i, fate in zip(left, found, strict=True)}
     return [_explain(fates[i]) for i in range(len(every))]
@@ -109,7 +113,9 @@ def _worse(one: MutantResult | None, other: MutantResult) -> MutantResult:
     return other if one is None or FATES.index(other.fate) < FATES.index(one.fate) else one
 
 
-def _in_model(pool: ProcessPoolExecutor, request: Request, spec: Spec, mutants: Sequence[Mutant]) -> list[MutantResult]:
+def _in_model(
+    pool: ProcessPoolExecutor, workers: int, request: Request, spec: Spec, mutants: Sequence[Mutant]
+) -> list[MutantResult]:
     plain = _plain(request, spec)
     each = replace(
         request,
@@ -117,14 +123,25 @@ def _in_model(pool: ProcessPoolExecutor, request: Request, spec: Spec, mutants: 
         max_seconds=max(LEAST, PATIENCE * plain.seconds),
         draft=plain.draft,
     )
-    parts = max(math.ceil(len(mutants) / TOGETHER), min(WORKERS, len(mutants)))
+    parts = max(math.ceil(len(mutants) / TOGETHER), min(workers, len(mutants)))
     jobs = [(each, plain, mutants[i::parts]) for i in range(parts)]
     found: dict[int, _Searched] = {}
-    for i, fates in enumerate(pool.map(_try, jobs)):
-        found |= dict(zip(range(i, len(mutants), parts), fates, strict=True))
+    try:
+        # The time limit cannot interrupt a wait, so the wait has its own.
+        for i, fates in enumerate(pool.map(_try, jobs, timeout=seconds_left(None))):
+            found |= dict(zip(range(i, len(mutants), parts), fates, strict=True))
+    except TimeoutError:
+        raise OutOfTime from None
+    _require_time_left()
     alike = {i: mutants[i] for i, one in found.items() if one.distinct == plain.distinct <= COMPARED}
     compared = _compared(request, spec, alike)
     return [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
+
+
+def _require_time_left() -> None:
+    """A search that the run's time limit cut short says nothing about its mutant, so it must not reach the score."""
+    if is_overdue(0):
+        raise OutOfTime
 
 
 def _compared(request: Request, spec: Spec, mutants: dict[int, Mutant]) -> dict[int, str]:
@@ -146,7 +163,8 @@ def _plain(request: Request, spec: Spec) -> Plain:
 
     instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
     began = time.process_time()
-    result = execute(request, instance, None)
+    result = execute(replace(request, max_seconds=seconds_left(request.max_seconds)), instance, None)
+    _require_time_left()
     if result.verdict != "holds":
         raise error("E0710", f"{spec.name} does not hold ({result.verdict}) even without mutation; fix that first")
     return Plain(_counts(result), result.distinct, result.seconds, draft=time.process_time() - began < SHORT)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
+from pyspec.base.deadline import refusing_after
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.text import OnLine, Printer, Transcript
@@ -19,6 +20,7 @@ from pyspec.run.verbs.arguments import (
     UsageError,
     as_constants,
     as_names,
+    positive,
 )
 from pyspec.run.verbs.results import Result, failing_as
 
@@ -47,18 +49,22 @@ def mutate(
     threshold: float = 0.0,
     shard: Shard | None = None,
     score_shard: bool = False,
+    jobs: int | None = None,
+    max_seconds: float | None = None,
     on_line: OnLine | None = None,
 ) -> MutateRun:
     """Searches every mutant of a specification, as `pyspec mutate` does; it fails with a score below `threshold`.
 
     Mutants that survive `model` are searched in the models of `then`. A `shard` leaves the threshold to
-    `pyspec merge`, unless `score_shard` is given.
+    `pyspec merge`, unless `score_shard` is given. After `max_seconds` the result has exit code 3 and no score.
     """
     if not 0 <= threshold <= 100:
         raise UsageError(f"threshold must be from 0 to 100, not {threshold}")
+    positive(jobs=jobs, max_seconds=max_seconds)
     path, more, threshold = locate(spec, folders=False), as_names(then), float(threshold)
     request = Request(path, model, as_constants(consts), as_names(flaws), threads=1)
-    fates = search_mutants(request, more, shard or Shard(1, 1))
+    with refusing_after(max_seconds):
+        fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
     if shard is None or score_shard:
         return score_mutants(path, fates, threshold, on_line)
     scored = score_mutants(path, fates, threshold, on_line, alone=False)

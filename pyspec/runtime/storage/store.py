@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from pyspec.base.library import manual_page
 from pyspec.runtime.core import versions
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.journal import Journal
@@ -230,7 +231,7 @@ class Store:
         if length < kept.end or (length < len(data) and not torn(data, length)):
             raise Corrupt(
                 f"{self._log()} is damaged at byte {length}, in a record that may have been acknowledged: this node "
-                "cannot start from this disk. Replace it with a new node; see docs/formats.md"
+                f"cannot start from this disk. Replace it with a new node; see {manual_page('formats.md')}"
             )
         return data[:length]
 
@@ -240,7 +241,7 @@ class Store:
         name = f"snapshot-{self._generation:08d}"
         payload = sound_frame(self._disk.read(name), 0)
         if payload is None:
-            raise Corrupt(f"{name} is damaged: replace this node with a new one; see docs/formats.md")
+            raise Corrupt(f"{name} is damaged: replace this node with a new one; see {manual_page('formats.md')}")
         return list(self._decode(payload))
 
     def _encode(self, records: tuple[Any, ...]) -> bytes:

@@ -15,6 +15,7 @@ from functools import partial
 
 from pyspec.base.diagnostics import error
 from pyspec.base.fixed_hash import Progress
+from pyspec.base.library import manual_page
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck import campaign
@@ -68,7 +69,7 @@ class Job:
         if self.name and isinstance(found, type) and is_adapter(found):
             return {self.name: found}
         named = f"no class {self.name}" if self.name else "no class"
-        hint = f"it has {', '.join(defined)}" if defined else "docs/your-code.md shows how to write one"
+        hint = f"it has {', '.join(defined)}" if defined else f"{manual_page('your-code.md')} shows how to write one"
         raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(self.file), hint)
 
     def _check(self, cls: type, seconds: float | None, progress: Progress) -> Findings:
