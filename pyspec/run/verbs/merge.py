@@ -16,7 +16,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.text import read_text
 from pyspec.run.reports import diagnostics, exits, outcomes, story, summary, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
-from pyspec.run.reports.report import Report
+from pyspec.run.reports.schema import ModelReport
 from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search.mutation import MutantResult
@@ -35,7 +35,7 @@ ShardJson = dict[str, Any]
 class MergeRun(Result):
     """The result of `merge`."""
 
-    reports: tuple[Report, ...] = ()  # the searches as plain data, if the shards are of `check`
+    reports: tuple[ModelReport, ...] = ()  # the searches as plain data, if the shards are of `check`
 
 
 @failing_as(MergeRun)
@@ -155,7 +155,9 @@ def _join_scopes(reports: Sequence[outcomes.Json], part: str) -> VerdictScope:
     return VerdictScope.join((outcomes.suite_of(report, part), VerdictScope.from_json(report)) for report in reports)
 
 
-def _conclude(result: RunResult, out: Transcript, data: outcomes.Json, searches: Sequence[Report] = ()) -> MergeRun:
+def _conclude(
+    result: RunResult, out: Transcript, data: outcomes.Json, searches: Sequence[ModelReport] = ()
+) -> MergeRun:
     return MergeRun(
         exit_code=result.exit_code,
         text=out.text,

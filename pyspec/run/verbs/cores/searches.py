@@ -64,7 +64,7 @@ def campaign(
         except UnusableInput as wrong:  # a worker process has to return it
             return wrong
 
-    ending = workers.together(run_share, processes)
+    ending = workers.run_in_workers(run_share, processes)
     if isinstance(ending, UnusableInput):
         raise ending
     if isinstance(ending, Campaign):

@@ -5,13 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.words import count, duration, plural
 from pyspec.histories.linear import History, Verdict, check_history, read_history
 from pyspec.histories.linear.explain import explanation
 from pyspec.histories.linear.models import ALIASES, MODELS, Table
 from pyspec.histories.linear.timeline import timeline
 from pyspec.histories.operations.formats import read_value
 from pyspec.run.reports import exits
-from pyspec.run.reports.text import OnLine, count, duration, plural
+from pyspec.run.reports.text import OnLine
 from pyspec.run.verbs.arguments import PathLike, Paths, UsageError, positive
 from pyspec.run.verbs.histories.files import CheckedHistory, HistoriesRun, check_files, history_files
 from pyspec.run.verbs.results import failing_as

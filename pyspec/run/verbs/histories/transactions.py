@@ -6,13 +6,14 @@ import time
 from typing import Any
 
 from pyspec.base.text import TooLarge
+from pyspec.base.words import duration, plural
 from pyspec.histories.operations import read_calls
 from pyspec.histories.operations.formats import read_value
 from pyspec.histories.transactions import NAMES, Anomaly, Checker, Verdict
 from pyspec.histories.transactions import transactions as read_transactions
 from pyspec.histories.transactions.story import explain, story
 from pyspec.run.reports import exits
-from pyspec.run.reports.text import OnLine, duration, plural
+from pyspec.run.reports.text import OnLine
 from pyspec.run.verbs.arguments import Paths, UsageError, positive
 from pyspec.run.verbs.histories.files import CheckedHistory, HistoriesRun, check_files, history_files
 from pyspec.run.verbs.results import failing_as
