@@ -61,6 +61,10 @@ def _choose_listed(protocol: str, names: Sequence[str]) -> list[Any]:
         listed = importlib.import_module(f"tests.impl.mutants.{protocol}").MUTANTS
     except ModuleNotFoundError:
         raise UsageError("the listed mutants are in the repository of pyspec: run this in a checkout") from None
+    known = [mutant.name for mutant in listed]
+    for name in names:
+        if name not in known:
+            raise UsageError(f"{protocol} has no mutant {name!r}; there are: {', '.join(known)}")
     return [mutant for mutant in listed if not names or mutant.name in names]
 
 

@@ -128,7 +128,10 @@ def _choose_configurations(mapping: ProtocolMapping, protocol: str, wanted: str 
         if wanted not in names:
             raise UsageError(f"{protocol} has no configuration {wanted!r}; there are: {', '.join(names)}")
         return [wanted]
-    return [name for name in names if name not in mapping.large_configurations]
+    small = [name for name in names if name not in mapping.large_configurations]
+    if not small:  # a search of nothing would hold
+        raise UsageError(f"{protocol} has only large configurations; name one with --configuration: {', '.join(names)}")
+    return small
 
 
 @failing_as(CoreRun)
