@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import zip_longest
-from typing import Any
+from typing import Any, cast
 
 from pyspec.base.scope import VerdictScope
 from pyspec.base.text import read_text
@@ -84,7 +84,8 @@ def _merge_check(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     result = _combine([*outcomes.of_check(reports, flawed, strict=strict), *_check_snapshot(shards, drift)], shards)
     for report in reports:
         if report["exit_code"]:
-            summary.write(out, {**report, "diagnostics": [*map(diagnostics.from_json, report["errors"])]}, strict)
+            problems = [diagnostics.from_json(problem) for problem in report["errors"]]
+            summary.write(out, cast("ModelReport", {**report, "diagnostics": problems}), strict)
     story.list_failures(out, result)
     out.print()
     write_summary(out, join_reports(reports, flawed))
