@@ -12,8 +12,9 @@ from impl.runtime.processes import cluster, plan
 from impl.runtime.storage.disk import FileDisk
 from impl.runtime.storage.store import Store, frame
 from impl.runtime.trace import packed, unpacked
-from tests.impl.live import Live, until
+from tests.impl.live import Live
 from tests.stored import files
+from tests.waiting import WAIT_LIMIT, until
 
 NAMES = ("raft", "redis_lock", "crdt_set")
 
@@ -34,6 +35,7 @@ def change(client: redis.Redis, name: str) -> None:
         assert client.set("new", "value", nx=True, px=10**9)
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("name", NAMES)
 def test_a_stored_cluster_has_everything_and_goes_on(name: str, tmp_path: Path) -> None:
     folder, known = files.unpacked(name, tmp_path), files.known(name)
@@ -63,7 +65,7 @@ def test_a_stored_cluster_has_everything_and_goes_on(name: str, tmp_path: Path) 
     finally:
         cluster.stop(folder)
         for child in live.children:
-            child.wait(timeout=10)
+            child.wait(timeout=WAIT_LIMIT)
 
 
 @pytest.mark.parametrize("name", NAMES)
