@@ -11,6 +11,7 @@ from typing import Any, Final
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import NOWHERE, Span
 from pyspec.editor.typed import Typed
+from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.temporal import FAIRNESS
@@ -278,7 +279,7 @@ class Walk:
         return isinstance(kind, t.Sort) and self.typed.names.method(kind.name, name) is not None
 
     def _call(self, e: s.CallExpr, here: Scope) -> None:
-        if isinstance(e.func, s.Name) and e.func.name in ("enabled", "taken") and e.func.name not in self.top:
+        if isinstance(e.func, s.Name) and e.func.name in ("enabled", "taken") and not self._is_declared_call(e, e.func):
             self._note(e.func.span, e.func.name, "builtin", None)
             for one in e.args:
                 self._enabled(one, here)
@@ -291,6 +292,10 @@ class Walk:
             else:
                 self._argument(e, arg)
                 self._visit(arg.value, here)
+
+    def _is_declared_call(self, e: s.CallExpr, func: s.Name) -> bool:
+        """Whether a call means a declared function. Beside a declared `taken`, the built-in is typed as an operator."""
+        return func.name in self.top and not isinstance(self.typed.of(e), c.Op)
 
     def _key(self, call: s.CallExpr, key: s.Expr, here: Scope) -> None:
         """The `key` of `min` or `max`: fields of the elements, or functions."""

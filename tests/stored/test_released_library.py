@@ -136,3 +136,12 @@ def test_an_importer_of_dynamo_has_both_meanings_of_taken(library: Path) -> None
     )
     result = check(instantiate(load_spec(path)))
     assert (result.verdict, result.distinct) == ("holds", 391)
+
+
+def test_a_copy_of_dynamo_still_refines_it(library: Path) -> None:
+    """A refined protocol is renamed, which must keep the two meanings of `taken` apart."""
+    text = (library / "dynamo_quorums.pspec").read_text(encoding="utf-8").replace("holders(written)", "taken(written)")
+    (library / "dynamo_before.pspec").write_text(text.replace("dynamo_quorums", "dynamo_before"), encoding="utf-8")
+    path = library / "mine.pspec"
+    path.write_text(text.replace("dynamo_quorums", "mine") + "refines dynamo_before\n", encoding="utf-8")
+    assert check(instantiate(load_spec(path)), only=("refines_dynamo_before",)).verdict == "holds"

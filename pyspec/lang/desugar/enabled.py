@@ -45,11 +45,11 @@ def note_actions(out: Lowered) -> None:
 def builtin(e: s.CallExpr, env: Env) -> str:
     """The name that is called; empty if the specification declares that name, or if no plain name is called."""
     name = e.func.name if isinstance(e.func, s.Name) else ""
+    if name not in env.names.places and name not in _fields(env):
+        return name
     # Specifications older than the built-in `taken` have functions of that name, and may need both. An action is not
     # a value, so a call with an action as its argument cannot mean the function.
-    if name == "taken" and len(e.args) == 1 and _names_only_an_action(e.args[0], env):
-        return name
-    return "" if name in env.names.places or name in _fields(env) else name
+    return name if name == "taken" and len(e.args) == 1 and _names_only_an_action(e.args[0], env) else ""
 
 
 def _names_only_an_action(argument: s.Expr, env: Env) -> bool:

@@ -15,7 +15,7 @@ from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules.networks import DEFAULT, with_network
-from pyspec.lang.modules.rename import Decls, closed, declared, vocabulary
+from pyspec.lang.modules.rename import Decls, closed, declared, list_action_names, vocabulary
 from pyspec.lang.modules.resolved import TopLevel
 from pyspec.lang.modules.scopes import Renaming, dotted
 from pyspec.lang.text.messages import closest
@@ -217,11 +217,13 @@ def _change(alias: str, other: Decls, given: Mapping[str, s.Expr], same: Iterabl
     arguments = {name: value for name, value in given.items() if name not in roles}
 
     def unknown(name: s.Name) -> None:
-        if name.name not in BUILTINS and name.name not in RESERVED and name.name not in FAIRNESS:
+        # `_` stands for any argument in `taken(a(x, _))`. Anywhere else, typing reports it.
+        if name.name not in {*BUILTINS, *RESERVED, *FAIRNESS, "_"}:
             raise error("E0203", f"unknown name `{name.name}`", name.span, closest(name.name, known.names()))
 
     cases = frozenset(moved.get(case, case) for case in known.cases.values())
-    return Renaming(moved, kept, uses, flaws | arguments, cases, unknown=unknown)
+    actions = list_action_names(other)
+    return Renaming(moved, kept, uses, flaws | arguments, cases, unknown=unknown, action_names=actions)
 
 
 def _without(d: s.Decl, shared: set[str]) -> s.Decl | None:

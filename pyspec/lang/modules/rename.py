@@ -83,8 +83,13 @@ def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     full = {name: f"{alias}.{name}" for d in decls for name in declared(d)}
     cases = frozenset(full[case] for case in known.cases.values())
     change = Renaming(full, {}, known.uses(lambda name: full.get(name, name)), given, cases)
-    change = replace(change, actions=_role_actions(decls, alias))
+    change = replace(change, actions=_role_actions(decls, alias), action_names=list_action_names(decls))
     return tuple(change.apply(d) for d in decls)
+
+
+def list_action_names(decls: Decls) -> frozenset[str]:
+    """The names by which a file refers to its actions, also to those of its roles."""
+    return frozenset({d.name for d in decls if isinstance(d, s.ActionDecl)} | _role_actions(decls, "").keys())
 
 
 def _role_actions(decls: Decls, alias: str) -> dict[str, str]:

@@ -121,6 +121,7 @@ class Renaming:
     aliases: frozenset[str] = frozenset()  # module aliases, which are valid only before a dot
     unknown: Callable[[s.Name], None] | None = None  # called for a name that is neither declared nor local
     actions: Mapping[str, str] = field(default_factory=dict)
+    action_names: frozenset[str] = frozenset()  # of all actions; they tell the two meanings of `taken` apart
 
     def apply(self, d: s.Decl) -> s.Decl:
         """A top-level declaration with its names replaced."""
@@ -266,7 +267,7 @@ class Renaming:
     def _call(self, e: s.CallExpr, here: Local) -> s.Expr:
         """Rename a call. The callee may be a function of the role, a case, a type or a message."""
         func = e.func
-        if isinstance(func, s.Name) and func.name in ("enabled", "taken") and func.name not in {*self.uses, *here}:
+        if self._asks_about_an_action(e, here):
             return dataclasses.replace(e, args=tuple(self._action(one, here) for one in e.args))
         func = self._callee(func, here)
         keyed = isinstance(func, s.Name) and func.name in ("min", "max")
@@ -275,6 +276,19 @@ class Renaming:
         if isinstance(func, s.Name) and "." in func.name and func.name in self.cases:
             return CaseValue(func, args, named, span=e.span)
         return dataclasses.replace(e, func=func, args=args, named=named)
+
+    def _asks_about_an_action(self, e: s.CallExpr, here: Local) -> bool:
+        """Whether a call is the built-in `enabled` or `taken`. A declared `taken` leaves it the calls on actions."""
+        if not isinstance(e.func, s.Name) or e.func.name not in ("enabled", "taken"):
+            return False
+        if e.func.name not in {*self.uses, *here}:
+            return True
+        if e.func.name != "taken" or len(e.args) != 1:
+            return False
+        head = e.args[0].func if isinstance(e.args[0], s.CallExpr) else e.args[0]
+        if isinstance(head, s.Attr):
+            return head.name in self.action_names
+        return isinstance(head, s.Name) and head.name in self.action_names and head.name not in here
 
     def _key(self, arg: s.NamedArg, here: Local) -> s.NamedArg:
         """Rename the `key` of `min` or `max`. Its names are functions, or fields, which are not declared names."""
