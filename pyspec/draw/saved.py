@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
+from itertools import product
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
@@ -15,9 +16,10 @@ from pyspec.base.text import Undecodable, read_text
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.unparse import type_text
+from pyspec.model.data.domains import values_of
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
-from pyspec.model.instances.instance import Instance
+from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, show
+from pyspec.model.instances.instance import Instance, choose_model
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.trace import Failing, Step, Trace
 
@@ -61,9 +63,12 @@ class Saved:
     protocol: str | None = None
 
     def sizes_in(self, spec: core.Spec) -> tuple[tuple[str, str], ...]:
-        """The sizes, without those of sorts and constants that the specification no longer has."""
+        """The sizes to set in a model of a specification: not those of names that it no longer has, nor those of
+        sorts whose elements the model names, since setting a size renames the elements."""
         declared = {*spec.sorts, *(const.name for const in spec.consts), *(role.name for role in spec.roles)}
-        return tuple((name, size) for name, size in self.sizes if name in declared)
+        block = choose_model(spec, self.model if any(block.name == self.model for block in spec.models) else None)
+        named = {(setting.name, str(len(setting.elements))) for setting in block.settings if setting.elements}
+        return tuple((name, size) for name, size in self.sizes if name in declared and (name, size) not in named)
 
 
 def traces_in(made: Json, path: str) -> list[Saved]:
@@ -111,8 +116,6 @@ def trace_of(made: Json, instance: Instance, path: str = "the trace") -> Trace:
     try:
         steps = [_step(one, machine, number) for number, one in enumerate(made["steps"])]
         loop = made.get("loop_start")
-        failing = made.get("failing")
-        name = failing.get("property") if isinstance(failing, dict) else None
     except (Misfit, KeyError, TypeError, AttributeError) as wrong:
         what = (
             str(wrong)
@@ -125,10 +128,28 @@ def trace_of(made: Json, instance: Instance, path: str = "the trace") -> Trace:
         raise error("E0804", f"this trace does not fit {instance.spec.name}: {what}", Span(path), hint) from None
     if not steps or steps[0].state is None:
         raise _no_trace(path)
-    failed = Failing(name) if name in {prop.name for prop in instance.spec.properties} else None
+    failed = _read_failing(made.get("failing"), instance)
     start = made["steps"][0].get("label")
     found = Trace(tuple(steps), loop if isinstance(loop, int) else None, failed, instance)
     return replace(found, start=start) if isinstance(start, str) else found
+
+
+def _read_failing(made: object, instance: Instance) -> Failing | None:
+    """The property that a trace violates; None if the specification has no such property, or no such parameters."""
+    if not isinstance(made, dict):
+        return None
+    prop = next((prop for prop in instance.spec.properties if prop.name == made.get("property")), None)
+    if prop is None:
+        return None
+    if prop.kind != "temporal" or not prop.params:
+        return Failing(prop.name)
+    # Explaining a temporal formula needs the values of its parameters, which the file has only as a line of text.
+    names = [name for name, _ in prop.params]
+    for values in product(*(values_of(kind) for _, kind in prop.params)):
+        params = tuple(zip(names, values, strict=True))
+        if f"with {', '.join(f'{name} = {show(value)}' for name, value in params)}:" in _list(made.get("because")):
+            return Failing(prop.name, params)
+    return None
 
 
 def _step(made: Json, machine: Machine, number: int) -> Step:

@@ -133,3 +133,16 @@ def test_a_damaged_trace_is_refused(damage: object, saved: dict[str, Any]) -> No
     with pytest.raises(SpecError) as refusal:
         open_in(edit(CHANGES["new variable"][0]), saved)
     assert refusal.value.diagnostics[0].code == "E0804"
+
+
+def test_a_lasso_keeps_the_parameters_of_its_formula() -> None:
+    text = """protocol lamp
+var level: 0..2 = 0
+action dim: level = min(level + 1, 1)
+liveness settles(n: 1..2): eventually always (level == n or eventually level == n)
+"""
+    trace = check(instantiate(load_text(text.replace("action", "fair action")))).properties[0].trace
+    assert trace is not None and trace.failing is not None and trace.failing.params == (("n", 2),)
+    opened = open_in(text, json.loads(json.dumps(trace.to_json())))
+    assert opened.trace.failing == trace.failing
+    assert opened.trace.explanation()[0] == "with n = 2:"
