@@ -278,7 +278,7 @@ def _read_untyped(made: object) -> Value:
         names = tuple(key for key in made if key != "_")
         return Rec(str(made["_"]), names, [_read_untyped(made[name]) for name in names])
     if isinstance(made, dict):
-        return Map({Atom(_UNTYPED.name, at, key): _read_untyped(made[key]) for at, key in enumerate(made)})
+        return Map((Atom(_UNTYPED.name, at, key), _read_untyped(made[key])) for at, key in enumerate(made))
     if isinstance(made, list):
         return tuple(map(_read_untyped, made))
     if made is None or isinstance(made, int):
