@@ -18,8 +18,9 @@ from pyspec.explorer.html import join, tag
 from pyspec.explorer.server import FILES, Explorer, palette
 from pyspec.explorer.session import Session
 from pyspec.lang.modules.link import read
+from tests.explorer.runs import MAP, SILENT
 from tests.explorer.specs import VOTES
-from tests.explorer.test_logs import MAP, SILENT
+from tests.waiting import WAIT_LIMIT
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +37,7 @@ def request(server: Explorer, way: str, path: str, body: str = "", **headers: st
     """A request as a browser sends it, `headers` changed."""
     given = {"Host": f"127.0.0.1:{server.server_port}", "X-Pyspec-Token": server.token}
     given |= {name.replace("_", "-"): value for name, value in headers.items()}
-    connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=60)
+    connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=WAIT_LIMIT)
     try:
         connection.request(way, path, body.encode(), {name: value for name, value in given.items() if value})
         answer = connection.getresponse()
@@ -121,6 +122,7 @@ def test_errors_are_reported(server: Explorer) -> None:
     assert do(server, "look", "wrong")["at"] == 0
 
 
+@pytest.mark.processes
 def test_a_graph_and_files_to_save(server: Explorer) -> None:
     made = do(server, "graph", "graph", text="n in Node: n.mode", view="graph")
     assert "go there" in made["parts"]["graph"]
