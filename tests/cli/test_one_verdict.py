@@ -8,92 +8,16 @@ import re
 import subprocess
 import sys
 import xml.etree.ElementTree as ET
-from dataclasses import dataclass
+from contextlib import nullcontext
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from pyspec.run.search import files
+from tests.cli.endings import BASE, CASES, FLAWED, HOLDS, Case
 
-BASE = "protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 2\n    n += 1\n"
-HOLDS = BASE + "invariant small: n <= 2\n"
-FLAWED = HOLDS.replace("n < 2", "n < 2 or (skips and n < 3)")
-IMPORTS = "protocol p\nimport lib.m\n"
-MODULE = "module m\n\n\nvar n: 0..3 = 0\naction up:\n    when n < 2\n    n += 1\ninvariant small: n <= 2\n"
-ENDLESS = "protocol p\nvar n: 0..1_000_000_000_000 = 0\naction up: n += 1\n"
-
-
-@dataclass(frozen=True)
-class Case:
-    """A specification, the exit code of `check`, and the place of a failure."""
-
-    text: str
-    code: int
-    place: str = ""
-    options: str = ""
-    module: str = ""
-
-    def write(self, folder: Path) -> None:
-        (folder / "lib").mkdir(parents=True)
-        (folder / "p.pspec").write_text(self.text)
-        if self.module:
-            (folder / "lib/m.pspec").write_text(self.module)
-
-
-CASES = {
-    "holds": Case(HOLDS, 0),
-    "no_property": Case(BASE, 0),
-    "as_expected": Case(BASE + "invariant a: n < 1\nreachable b: n == 2\nmodel ci: expect violated a\n", 0),
-    "warning": Case(HOLDS + "var unread: bool = false\n", 0),
-    "flaw_caught": Case(FLAWED + "flaw skips violates small\n", 0, "", "--flaws"),
-    "flaw_of_a_goal": Case(
-        BASE.replace("n < 2", "n < 2 and not f") + "reachable two: n == 2\nflaw f violates two\n", 0, "", "--flaws"
-    ),
-    "invariant": Case(BASE + "invariant small: n < 2\n", 1, "p.pspec:6"),
-    "step": Case(BASE + "step still: n' == n\n", 1, "p.pspec:6"),
-    "deadlock": Case(BASE + "deadlock free\n", 1, "p.pspec:6"),
-    "liveness": Case(BASE + "liveness top: eventually n == 3\n", 1, "p.pspec:6"),
-    "goal": Case(BASE + "reachable top: n == 3\n", 1, "p.pspec:6"),
-    "law": Case(BASE + "law wrong(b: bool): b\n", 1, "p.pspec:6"),
-    "count": Case(HOLDS + "model ci:\n    expect 9 states\n", 1, "p.pspec:8"),
-    "expected_violation_holds": Case(HOLDS + "model ci:\n    expect violated small\n", 1, "p.pspec:8"),
-    "other_violation": Case(
-        BASE + "invariant a: n < 1\ninvariant b: n < 2\nmodel ci: expect violated a\n", 1, "p.pspec:7"
-    ),
-    "evaluation": Case(HOLDS.replace("n < 2", "n < 9").replace("<= 2", "<= 3"), 1, "p.pspec:5"),
-    "evaluation_after_goal": Case(BASE.replace("n < 2", "n < 9") + "reachable one: n == 1\n", 1, "p.pspec:5"),
-    "no_initial_state": Case(HOLDS + "init where n > 0\n", 1, "p.pspec:7"),
-    "syntax": Case(BASE + "var\n", 2, "p.pspec:6"),
-    "type": Case(BASE + "invariant small: n + true\n", 2, "p.pspec:6"),
-    "no_size": Case(HOLDS + "sort Node\nvar who: Node? = none\n", 2, "p.pspec"),
-    "no_module": Case(IMPORTS, 2, "p.pspec:2"),
-    "strict_action": Case(HOLDS + "action never:\n    when n == 3\n    n = 0\n", 1, "p.pspec:7", "--strict"),
-    "strict_warning": Case(HOLDS + "var unread: bool = false\n", 1, "p.pspec:7", "--strict"),
-    "strict_as_expected": Case(
-        BASE + "var unread: bool = false\ninvariant a: n < 1\nmodel ci: expect violated a\n", 1, "p.pspec:6", "--strict"
-    ),
-    "incomplete": Case(ENDLESS + "invariant fine: n >= 0\n", 3, "p.pspec:4", "--max-states 50"),
-    "incomplete_after_goal": Case(ENDLESS + "reachable one: n == 1\n", 3, "p.pspec:1", "--max-states 50"),
-    "incomplete_without_property": Case(ENDLESS, 3, "p.pspec:1", "--max-states 50"),
-    "flaw_missed": Case(FLAWED.replace("<= 2", "<= 3") + "flaw skips violates small\n", 1, "p.pspec:7", "--flaws"),
-    "flaw_idle": Case(HOLDS + "flaw skips violates small\n", 1, "p.pspec:7", "--flaws"),
-    "flaw_error": Case(
-        FLAWED.replace("n < 3", "n < 9").replace("<= 2", "<= 3") + "flaw skips violates small\n",
-        1,
-        "p.pspec:7",
-        "--flaws",
-    ),
-    "flaw_not_clean": Case(FLAWED.replace("<= 2", "<= 1") + "flaw skips violates small\n", 1, "p.pspec:7", "--flaws"),
-    "idle_flaw_switched_on": Case(HOLDS + "flaw skips violates small\n", 1, "p.pspec:7", "--flaw skips"),
-    "module_property": Case(IMPORTS, 1, "lib/m.pspec:8", module=MODULE.replace("<= 2", "< 2")),
-    "module_evaluation": Case(IMPORTS, 1, "lib/m.pspec:7", module=MODULE.replace("n += 1", "n += 4")),
-    "module_syntax": Case(IMPORTS, 2, "lib/m.pspec:9", module=MODULE + "var\n"),
-    "module_action": Case(IMPORTS, 1, "lib/m.pspec:9", "--strict", MODULE + "action no:\n    when n == 3\n    n = 0\n"),
-    "module_flaw": Case(IMPORTS, 1, "lib/m.pspec:9", "--flaws", MODULE + "flaw skips violates small\n"),
-    "snapshot": Case(HOLDS, 1, "counts.txt:1", "--snapshot counts.txt"),
-    "snapshot_updated": Case(HOLDS, 0, "", "--snapshot counts.txt --update-snapshot"),
-}
 REPORTS = "--junit j.xml --sarif s.json --github"
 
 
@@ -170,6 +94,7 @@ def test_flaws_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name
     assert looks_red(agree("merge 1.json 2.json", case.code, case.place)) == bool(case.code)
 
 
+@pytest.mark.solver
 @pytest.mark.parametrize("name", ["holds", "invariant", "type", "module_property"])
 def test_prove_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name: str) -> None:
     CASES[name].write(Path())
@@ -180,6 +105,8 @@ def test_prove_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, name
     agree("merge 1.json", done.code, CASES[name].place)
 
 
+@pytest.mark.compiler
+@pytest.mark.processes
 @pytest.mark.parametrize(("threshold", "code"), [(0, 0), (100, 1)])
 def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, threshold: int, code: int) -> None:
     Path("p.pspec").write_text(HOLDS)
@@ -187,6 +114,125 @@ def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, thr
     assert looks_red(agree(line, code, "p.pspec:1")) == bool(code)
     Path("1.json").write_text(pyspec_command(f"{line} --json --shard 1/1").out)
     assert looks_red(agree("merge 1.json", code, "p.pspec:1")) == bool(code)
+
+
+def as_history(*calls: tuple[str, object, object]) -> str:
+    """One client's calls in turn, each as (function, argument, result)."""
+    rows = []
+    for function, argument, result in calls:
+        rows.append({"process": 0, "type": "invoke", "f": function, "value": argument})
+        rows.append({"process": 0, "type": "ok", "f": function, "value": result})
+    return "".join(f"{json.dumps(row)}\n" for row in rows)
+
+
+APPEND = ("txn", [["append", "x", 1]], [["append", "x", 1]])
+INPUTS = {
+    "holds.pspec": HOLDS,
+    "fails.pspec": BASE + "invariant small: n < 2\n",
+    "longer.pspec": HOLDS.replace("n < 2", "n < 3"),
+    "fresh": as_history(("write", 1, 1), ("read", None, 1)),
+    "stale": as_history(("write", 1, 1), ("read", None, 2)),
+    "serial": as_history(APPEND, ("txn", [["r", "x", None]], [["r", "x", [1]]])),
+    "invented": as_history(APPEND, ("txn", [["r", "x", None]], [["r", "x", [7]]])),
+    "garbage": "no history\n",
+    "map.toml": '[after]\nn = "n"\n[[event]]\nname = "up"\naction = "up"\n',
+    "counts.jsonl": '{"event": "up", "n": 1}\n',
+    "skips.jsonl": '{"event": "up", "n": 1}\n{"event": "up", "n": 3}\n',
+    "a.monitor": '1.0 [0 127.0.0.1:7] "SET" "lock" "ann" "NX" "PX" "9000"\n',
+}
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "place"),
+    [
+        ("simulate holds.pspec --runs 5", 0, ""),
+        ("simulate fails.pspec --runs 5", 1, "fails.pspec:6"),
+        ("diff holds.pspec holds.pspec --engine python", 0, ""),
+        ("diff holds.pspec longer.pspec --engine python", 1, "longer.pspec:1"),
+        ("trace validate holds.pspec counts.jsonl --map map.toml", 0, ""),
+        ("trace validate holds.pspec skips.jsonl --map map.toml", 1, ""),
+        ("observe redis-lock a.monitor", 0, ""),
+        ("trace linearizable fresh --model register", 0, ""),
+        ("trace linearizable stale --model register", 1, "stale:3"),
+        ("trace linearizable fresh stale --model register", 1, "stale:3"),
+        ("trace linearizable garbage --model register", 2, "garbage:1"),
+        ("trace linearizable garbage stale --model register", 2, "garbage:1"),
+        ("trace transactions serial", 0, ""),
+        ("trace transactions invented serial", 1, "invented:"),
+        ("trace transactions missing serial", 2, "missing:1"),
+    ],
+)
+def test_the_other_commands_on_files(agree: Any, line: str, code: int, place: str) -> None:
+    for name, text in INPUTS.items():
+        Path(name).write_text(text)
+    agree(line, code, place)
+
+
+@pytest.mark.parametrize(
+    ("line", "mutant", "code"),
+    [
+        ("campaign crdt_counter --jobs 1 --max-seconds 0.1", False, 0),
+        ("campaign crdt_counter --jobs 1 --max-seconds 600", True, 1),
+        ("campaign crdt_counter --jobs 1 --max-seconds 600 --shard 1/2", True, 1),
+        ("exhaustive crdt_counter --max-seconds 600", True, 1),
+        ("guided crdt_counter --max-seconds 600", True, 1),
+    ],
+)
+@pytest.mark.mutants
+def test_the_searches_of_a_core(
+    agree: Any, monkeypatch: pytest.MonkeyPatch, line: str, mutant: bool, code: int
+) -> None:
+    from pyspec.refine.strategies import coverage
+    from tests.impl.mutants.crdt_counter import MUTANTS
+
+    classes = coverage.classes  # `guided` would first list the behaviours of 20,000 states
+    monkeypatch.setattr(coverage, "classes", lambda small, _, until: classes(small, 100, until))
+    with MUTANTS[0].planted() if mutant else nullcontext():
+        agree(f"refine {line}", code)
+
+
+@pytest.mark.parametrize(("problems", "code"), [([], 0), (["no call was answered"], 1)])
+def test_a_live_run(agree: Any, monkeypatch: pytest.MonkeyPatch, problems: list[str], code: int) -> None:
+    """tests/refinement starts the real processes."""
+    from pyspec.refine.strategies import live
+
+    monkeypatch.setattr(live, "live", lambda *_, **__: live.LiveRun("crdt_counter", 0, problems=problems))
+    agree("refine live crdt_counter", code)
+
+
+@pytest.mark.parametrize(("failed_check", "code"), [("not a step", 0), (None, 1)])
+@pytest.mark.mutants
+def test_listed_mutants(agree: Any, monkeypatch: pytest.MonkeyPatch, failed_check: str | None, code: int) -> None:
+    from pyspec.refine.strategies import mutants
+
+    monkeypatch.setattr(mutants, "table_row", lambda *_: [mutants.Caught("walks", 0.0, failed_check)])
+    agree("refine mutants crdt_counter", code)
+
+
+def test_a_generated_mutant_that_is_not_found_fails_nothing(agree: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    from pyspec.refine.strategies import mutants
+
+    Path("core.py").write_text("")
+    monkeypatch.setattr(mutants, "sampled", lambda *_: [mutants.Change(os.path.abspath("core.py"), 1, "and/or", "")])
+    monkeypatch.setattr(mutants, "run_mutant", lambda *_: mutants.Caught("campaign", 0.0, None))
+    assert "0 of 1 found" in agree("refine mutate crdt_counter", 0)
+    assert ET.parse("j.xml").find(".//skipped") is not None
+
+
+def test_a_core_that_is_already_imported_is_not_mutated(agree: Any) -> None:
+    """Its mutants would all be the original, and none would be found."""
+    import_module("impl.crdt_counter")
+    assert "already imported" in agree("refine mutate crdt_counter --count 1", 2)
+
+
+@pytest.mark.parametrize(("verdict", "code"), [("holds", 0), ("violated", 1), ("unknown", 3)])
+def test_maelstrom(agree: Any, monkeypatch: pytest.MonkeyPatch, verdict: str, code: int) -> None:
+    """tests/codecheck starts the real processes."""
+    from pyspec.codecheck.processes import MaelstromResult
+    from pyspec.run.verbs.histories import maelstrom
+
+    monkeypatch.setattr(maelstrom, "check_maelstrom", lambda *_, **__: MaelstromResult("lin-kv", verdict, (), ()))
+    agree("refine maelstrom lin-kv node", code)
 
 
 @pytest.mark.parametrize(
@@ -204,6 +250,19 @@ def test_mutate_and_the_merge_of_its_shards(agree: Any, pyspec_command: Any, thr
         "flaws missing.pspec",
         "flaws p.pspec --flaw missing",
         "mutate missing.pspec",
+        "simulate missing.pspec",
+        "trace linearizable missing --model register",
+        "trace linearizable p.pspec --model missing",
+        "trace transactions p.pspec --level missing",
+        "observe missing",
+        "refine missing.py",
+        "refine maelstrom missing node",
+        "refine campaign missing",
+        "refine exhaustive crdt_counter --configuration missing",
+        "refine guided missing.py",
+        "refine live missing",
+        "refine mutants missing.py",
+        "refine mutate missing",
         "merge missing.json",
         "merge p.pspec",
         "merge 1.json",
@@ -249,6 +308,7 @@ Together.of = lambda *_: None
 """
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("strict", [False, True])
 def test_pytest(tmp_path: Path, strict: bool) -> None:
     """It has no snapshots, switches on no single flaw, and its budget is in seconds."""

@@ -13,8 +13,10 @@ from lsprotocol import types as lsp
 from pyspec.editor.session import Session
 from pyspec.lsp.current import CurrentAnswers
 from tests.editor.client import Editor
-from tests.editor.test_server import GATE, session, spot
+from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK
+
+pytestmark = pytest.mark.processes
 
 
 def text(guard: str, number: int) -> str:
