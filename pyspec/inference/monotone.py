@@ -1,4 +1,8 @@
-"""Find the integer variables that no action decreases, such as a term. A step past their target cannot be undone."""
+"""Find the integer variables that no action decreases, such as a term. A step past their target cannot be undone.
+
+The exhaustive search rejects on the strength of this, so a variable is listed only if every assignment is seen to keep
+or raise it. Whatever is not understood counts as a decrease.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +19,12 @@ Fact = tuple[object, object]
 def never_decreasing(spec: core.Spec, actions: Iterable[core.Action]) -> set[str]:
     """Return the integers, and maps to integers, for which the text of these actions shows that they only grow."""
     values = {var.name: var.type.value if isinstance(var.type, ty.Map) else var.type for var in spec.vars}
-    found = {name for name, of in values.items() if isinstance(of, ty.Range)}
+    growing = {name for name, of in values.items() if isinstance(of, ty.Range)}
     for action in actions:
-        ranges = [one for one in action.params if isinstance(one.domain, core.Op) and one.domain.op == "range"]
-        known = _Known({}, [(one.domain.args[0], core.Local(one.type, one.name)) for one in ranges])  # type: ignore[attr-defined]
-        found -= set(known.decreases(action.body))
-    return found
+        ranges = [param for param in action.params if isinstance(param.domain, core.Op) and param.domain.op == "range"]
+        known = _Known({}, [(param.domain.args[0], core.Local(param.type, param.name)) for param in ranges])  # type: ignore[attr-defined]
+        growing -= set(known.decreases(action.body))
+    return growing
 
 
 def _shape(expr: object) -> object:
@@ -34,23 +38,25 @@ class _Known:
     """The definitions of local names and the inequalities that hold at a place in an action."""
 
     def __init__(self, names: Mapping[str, core.Expr], facts: Iterable[Fact]) -> None:
-        self._names, self._facts = dict(names), list(facts)
+        self._names = dict(names)
+        self._facts = list(facts)
 
     def decreases(self, block: core.Block) -> Iterator[str]:
         """Yield the variables that a block may decrease."""
-        for one in block:
-            if isinstance(one, core.Let):
-                self._names[one.name] = self._expanded(one.value)
-            elif isinstance(one, core.When):
-                self._facts += self._facts_of(self._expanded(one.cond))
-            elif isinstance(one, core.If):
-                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expanded(one.cond))]).decreases(
-                    one.then
+        for statement in block:
+            if isinstance(statement, core.Let):
+                self._names[statement.name] = self._expand(statement.value)
+            elif isinstance(statement, core.When):
+                self._facts += self._facts_of(self._expand(statement.cond))
+            elif isinstance(statement, core.If):
+                yield from _Known(self._names, [*self._facts, *self._facts_of(self._expand(statement.cond))]).decreases(
+                    statement.then
                 )
-                yield from _Known(self._names, self._facts).decreases(one.other)
-            elif not isinstance(one, core.Assign) or not self._grows(one):
-                yield from variables_written([one])
-            self._forget(variables_written([one]))
+                yield from _Known(self._names, self._facts).decreases(statement.other)
+            elif not isinstance(statement, core.Assign) or not self._grows(statement):
+                yield from variables_written([statement])
+            # What was known of a variable's old value says nothing about its new one.
+            self._forget(variables_written([statement]))
 
     def _forget(self, variables: set[str]) -> None:
         def stays(expr: object) -> bool:  # a function may read any variable
@@ -60,26 +66,31 @@ class _Known:
         self._names = {name: value for name, value in self._names.items() if stays(value)}
         self._facts = [fact for fact in self._facts if all(map(stays, fact))]
 
-    def _expanded(self, expr: core.Expr) -> core.Expr:
-        return rewritten(expr, lambda one: self._names.get(one.name) if isinstance(one, core.Local) else None)
+    def _expand(self, expr: core.Expr) -> core.Expr:
+        return rewritten(expr, lambda part: self._names.get(part.name) if isinstance(part, core.Local) else None)
 
     def _facts_of(self, cond: core.Expr) -> list[Fact]:
         if not isinstance(cond, core.Op):
             return []
         if cond.op == "and":
             return [fact for part in cond.args for fact in self._facts_of(part)]
-        below = [(cond.args[0], cond.args[1])] if cond.op in ("lt", "le", "eq") else []
-        return [*below, *([(cond.args[1], cond.args[0])] if cond.op in ("gt", "ge", "eq") else [])]
+        # A strict inequality is kept as a weak one, which is all that `_grows` needs.
+        facts: list[Fact] = []
+        if cond.op in ("lt", "le", "eq"):
+            facts.append((cond.args[0], cond.args[1]))
+        if cond.op in ("gt", "ge", "eq"):
+            facts.append((cond.args[1], cond.args[0]))
+        return facts
 
     def _grows(self, assign: core.Assign) -> bool:
         old: core.Expr = core.StateVar(ty.Int(), assign.var)
         for step in assign.path:
             if not isinstance(step, core.IndexStep):
                 return False
-            old = core.Op(ty.Int(), "map.at", (old, self._expanded(step.key)))
-        new = self._expanded(assign.value)
+            old = core.Op(ty.Int(), "map.at", (old, self._expand(step.key)))
+        new = self._expand(assign.value)
         lower = [new, *(low for low, high in self._facts if _shape(high) == _shape(new))]
-        return any(_at_least(one, _shape(old)) for one in lower)
+        return any(_at_least(bound, _shape(old)) for bound in lower)
 
 
 def _at_least(expr: object, old: object) -> bool:

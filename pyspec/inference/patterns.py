@@ -1,9 +1,12 @@
-"""Values with unknown parts, and how far a value of a specification is from one."""
+"""Values with unknown parts, and how far a value of a specification is from one.
+
+A verdict depends on whether a distance is 0, which is exact. Its size orders the searches and defines a detour.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.model.data.values import Bag, Rec, show
 from pyspec.model.persistent.values import Cells, Long, plain
@@ -16,7 +19,7 @@ Pattern = object
 class Partial:
     """A "seq" or "record" whose parts are patterns, or a "map" whose parts are pairs of a key and a pattern."""
 
-    kind: str
+    kind: Literal["seq", "record", "map"]
     parts: tuple[Any, ...]
     name: str = ""
 
@@ -99,5 +102,5 @@ def contrast(value: Any, pattern: Pattern) -> tuple[str, str]:
         return text(value), text(pattern)
     same = common_length(value, items)
     skipped = [f"<{same - 1} equal items>"] if same > 2 else []
-    ours, theirs = ([*skipped, *map(text, tuple(one)[same - 1 if skipped else 0 :])] for one in (value, items))
+    ours, theirs = ([*skipped, *map(text, tuple(side)[same - 1 if skipped else 0 :])] for side in (value, items))
     return f"[{', '.join(ours)}]", f"[{', '.join(theirs)}]"

@@ -1,4 +1,8 @@
-"""Finds the guards of a transition that can be tested on their own. If one is false, it can neither run nor fail."""
+"""Finds the guards of a transition that can be tested on their own. If one is false, it can neither run nor fail.
+
+Any false guard shows that a transition is disabled, and the search prefers one that few transitions can make true. But
+it may skip the statements before that guard only if they cannot fail, or it would put off an error.
+"""
 
 from __future__ import annotations
 
@@ -18,32 +22,40 @@ class Guards:
     """Scans the start of an action, up to the first statement that can fail or does more than take a message."""
 
     def __init__(self, accesses: Accesses, names: Names) -> None:
-        self.accesses, self.names = accesses, dict(names)
+        self.accesses = accesses
+        self.names = dict(names)
         self._cases: set[tuple[core.Expr, str]] = set()
         self._unknown: set[str] = set()
         self._written: set[str] = set()
 
     def among(self, block: core.Block) -> Iterator[core.Expr]:
         """The conditions that need only names with known values."""
-        accesses, names = self.accesses, self.names
-        for one in block:
-            if isinstance(one, core.When):
-                for cond in conjuncts(one.cond):
-                    if not self._total(cond, names):
+        accesses = self.accesses
+        names = self.names
+        for statement in block:
+            if isinstance(statement, core.When):
+                for cond in conjuncts(statement.cond):
+                    if not self._is_total(cond, names):
                         return
-                    yield from self._passed(cond)
-            elif isinstance(one, core.Let) and self._total(one.value, names):
-                names[one.name] = accesses.facts(one.value, names)
-                self._unknown |= set() if () in names[one.name] else {one.name}
-            elif isinstance(one, core.Any) and all(self._total(part, names) for part in children(one)):
-                self._unknown.add(one.var)
-            elif isinstance(one, core.Assign) and {mode for mode, _ in accesses.block((one,), names)} in _TAKING:
-                self._written.add(one.var)
+                    yield from self._pass_guard(cond)
+            elif isinstance(statement, core.Let) and self._is_total(statement.value, names):
+                names[statement.name] = accesses.facts(statement.value, names)
+                if () not in names[statement.name]:
+                    self._unknown.add(statement.name)
+            elif isinstance(statement, core.Any) and all(self._is_total(part, names) for part in children(statement)):
+                self._unknown.add(statement.var)
+            elif (
+                isinstance(statement, core.Assign)
+                and {mode for mode, _ in accesses.block((statement,), names)} in _TAKING
+            ):
+                self._written.add(statement.var)
             else:
                 return
 
-    def _passed(self, cond: core.Expr) -> Iterator[core.Expr]:
+    def _pass_guard(self, cond: core.Expr) -> Iterator[core.Expr]:
         reads = set(self.accesses.reads(cond, self.names))
+        # The guard is tested in the state before the step, outside the action. So it may not depend on a choice, on
+        # what the action has written, or on an earlier guard (as HEAD does).
         if not locals_in(cond) & self._unknown and all(
             m is Mode.READ and at.var not in self._written for m, at in reads
         ):
@@ -53,14 +65,14 @@ class Guards:
         if (queue := self.accesses.place(not_empty(cond), self.names)) and queue.exact:
             self.accesses.fronts.add(queue)
 
-    def _total(self, node: object, names: Names) -> bool:
+    def _is_total(self, node: object, names: Names) -> bool:
         """Whether an expression is defined in every state in which the earlier guards hold."""
         accesses = self.accesses
         if not isinstance(node, core.Expr):
             return False
         if () in accesses.facts(node, names):
             return True
-        if not all(self._total(part, names) for part in children(node)):
+        if not all(self._is_total(part, names) for part in children(node)):
             return False
         if isinstance(node, core.CaseField):
             return (node.item, node.case) in self._cases
@@ -98,4 +110,5 @@ def may_fail(expr: core.Expr) -> bool:
         return needs_check(args[0].type.key) or not isinstance(args[0].type.key, ty.Sort | ty.Enum | ty.Tuple)
     if isinstance(expr, core.Op):
         return bool(error_kinds(expr)) and (bool(OPERATORS[expr.op].fails) or not is_ruled_out(expr))
+    # A kind of node that is not listed counts as failing, which only ends the scan sooner.
     return not isinstance(expr, _TOTAL)

@@ -2,6 +2,9 @@
 
 Stubborn sets (Valmari, The State Explosion Problem, 1998, section 7.4): with an enabled transition, the set contains
 all transitions that do not commute with it; with a disabled one, all that could make one of its false guards true.
+
+The invariant: no sequence of steps outside the set can enable or disable a member, or change what it does. So a member
+can be taken first, and no run is lost but for its order.
 """
 
 from __future__ import annotations
@@ -22,14 +25,18 @@ from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts,
 from pyspec.native.reduction.guards import Guards, conjuncts, may_fail, not_empty
 
 #: The maximum number of transitions of one action.
+#: A parameter that would give more stays a choice inside the transition, which only makes its places less exact.
 MOST = 400
+#: The most later guards of one action that are tested on their own. Dropping one only removes an alternative.
 MOST_OTHERS = 8
-NUMBER, RECEIVER = "the transition", "the receiver"
+#: Local names that no specification can have, since they contain a space.
+NUMBER = "the transition"
+RECEIVER = "the receiver"
 INT = ty.Int()
 
 
 @dataclass(frozen=True)
-class Divided:
+class DividedAction:
     """An action whose only parameter is the index of its transition, starting at `first`. `passed` counts its leading
     guards that hold. `others` are later guards that can be tested without the earlier ones."""
 
@@ -48,7 +55,7 @@ class Transitions:
     that can overflow, the transitions that remove items from it.
     """
 
-    actions: tuple[Divided, ...]
+    actions: tuple[DividedAction, ...]
     needs: tuple[tuple[int, ...], ...]
     instead: tuple[tuple[int, ...], ...]
     drains: tuple[int, ...]
@@ -56,7 +63,9 @@ class Transitions:
 
 def transitions(instance: Instance) -> Transitions:
     """The transitions of an instance."""
-    accesses, actions, uses = Accesses(instance.spec), [], list[list[set[Access]]]()
+    accesses = Accesses(instance.spec)
+    actions = []
+    uses = list[list[set[Access]]]()
     others: list[list[set[Access]]] = []
     for action in instance.spec.actions:
         parts = _Parts(accesses, action)
@@ -80,9 +89,10 @@ def transitions(instance: Instance) -> Transitions:
 
 def _drains(accesses: Accesses, users: Iterable[dict[Access, int]]) -> tuple[int, ...]:
     """For each container with a capacity that transitions add to, those that take single items out of it."""
-    found = []
+    drains = []
     for of_variable in users:
-        filled, drained = set[Place](), defaultdict[Place, int](int)
+        filled = set[Place]()
+        drained = defaultdict[Place, int](int)
         for (mode, place), bits in of_variable.items():
             container = accesses.container(place)
             if container and mode in (Mode.ADD, Mode.APPEND):
@@ -91,15 +101,15 @@ def _drains(accesses: Accesses, users: Iterable[dict[Access, int]]) -> tuple[int
                 drained[container] |= bits
         for container in drained:
             if any(map(container.overlaps, filled)):
-                found.append(_union(bits for other, bits in drained.items() if container.overlaps(other)))
-    return tuple(sorted(set(found)))
+                drains.append(_union(bits for other, bits in drained.items() if container.overlaps(other)))
+    return tuple(sorted(set(drains)))
 
 
 def _union(masks: Iterable[int]) -> int:
-    found = 0
+    union = 0
     for mask in masks:
-        found |= mask
-    return found
+        union |= mask
+    return union
 
 
 class _Parts:
@@ -109,15 +119,18 @@ class _Parts:
     """
 
     def __init__(self, accesses: Accesses, action: core.Action) -> None:
-        self.accesses, self.action = accesses, action
+        self.accesses = accesses
+        self.action = action
         self.fixed: dict[str, ty.Type] = {}
         self.rows: list[dict[str, Value]] = [{}]
         params = list(action.params)
+        # Only a prefix is fixed, since a later domain may read an earlier parameter.
         while params and self._fix(params[0]):
             params.pop(0)
         self.free = [core.Any(param.name, param.domain, None) for param in params]
         self.pool = self._pool(params[0]) if params else None
-        self.guards, self.rest = list[core.When | core.Let](), list(action.body)
+        self.guards = list[core.When | core.Let]()
+        self.rest = list(action.body)
         while not self.free and self.rest and isinstance(first := self.rest[0], core.When | core.Let):
             self.guards += map(core.When, conjuncts(first.cond)) if isinstance(first, core.When) else [first]
             self.rest.pop(0)
@@ -125,30 +138,40 @@ class _Parts:
 
     def _others(self) -> tuple[tuple[core.Expr, ...], list[list[set[Access]]]]:
         """The guards after the first that can be tested on their own in every row, and what they read in each row."""
-        accesses, found = self.accesses, []
+        accesses = self.accesses
+        testable = []
         for row in self.rows:
             guards = Guards(accesses, self._begin(row))
-            found.append({cond: dict(guards.names) for cond in guards.among((*self.free, *self.action.body))})
+            testable.append({cond: dict(guards.names) for cond in guards.among((*self.free, *self.action.body))})
         alone = [
-            one for one in found[0] if all(one in more for more in found) and core.When(one) not in self.guards[:1]
+            guard
+            for guard in testable[0]
+            if all(guard in more for more in testable) and core.When(guard) not in self.guards[:1]
         ]
-        types = self.fixed | {one.name: one.value.type for one in self.action.body if isinstance(one, core.Let)}
-        accesses.fronts, closed = set(), []
+        types = self.fixed | {
+            statement.name: statement.value.type for statement in self.action.body if isinstance(statement, core.Let)
+        }
+        accesses.fronts = set()
+        closed = []
         del alone[MOST_OTHERS:]
         for cond in alone:
             closed.append(cond)
-            rows = [names[cond] for names in found]
+            rows = [names[cond] for names in testable]
             for name in sorted(name for name in locals_in(cond) if all(() in row.get(name, {}) for row in rows)):
                 closed[-1] = core.LetExpr(BOOL, name, _by_row(types[name], [row[name][()] for row in rows]), closed[-1])
-        return tuple(closed), [[set(accesses.reads(cond, names[cond])) for cond in alone] for names in found]
+        return tuple(closed), [[set(accesses.reads(cond, names[cond])) for cond in alone] for names in testable]
 
     def _begin(self, row: dict[str, Value]) -> dict[str, Facts]:
         """What is known before the first statement."""
-        accesses, names = self.accesses, _names(row)
-        accesses.fronts, accesses.taken, accesses.grown = set(), {}, set()
+        accesses = self.accesses
+        names = _names(row)
+        accesses.fronts = set()
+        accesses.taken = {}
+        accesses.grown = set()
         if pool := accesses.place(self.pool, names):
             message = self.free[0].var
-            names[message], accesses.taken[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}, pool
+            names[message] = {("to",): row[RECEIVER]} if RECEIVER in row else {}
+            accesses.taken[message] = pool
         return names
 
     def _fix(self, param: core.Param) -> bool:
@@ -160,7 +183,8 @@ class _Parts:
             if not isinstance(values, frozenset) or not values or len(values) * len(self.rows) > MOST:
                 return False
             rows += [row | {param.name: value} for value in ordered(values)]
-        self.fixed[param.name], self.rows = param.type, rows
+        self.fixed[param.name] = param.type
+        self.rows = rows
         return True
 
     def _pool(self, param: core.Param) -> core.Expr | None:
@@ -175,7 +199,7 @@ class _Parts:
             self.free[0] = replace(self.free[0], cond=core.Op(BOOL, "eq", (to, core.Local(of, RECEIVER))))
         return pool
 
-    def divided(self, first: int) -> Divided:
+    def divided(self, first: int) -> DividedAction:
         """The action with the number of a row in place of its parameters."""
         of = ty.Range(0, len(self.rows) - 1)
         lets = [core.Let(name, _by_row(kind, [row[name] for row in self.rows])) for name, kind in self.fixed.items()]
@@ -186,34 +210,45 @@ class _Parts:
             guards.append(core.When(there))
         number = core.Param(NUMBER, of, core.Domain(ty.Set(of), of))
         action = replace(self.action, params=(number,), body=(*lets, *self.free, *self.action.body))
-        return Divided(action, first, _passed(guards, 0), self.others)
+        return DividedAction(action, first, _count_passed(guards, 0), self.others)
 
     def uses(self, row: dict[str, Value]) -> list[set[Access]]:
         """For each guard, the accesses that could change its result or make it fail; then all accesses of the row."""
-        accesses, names = self.accesses, self._begin(row)
-        found, whole, earlier = list[set[Access]](), set[Access](), set[Access]()
-        for one in self.guards:
-            reads = set(accesses.reads(one, names))
-            if isinstance(one, core.Let):
-                names[one.name] = accesses.facts(one.value, names)
+        accesses = self.accesses
+        names = self._begin(row)
+        per_guard = list[set[Access]]()
+        whole = set[Access]()
+        earlier = set[Access]()
+        for guard in self.guards:
+            reads = set(accesses.reads(guard, names))
+            if isinstance(guard, core.Let):
+                names[guard.name] = accesses.facts(guard.value, names)
             else:
-                found.append(reads | earlier)
-                if accesses.facts(one.cond, names).get(()) is False:
-                    return [*found, whole]
-                if (queue := accesses.place(not_empty(one.cond), names)) and queue.exact:
+                # While this guard is false, the transition stays disabled. It can still begin to fail, in a statement
+                # before it.
+                per_guard.append(reads | earlier)
+                if accesses.facts(guard.cond, names).get(()) is False:
+                    # The guard is false in every state, so the rest of the action never runs.
+                    return [*per_guard, whole]
+                if (queue := accesses.place(not_empty(guard.cond), names)) and queue.exact:
                     accesses.fronts.add(queue)
                     reads = {(Mode.HEAD, queue)}
-                reads = self._lasting(one.cond, names) or reads
+                # The weaker modes hold only for a guard that is true. The entry for the false guard, above, has the
+                # plain reads.
+                reads = self._lasting_accesses(guard.cond, names) or reads
             whole |= reads
-            earlier |= reads if isinstance(one, core.Let) or any(map(may_fail, expressions(one))) else set()
+            if isinstance(guard, core.Let) or any(map(may_fail, expressions(guard))):
+                earlier |= reads
         if pool := accesses.place(self.pool, names):
             whole = {(Mode.TAKE, pool.below(names[self.free[0].var]))}
-            found.append(whole)
-        return [*found, whole | set(accesses.block((*self.free[bool(pool) :], *self.rest), names))]
+            per_guard.append(whole)
+        choices = self.free[1:] if pool else self.free  # TAKE stands for the choice of the message
+        return [*per_guard, whole | set(accesses.block((*choices, *self.rest), names))]
 
-    def _lasting(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
+    def _lasting_accesses(self, cond: core.Expr, names: dict[str, Facts]) -> set[Access]:
         """The accesses of a guard that stays true when a queue shrinks or a set grows; empty for other guards."""
-        accesses, less = self.accesses, operands(cond, "lt", "le")
+        accesses = self.accesses
+        less = operands(cond, "lt", "le")
         length = less and isinstance(less[1], core.Lit) and operands(less[0], "seq.len")
         if length and (queue := accesses.place(length[0], names)) and queue.exact:
             return {(Mode.ROOM, queue)}
@@ -231,10 +266,10 @@ def _names(row: dict[str, Value]) -> dict[str, Facts]:
     return {name: facts_of(value) for name, value in row.items()}
 
 
-def _passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
-    if not any(isinstance(one, core.When) for one in guards):
+def _count_passed(guards: list[core.When | core.Let], count: int) -> core.Expr:
+    if not any(isinstance(guard, core.When) for guard in guards):
         return core.Lit(INT, count)
     first, *rest = guards
     if isinstance(first, core.Let):
-        return core.LetExpr(INT, first.name, first.value, _passed(rest, count))
-    return core.IfExpr(INT, first.cond, _passed(rest, count + 1), core.Lit(INT, count))
+        return core.LetExpr(INT, first.name, first.value, _count_passed(rest, count))
+    return core.IfExpr(INT, first.cond, _count_passed(rest, count + 1), core.Lit(INT, count))

@@ -1,4 +1,10 @@
-"""Builds the proof obligations: the initial states satisfy each conjunct, and every action preserves it."""
+"""Builds the proof obligations: the initial states satisfy each conjunct, and every action preserves it.
+
+The method is induction over the steps of a run. Each obligation about a step may assume all conjuncts in the state
+before it, so the conjuncts are proved together: if one fails, so may every proof that used it. Step properties are
+proved from the state before the step, and may then be assumed of it. No obligation assumes anything about the state
+after a step, unless its caller rules out a cycle (`relative`) or nothing else rests on it (`_both_sides`).
+"""
 
 from __future__ import annotations
 
@@ -24,6 +30,7 @@ from pyspec.prove.conditions.parts import (
     STEPS,
     Given,
     Obligation,
+    ObligationKind,
     Part,
     conjuncts,
     parts_of,
@@ -55,7 +62,8 @@ class Obligations:
     ) -> None:
         check_flaws(spec, flaws)
         refuse_equal_names(spec)
-        self.spec, self._decodable = spec, decodable
+        self.spec = spec
+        self._decodable = decodable
         self.encoder = Encoder(spec, finite=finite, flaws=flaws)
         self.functions = {function.name: function for function in spec.functions}
         u = self.encoder.u
@@ -65,7 +73,7 @@ class Obligations:
         self.step_parts = self._parts(STEPS)
         self.law_parts = self._parts(("law",))
         self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
-        self._assumed: dict[str, Truth] = {}
+        self._encoded: dict[str, Truth] = {}
         self._written = {
             node.var for action in spec.actions for node in descendants(action) if isinstance(node, core.Assign)
         }
@@ -77,6 +85,7 @@ class Obligations:
         return [replace(part, body=TRUE) if self._is_certain(part.body) else part for part in several]
 
     def _is_certain(self, body: core.Expr) -> bool:
+        # A congruence whose sides can fail is not true, but an error.
         return is_congruence(body, self.functions) and is_total(self.encoder, body)
 
     def near(self, obligation: Obligation) -> tuple[str, ...]:
@@ -91,28 +100,31 @@ class Obligations:
 
     def leave_out_unsupported(self) -> dict[str, Diagnostic]:
         """Removes the properties that have no encoding, and returns the reason for each."""
-        found, env = self.unsupported, Env(self.before, self.before)
+        reasons = self.unsupported
+        env = Env(self.before, self.before)
         for part in (*self.parts, *self.step_parts, *self.law_parts):
             scope = replace(env, locals=self.law_values(part.prop))
             try:
                 with self.encoder.u.collecting():
                     self.encoder.truth(part.body, scope)
             except SpecError as problem:
-                found[part.prop.name] = problem.diagnostics[0]
-        self.parts = [part for part in self.parts if part.prop.name not in found]
-        self.step_parts = [part for part in self.step_parts if part.prop.name not in found]
-        self.law_parts = [part for part in self.law_parts if part.prop.name not in found]
-        return found
+                reasons[part.prop.name] = problem.diagnostics[0]
+        # They are then neither goals nor hypotheses, so no other proof rests on them.
+        self.parts = [part for part in self.parts if part.prop.name not in reasons]
+        self.step_parts = [part for part in self.step_parts if part.prop.name not in reasons]
+        self.law_parts = [part for part in self.law_parts if part.prop.name not in reasons]
+        return reasons
 
     # -------------------------------------------------------------------------------------------- hypotheses
 
     def _hypothesis(self, label: str, make: Callable[[], Truth]) -> tuple[str, Truth]:
         """A labelled hypothesis, with the side facts of its encoding. Cached by label."""
-        if label not in self._assumed:
+        if label not in self._encoded:
             with self.encoder.u.collecting() as facts:
                 formula = make()
-            self._assumed[label] = conj((*facts, formula))
-        return label, self._assumed[label]
+            # The facts stay with their formula, so that a selection of hypotheses has both or neither.
+            self._encoded[label] = conj((*facts, formula))
+        return label, self._encoded[label]
 
     def assumptions(self) -> Given:
         """The specification's assumptions about its constants."""
@@ -129,7 +141,7 @@ class Obligations:
         """Hypotheses about the pre-state: variables are within their types (every store is checked), and variables that
         no action writes have their initial values."""
         u = self.encoder.u
-        found = [
+        hypotheses = [
             self._hypothesis(f"type of {var.name}", partial(fits, u, var.type, self.before[var.name]))
             for var in self.spec.vars
         ]
@@ -141,8 +153,8 @@ class Obligations:
                 and not self._uses_unrelated_size(formula)
             ):
                 with suppress(SpecError):  # without an encoding, assume nothing
-                    found.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
-        return found
+                    hypotheses.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
+        return hypotheses
 
     def _uses_unrelated_size(self, expr: core.Expr) -> bool:
         """Whether an expression computes with a sort's size that the encoding does not relate to its elements. Such a
@@ -166,15 +178,15 @@ class Obligations:
     def _premise(self, part: Part, env: Env) -> Truth:
         return by_cases(self.encoder.u, part.body, self.encoder.truth(part.body, env))
 
-    def _afterwards(self, state: Mapping[str, Val], without: frozenset[str]) -> Given:
+    def _assume_afterwards(self, state: Mapping[str, Val], without: frozenset[str]) -> Given:
         """The invariants and lemmas in a post-state, except those in `without`."""
-        found = []
+        hypotheses = []
         for part in self.parts:
             if part.label not in without:
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, Env(state))
-                found.append((part.label, conj((*facts, formula))))
-        return found
+                hypotheses.append((part.label, conj((*facts, formula))))
+        return hypotheses
 
     def implied(self, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """The obligation that a conjunct follows in the same state from the others, except those in `without`."""
@@ -184,18 +196,18 @@ class Obligations:
     def relative(self, action: core.Action, part: Part, without: frozenset[str]) -> Iterator[Obligation]:
         """The obligations that an action preserves a conjunct if it preserves the others, except those in `without`."""
         for number, (run, given) in enumerate(self.runs(action)):
-            after = self._afterwards(run.state, without | {part.label})
-            yield from (one for one in self._of_run(action, number, run, [*given, *after], part.label))
+            after = self._assume_afterwards(run.state, without | {part.label})
+            yield from self._of_run(action, number, run, [*given, *after], part.label)
 
-    def _axioms(self, kind: str, part: Part | None) -> Given:
+    def _axioms(self, kind: ObligationKind, part: Part | None) -> Given:
         """The axioms about the symbols used so far."""
         axioms = self.encoder.u.axioms.items()
         everything = kind == "initial" or (kind != "step" and part is not None and _has_majority(part.body))
-        used = ((name, one) for name, one in axioms if everything or not name.startswith(INITIALLY))
+        used = ((name, axiom) for name, axiom in axioms if everything or not name.startswith(INITIALLY))
         return [(f"axiom {name}", axiom.formula) for name, axiom in used]
 
     def _obligation(
-        self, kind: str, action: str | None, part: Part | None, given: Given, goal: Truth, span: Span
+        self, kind: ObligationKind, action: str | None, part: Part | None, given: Given, goal: Truth, span: Span
     ) -> Obligation:
         named = [*self.encoder.opaque.definitions(), *self._axioms(kind, part), *given]
         kept = tuple((label, formula) for label, formula in named if formula is not True)
@@ -222,7 +234,8 @@ class Obligations:
     def all(self) -> Iterator[Obligation]:
         """Every obligation of the specification."""
         yield from self.initial()
-        yield from self.initial_values() if self.about_states else ()
+        if self.about_states:
+            yield from self.initial_values()
         for action in self.spec.actions:
             yield from self.steps(action)
         yield from self.definitions()
@@ -254,7 +267,9 @@ class Obligations:
 
     def _initial_state(self) -> tuple[Env, list[Truth]]:
         """A symbolic combination of initial values and its guards, before `init where` is applied."""
-        e, state, guards = self.encoder, {}, []
+        e = self.encoder
+        state = {}
+        guards = []
         for var in self.spec.vars:
             if var.init is not None:
                 state[var.name] = e.value(var.init, Env({}))
@@ -270,7 +285,9 @@ class Obligations:
 
     def ranges(self) -> Given:
         """The hypotheses, for any size, that the variables' types are not empty: `var x: 0..N` implies N >= 0."""
-        several = () if self.encoder.finite else inhabited(self.spec)
+        if self.encoder.finite:
+            return []
+        several = inhabited(self.spec)
         return [self._hypothesis(ASSUMED + text, partial(self._truth_before, cond)) for text, cond in several]
 
     def initial_values(self) -> Iterator[Obligation]:
@@ -296,10 +313,12 @@ class Obligations:
                 yield replace(made, kind="defined", subject=subject)
 
     def _initial_value_fits(self, var: core.Var) -> Truth:
-        e, written = self.encoder, var.init or var.choices
+        e = self.encoder
+        written = var.init or var.choices
         if written is None or (plain(var.type) and is_total(e, written)):
             return True
-        value, within = e.value(written, Env({})), partial(fits, e.u, var.type)
+        value = e.value(written, Env({}))
+        within = partial(fits, e.u, var.type)
         return conj((defined(e, written, Env({})), within(value) if var.init else value.each("all", within)))
 
     def _filter_is_defined(self) -> Truth:
@@ -313,7 +332,7 @@ class Obligations:
         return self.encoder.truth(with_greatest(part.body) if self.encoder.finite_sets else part.body, env)
 
     def _goal(
-        self, kind: str, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
+        self, kind: ObligationKind, action: str | None, part: Part, given: Given, make: Callable[[], Truth]
     ) -> Iterator[Obligation]:
         with self.encoder.u.collecting() as facts:
             goal = make()
@@ -332,26 +351,29 @@ class Obligations:
     ) -> Iterator[tuple[Run, Obligation]]:
         """The obligations of an action, each with its run. `runs` avoids encoding the action again."""
         for number, (run, given) in enumerate(self.runs(action) if runs is None else runs):
-            yield from ((run, one) for one in self._of_run(action, number, run, given, only))
+            yield from ((run, obligation) for obligation in self._of_run(action, number, run, given, only))
 
     def evaluated(self, action: core.Action, part: Part) -> Iterator[Obligation]:
         """The obligations that an action preserves a conjunct, assuming that it has no evaluation error."""
-        for run, one in self.steps_with_runs(action, part.label):
+        for run, obligation in self.steps_with_runs(action, part.label):
             checks = conj(implies(check.guard, check.cond) for check in run.checks)
-            yield replace(one, hypotheses=(*one.hypotheses, (EVALUATION, checks)))
+            yield replace(obligation, hypotheses=(*obligation.hypotheses, (EVALUATION, checks)))
 
     def _of_run(
         self, action: core.Action, number: int, run: Run, given: Given, only: str | None
     ) -> Iterator[Obligation]:
         name = _name_of(action, number)
         changed = frozenset(var for var, value in run.state.items() if value is not self.before[var])
-        env, steps = Env(run.state), Env(self.before, run.state)
+        env = Env(run.state)
+        steps = Env(self.before, run.state)
         if only in (None, ""):
-            yield from self._safe(name, run, given, action.span)
+            yield from self._no_error(name, run, given, action.span)
+        # The run has no successor. Its errors were checked above, since they may precede the false guard.
         if False in run.conds:
             return
         also = self._step_hypotheses(steps) if only is None else []
         for part in self.parts:
+            # A conjunct that reads no changed variable is the same formula after the step, and is already a hypothesis.
             if only in (None, part.label, part.prop.name) and self.reads(part.body) & changed:
                 yield from self._goal("step", name, part, [*given, *also], partial(self._claim, part, env))
         both_sides = cache(partial(self._both_sides, run, given))  # encodes every conjunct, so only once and if needed
@@ -366,21 +388,23 @@ class Obligations:
 
     def _earlier(self, prop: core.Property, steps: Given) -> Given:
         """The step properties that `prop` names as premises and that precede it, which rules out circular proofs."""
-        named = (one for one in self.step_parts if one.prop.name in prop.premises)
-        labels = {one.label for one in named if self._places[one.prop.name] < self._places[prop.name]}
-        return [one for one in steps if one[0] in labels]
+        named = (part for part in self.step_parts if part.prop.name in prop.premises)
+        labels = {part.label for part in named if self._places[part.prop.name] < self._places[prop.name]}
+        return [hypothesis for hypothesis in steps if hypothesis[0] in labels]
 
     def _both_sides(self, run: Run, given: Given) -> Given:
         """All hypotheses about a step and both its states. Only for goals that no other proof depends on."""
         steps = self._step_hypotheses(Env(self.before, run.state))
-        return [*given, *self._afterwards(run.state, frozenset()), *steps]
+        return [*given, *self._assume_afterwards(run.state, frozenset()), *steps]
 
     def witnessed(self, action: core.Action, part: Part) -> Iterator[Obligation]:
         """The obligations that an action refines an abstract action, with its own parameters as witnesses."""
         body = witnessed(part.body, action)
-        for number, (run, given) in enumerate(self.runs(action) if body is not None else ()):
-            assert body is not None
-            name, env = _name_of(action, number), Env(self.before, run.state, run.locals)
+        if body is None:
+            return
+        for number, (run, given) in enumerate(self.runs(action)):
+            name = _name_of(action, number)
+            env = Env(self.before, run.state, run.locals)
             make = partial(self.encoder.truth, body, env)
             yield from self._goal("step", name, part, self._both_sides(run, given), make)
 
@@ -395,26 +419,27 @@ class Obligations:
 
     def _step_hypotheses(self, steps: Env) -> Given:
         """The step properties as hypotheses. This is sound because they are proved from the pre-state alone."""
-        found = []
+        hypotheses = []
         for part in self.step_parts:
             if part.prop.kind == "step":
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, steps)
-                found.append((part.label, conj((*facts, formula))))
-        return found
+                hypotheses.append((part.label, conj((*facts, formula))))
+        return hypotheses
 
     def runs(self, action: core.Action) -> Iterator[tuple[Run, Given]]:
         """The runs of an action, each with the hypotheses under which it has a successor."""
         e = self.encoder
         e.opaque.forget_run()
         with e.u.collecting() as facts:
-            found = execute(e, action, self.before)
-        for one in found:
-            run = replace(one, facts=tuple(facts))
+            paths = execute(e, action, self.before)
+        for path in paths:
+            # Side facts only define fresh symbols, so those of the action's other runs do no harm.
+            run = replace(path, facts=tuple(facts))
             step = (STEP, conj((*facts, *run.conds)))
             yield run, [*self.assumptions(), *self.types(), *self.induction(), step]
 
-    def _safe(self, name: str, run: Run, given: Given, span: Span) -> Iterator[Obligation]:
+    def _no_error(self, name: str, run: Run, given: Given, span: Span) -> Iterator[Obligation]:
         """The obligation that a run has no evaluation error. Its guards are not assumed: an error can come before a
         guard that fails."""
         if not run.checks:
@@ -427,7 +452,8 @@ class Obligations:
     def definitions(self) -> Iterator[Obligation]:
         """The obligations that each conjunct of an invariant or lemma is defined wherever the others hold. A conjunct
         does not assume itself, because an undefined expression is encoded as an arbitrary value."""
-        e, env = self.encoder, Env(self.before)
+        e = self.encoder
+        env = Env(self.before)
         for part in self.parts:
             if not is_total(e, part.body):
                 given = [*self.assumptions(), *self.types(), *self.induction(frozenset({part.label}))]

@@ -14,10 +14,12 @@ from pyspec.lang.queries.unparse import expr_text, type_text
 def inhabited(spec: core.Spec) -> list[tuple[str, core.Expr]]:
     """The conditions under which every variable's type has a value, each as a description and an expression."""
     declared = (var for var in spec.vars if var.kind != "budget")
-    return list(dict(found for var in declared for found in _conditions(var.type)).items())
+    return list(dict(condition for var in declared for condition in _conditions(var.type)).items())
 
 
 def _conditions(of: ty.Type) -> Iterator[tuple[str, core.Expr]]:
+    # Options, sets, bags and sequences have an empty value, and a union may use another case. So their parts give
+    # nothing.
     if isinstance(of, ty.Range):
         yield f"{type_text(of)} is not empty", core.Op(BOOL, "le", (_number(of.lo), _number(of.hi)))
     elif isinstance(of, ty.Seq) and of.capacity is not None:

@@ -1,4 +1,10 @@
-"""Solves obligations in parallel. Each goes through a list of attempts until one decides it."""
+"""Solves obligations in parallel. Each goes through a list of attempts until one decides it.
+
+Every attempt asserts the negated goal and some of the hypotheses, as they are or weakened. So "unsat" from any attempt
+is a proof. "sat" refutes the obligation only if nothing was left out or weakened; otherwise the next attempt follows.
+The order and the shares of the attempts therefore decide how soon an answer comes and whether one comes, but never
+which.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +14,7 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import z3
 
@@ -22,6 +28,7 @@ from pyspec.prove.encoding.ground import grounded
 from pyspec.prove.encoding.symbols import tracker
 from pyspec.prove.encoding.triggers import clausal
 
+Status = Literal["proved", "refuted", "unknown"]
 #: All hypotheses.
 EVERYTHING = Selection()
 
@@ -163,7 +170,7 @@ class Outcome:
     """The result of a task: "proved", "refuted" (the solver found a model) or "unknown". `core` has the labels of the
     hypotheses that the proof used, and `by` names the attempt that decided it."""
 
-    status: str
+    status: Status
     seconds: float
     by: str = ""
     core: tuple[str, ...] = ()
@@ -191,26 +198,28 @@ def solve(task: Task) -> Outcome:
             break
         # z3 orders terms by id and reuses the ids of freed ones, so a collection would change its search.
         with limits.without_collection():
-            status, used = (_ask_second if attempt.second else _try)(given, attempt, task)
+            status, used = (_ask_cvc5 if attempt.second else _ask_z3)(given, attempt, task)
         if status != "unknown":
             return Outcome(status, cpu_time() - started, attempt.name, used)
     return Outcome("unknown", cpu_time() - started)
 
 
-def _try(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+def _ask_z3(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tuple[str, ...]]:
     """One attempt of z3, in a context of its own, so that earlier attempts do not affect it."""
-    numbers, context = attempt.uses.choose(given), z3.Context()
+    numbers = attempt.uses.choose(given)
+    context = z3.Context()
     with _skolems_in_triggers(attempt.skolems):
         solver = z3.SimpleSolver(ctx=context)
         for name, value in attempt.params:
             solver.set(name, value)
         for number, formula in zip(numbers, _formulas(given, numbers, attempt, context), strict=True):
             solver.assert_and_track(formula, tracker(number))
-        found = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
-    if found == z3.unsat:
+        answer = limits.check(solver, seconds=attempt.share * task.seconds, until=task.until)
+    if answer == z3.unsat:
         return "proved", _labels(given, {name.decl().name() for name in solver.unsat_core()})
+    # Instances and clauses may be weaker than their formulas, so a model of them need not be a counterexample.
     whole = attempt.uses.everything and not attempt.ground and not attempt.clauses
-    return ("refuted" if found == z3.sat and whole else "unknown"), ()
+    return ("refuted" if answer == z3.sat and whole else "unknown"), ()
 
 
 def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: z3.Context) -> list[Any]:
@@ -242,14 +251,14 @@ def _skolems_in_triggers(allowed: bool) -> Iterator[None]:
             z3.set_param("pi.avoid_skolems", before)
 
 
-def _ask_second(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[str, tuple[str, ...]]:
+def _ask_cvc5(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tuple[str, ...]]:
     numbers = attempt.uses.choose(given)
     head, texts = given.anonymous(numbers)
     seconds = min(attempt.share * task.seconds, (task.until - cpu_time()) / limits.SLACK)
-    found, names = cvc5_solver.solve(head, list(zip(map(tracker, numbers), texts)), attempt.name, seconds)
-    if found == "unsat":
+    answer, names = cvc5_solver.solve(head, list(zip(map(tracker, numbers), texts)), attempt.name, seconds)
+    if answer == "unsat":
         return "proved", _labels(given, set(names))
-    return ("refuted" if found == "sat" and attempt.uses.everything else "unknown"), ()
+    return ("refuted" if answer == "sat" and attempt.uses.everything else "unknown"), ()
 
 
 def _labels(given: Hypotheses, core: set[str]) -> tuple[str, ...]:
@@ -276,19 +285,22 @@ def _outcomes(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[
         yield from map(solver, tasks)
         return
     # Workers have their own clocks. Adding up their times in order ends the tasks where one process would.
-    now, latest, done = cpu_time(), max(task.until for task in tasks), 0
+    now = cpu_time()
+    latest = max(task.until for task in tasks)
+    done = 0
     relative = [replace(task, until=task.until - now) for task in tasks]
-    with closing(_in_workers(relative, threads, partial(_from_now, solver))) as outcomes:
+    with closing(_solve_in_workers(relative, threads, partial(_solve_from_now, solver))) as outcomes:
         while done < len(tasks) and now <= latest:
             outcome = next(outcomes)
-            now, done = now + outcome.seconds, done + 1
+            now = now + outcome.seconds
+            done = done + 1
             yield outcome
         if done == len(tasks):
             next(outcomes, None)  # waits for the workers, so that `cpu_time` includes them
     yield from [Outcome("unknown", 0.0)] * (len(tasks) - done)
 
 
-def _in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
+def _solve_in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generator[Outcome]:
     done = 0
     while done < len(tasks):
         try:
@@ -297,17 +309,17 @@ def _in_workers(tasks: Sequence[Task], threads: int, solver: Solver) -> Generato
                     done += 1
                     yield outcome
         except BrokenProcessPool:  # a solver crashed, possibly on the first unfinished task
-            outcome = _alone(tasks[done], solver)
+            outcome = _solve_alone(tasks[done], solver)
             done += 1
             yield outcome
 
 
-def _from_now(solver: Solver, task: Task) -> Outcome:
+def _solve_from_now(solver: Solver, task: Task) -> Outcome:
     """Solves a task whose deadline is relative to its start."""
     return solver(replace(task, until=cpu_time() + task.until))
 
 
-def _alone(task: Task, solver: Solver) -> Outcome:
+def _solve_alone(task: Task, solver: Solver) -> Outcome:
     """Solves a task in its own process. If that crashes, the outcome is unknown."""
     with worker_pool(1) as pool:
         try:

@@ -22,45 +22,52 @@ if TYPE_CHECKING:
 
 def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """Encodes `2 * len(q) > len(c)` or `len(q) > len(c) // 2`, also mirrored or negated; None for anything else."""
-    if e.finite or (compared := _compared(expr)) is None:
+    if e.finite or (compared := _match_comparison(expr)) is None:
         return None
     sort, part, whole = compared
     items = e.value(part, env)
+    # A set has more than half of a sort exactly if it includes a majority. So it shares the axioms of `majority(q)`.
     if isinstance(whole, core.Domain):
-        found = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
+        majority = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
     else:
-        found = _relation(e.u, sort)(items, e.value(whole, env))
-    return found if expr.op in ("gt", "lt") else neg(found)
+        majority = _relation(e.u, sort)(items, e.value(whole, env))
+    return majority if expr.op in ("gt", "lt") else neg(majority)
 
 
 def configurations(operations: Iterable[core.Op]) -> set[ty.Type]:
     """The sorts whose subsets are used as configurations in majority comparisons."""
-    return {sort for sort, _, whole in filter(None, map(_compared, operations)) if not isinstance(whole, core.Domain)}
+    return {
+        sort
+        for sort, _, whole in filter(None, map(_match_comparison, operations))
+        if not isinstance(whole, core.Domain)
+    }
 
 
-def _compared(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
+def _match_comparison(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
     """The sort, the subset and the configuration of a majority comparison; None for any other operation."""
     if expr.op not in ("gt", "le", "lt", "ge"):
         return None
     large, small = expr.args if expr.op in ("gt", "le") else expr.args[::-1]
-    if doubled := _with_two(large, "mul"):
-        part, whole = _counted(doubled), _counted(small)
+    if doubled := _match_times_or_over_two(large, "mul"):
+        part = _match_size(doubled)
+        whole = _match_size(small)
     else:
-        part, whole = _counted(large), _counted(_with_two(small, "div"))
+        part = _match_size(large)
+        whole = _match_size(_match_times_or_over_two(small, "div"))
     sort = getattr(part and part.type, "item", None)
     if part is None or whole is None or not isinstance(sort, ty.Sort) or getattr(whole.type, "item", None) != sort:
         return None
     return sort, part, whole
 
 
-def _with_two(expr: core.Expr, op: str) -> core.Expr | None:
+def _match_times_or_over_two(expr: core.Expr, op: str) -> core.Expr | None:
     if not isinstance(expr, core.Op) or expr.op != op:
         return None
     ways = (expr.args, expr.args[::-1]) if op == "mul" else (expr.args,)
     return next((rest for rest, two in ways if isinstance(two, core.Lit) and two.value == 2), None)
 
 
-def _counted(expr: core.Expr | None) -> core.Expr | None:
+def _match_size(expr: core.Expr | None) -> core.Expr | None:
     return expr.args[0] if isinstance(expr, core.Op) and expr.op == "set.size" else None
 
 
@@ -103,6 +110,8 @@ def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
         return implies(conj((most(p, c), within(p, q), within(d, c))), most(q, d))
 
     def meet(p: SetVal, c: SetVal, q: SetVal, d: SetVal) -> Truth:
+        # The larger set has n elements and includes the other, which has at least n - 1. Majorities of n and of n - 1
+        # have at least n + 1 elements between them, so they share one.
         differs = u.predicate(sort, lambda x: neg(same(c.contains(x), d.contains(x))))
         near = differs.each("all", lambda x: differs.each("all", lambda y: same(x, y)))
         return implies(conj((most(p, c), most(q, d), within(p, c), within(q, d), near)), p.each("exists", q.contains))
@@ -110,11 +119,12 @@ def _relation(u: Universe, sort: ty.Sort) -> Callable[[SetVal, SetVal], Truth]:
     def plainly_meet(p: SetVal, q: SetVal, c: SetVal) -> Truth:
         return implies(conj((most(p, c), most(q, c), subset(u, p, c), subset(u, q, c))), p.each("exists", q.contains))
 
-    one, common = f"a set of {sort.name}", "have an element in common"
+    a_set = f"a set of {sort.name}"
+    common = "have an element in common"
     assume = partial(_assume, u, sort)
-    assume("meeting", 3, f"two majorities of {one} {common}", plainly_meet)
+    assume("meeting", 3, f"two majorities of {a_set} {common}", plainly_meet)
     assume(f"{COSTLY} whole", 2, f"a non-empty set of {sort.name} is a majority of itself", whole)
-    assume(f"{COSTLY} growth", 4, f"a majority of {one} stays one if it grows or the set shrinks", grows)
+    assume(f"{COSTLY} growth", 4, f"a majority of {a_set} stays one if it grows or the set shrinks", grows)
     assume(
         f"{COSTLY} meeting", 4, f"majorities of two sets of {sort.name} that differ by at most one node {common}", meet
     )
