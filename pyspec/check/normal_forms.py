@@ -23,7 +23,7 @@ TAKEN = "taken "  # the prefix of the functions that stand for `taken(action)`
 _UNORDERED = ("and", "or", "eq", "ne", "set.union", "set.inter", "add", "mul")
 _MIRRORED = {"gt": "lt", "ge": "le"}
 #: Operators whose result depends on the order in which the members of an enum are declared.
-_BY_POSITION = ("lt", "le", "succ", "pred", "index_of", "set.min", "set.max", "set.at")
+_BY_POSITION = ("lt", "le", "min2", "max2", "succ", "pred", "index_of", "set.min", "set.max", "set.at")
 
 
 @dataclass(frozen=True)

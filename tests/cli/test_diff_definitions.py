@@ -283,3 +283,11 @@ def test_an_untranslated_part_is_no_pass(tmp_path: Path) -> None:
     files = {"M.tla": MODULE, "M.cfg": f"{CONFIG}POSTCONDITION Small\n"}
     result = compare(tmp_path, files, files)
     assert result.exit_code == 3 and "SKIPPED: a part of the old version" in result.text
+
+
+@pytest.mark.parametrize("function", ["min", "max"])
+def test_the_lesser_of_two_members_depends_on_their_order(tmp_path: Path, function: str) -> None:
+    claim = f"invariant small: {function}(stage, late) == early or n < 9\n"
+    old = f"protocol p\nenum Stage: early, late\nvar stage: Stage = early\n{COUNTER}{claim}"
+    result = compare_texts(tmp_path, old, edit(old, "Stage: early, late", "Stage: late, early"))
+    assert result.exit_code == 1 and "invariant small: its formula changed" in result.text
