@@ -106,6 +106,10 @@ class NormalForms:
         """The binders of the parameters of an action."""
         return self.bind(Binders(), (param.name for param in self._actions[name].params))
 
+    def of_loop_domain(self, domain: core.Expr, form: int) -> int:
+        """The normal form of what a loop runs over: that of its domain, with the order of the elements."""
+        return self.number("in order", _members_in(domain.type), form)
+
     def of_constant(self, name: str) -> int:
         """The normal form of a constant: its declaration and the model's setting, but not its type."""
         if name not in self._known:
@@ -266,7 +270,7 @@ class NormalForms:
             return self.number("either", frozenset(tuple(self._statements(b, binders)) for b in statement.branches))
         if isinstance(statement, core.For):
             body = self._statements(statement.body, self.bind(binders, [statement.var]))
-            return self.number("for", _members_in(statement.domain.type), self.of(statement.domain, binders), *body)
+            return self.number("for", self.of_loop_domain(statement.domain, self.of(statement.domain, binders)), *body)
         if isinstance(statement, core.Assign):
             return self.number(
                 "assign", self._variables[statement.var], self.of((statement.path, statement.value), binders)

@@ -1,0 +1,130 @@
+"""Runs an action on normal forms, to say what it does to a ghost in a way that two versions can compare.
+
+The order of statements counts only where one reads the other's result: the form of an expression includes the earlier
+assignments to the variables that it reads. Of a variable that is no ghost and is assigned to once, only that fact is
+kept. It then has its value of the next state, and the comparison of runs looks at those.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Set
+
+from pyspec.check.normal_forms import Binders, NormalForms
+from pyspec.lang import core
+from pyspec.lang.core.walk import variables_written
+
+#: For each variable that an action has assigned to so far, the normal form of what it did.
+_Writes = Mapping[str, int]
+
+
+class ActionReader:
+    """Reads one action, once. `find_reads` gives the variables that a node reads, also through functions."""
+
+    def __init__(
+        self, forms: NormalForms, find_reads: Callable[[object], Set[str]], action: core.Action, ghosts: Set[str]
+    ) -> None:
+        self._forms = forms
+        self._find_reads = find_reads
+        self._action = action
+        # No run shows the value of a variable between two assignments of one step.
+        overwritten = {name for name, count in _count_assignments(action.body).items() if count > 1}
+        self._described = overwritten | set(ghosts)
+        self._guards: set[int] = set()
+        self._choices: Counter[int] = Counter()
+
+    def read_updates(self) -> _Writes:
+        """What the action does to each variable."""
+        binders = Binders()
+        for param in self._action.params:
+            domain = self._evaluate(param.domain, binders, {})
+            self._guards.add(domain)
+            binders = binders.define(param.name, self._choose(domain))
+        writes = self._run(self._action.body, binders, {})
+        # The runs need not show a changed guard: the other assignments of the action may change nothing.
+        guards = frozenset(self._guards)
+        return {name: self._forms.number("update", form, guards) for name, form in writes.items()}
+
+    def _choose(self, domain: int) -> int:
+        """A value of a domain, distinct from the earlier ones of that domain."""
+        self._choices[domain] += 1
+        return self._forms.number("choice", domain, self._choices[domain])
+
+    def _evaluate(self, node: object, binders: Binders, writes: _Writes) -> int:
+        earlier = frozenset(
+            (self._forms.name_shared(name), writes[name]) for name in self._find_reads(node) & {*writes}
+        )
+        form = self._forms.of(node, binders)
+        return self._forms.number("after", form, earlier) if earlier else form
+
+    def _run(self, block: core.Block, binders: Binders, writes: _Writes) -> _Writes:
+        for statement in block:
+            if isinstance(statement, core.Let):
+                binders = binders.define(statement.name, self._evaluate(statement.value, binders, writes))
+            elif isinstance(statement, core.Any):
+                choice = self._choose(self._evaluate(statement.domain, binders, writes))
+                binders = binders.define(statement.var, choice)
+                if statement.cond is not None:
+                    self._guards.add(self._evaluate(statement.cond, binders, writes))
+            elif isinstance(statement, core.When):
+                self._guards.add(self._evaluate(statement.cond, binders, writes))
+            else:
+                describe = self._describe(statement, binders, writes)
+                targets = variables_written((statement,))
+                marks = dict.fromkeys(targets, self._forms.number("assigned"))
+                writes = {**writes, **marks, **{name: describe(name) for name in targets & self._described}}
+        return writes
+
+    def _run_branch(self, block: core.Block, binders: Binders, writes: _Writes) -> tuple[_Writes, frozenset[int]]:
+        """Runs an inner block. Its guards are returned and not added, since they apply only if it is entered."""
+        outer = self._guards
+        self._guards = set(outer)
+        after = self._run(block, binders, writes)
+        own = frozenset(self._guards - outer)
+        self._guards = outer
+        return after, own
+
+    def _describe(self, statement: core.Stmt, binders: Binders, writes: _Writes) -> Callable[[str], int]:
+        """Runs a statement. Returns a function that gives the form of each variable that it assigns to."""
+        number = self._forms.number
+        if isinstance(statement, core.Assign):
+            value = self._evaluate((statement.path, statement.value), binders, writes)
+            return lambda name: number("assign", writes.get(name), value)
+        if isinstance(statement, core.If):
+            condition = self._evaluate(statement.cond, binders, writes)
+            then, then_guards = self._run_branch(statement.then, binders, writes)
+            other, other_guards = self._run_branch(statement.other, binders, writes)
+            if then_guards or other_guards:
+                self._guards.add(number("guards of if", condition, then_guards, other_guards))
+            return lambda name: number("if", condition, then.get(name), other.get(name))
+        if isinstance(statement, core.For):
+            domain = self._forms.of_loop_domain(statement.domain, self._evaluate(statement.domain, binders, writes))
+            inside = self._forms.bind(binders, [statement.var])
+            after, guards = self._run_branch(statement.body, inside, writes)
+            if guards:
+                self._guards.add(number("guards of for", domain, guards))
+            return lambda name: number("for", domain, after[name])
+        branches = statement.branches if isinstance(statement, core.Either) else ()
+        outcomes = [self._run_branch(branch, binders, writes) for branch in branches]
+        if any(guards for _, guards in outcomes):
+            self._guards.add(number("guards of either", frozenset(guards for _, guards in outcomes)))
+        return lambda name: number("either", frozenset((after.get(name), guards) for after, guards in outcomes))
+
+
+def _count_assignments(block: core.Block) -> Counter[str]:
+    """For each variable, the most assignments to it on one path through a block. A loop counts as two rounds."""
+    counts: Counter[str] = Counter()
+    for statement in block:
+        if isinstance(statement, core.Assign):
+            counts[statement.var] += 1
+        elif isinstance(statement, core.If):
+            counts += _count_assignments(statement.then) | _count_assignments(statement.other)
+        elif isinstance(statement, core.For):
+            one_round = _count_assignments(statement.body)
+            counts += one_round + one_round
+        elif isinstance(statement, core.Either):
+            most: Counter[str] = Counter()
+            for branch in statement.branches:
+                most |= _count_assignments(branch)
+            counts += most
+    return counts

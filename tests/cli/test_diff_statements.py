@@ -1,0 +1,53 @@
+"""`pyspec diff` sees edits of an action that change no run, but what a ghost or an assertion would detect."""
+
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+
+SPEC = """protocol p
+enum Stage: early, late
+var n: 0..9 = 0
+ghost var bad: bool = false
+invariant fine: not bad
+action up:
+    when n < 2
+    {}
+"""
+
+
+def list_changes(folder: Path, old: str, new: str) -> list[tuple[str, str]]:
+    """Compares two texts that have the same runs."""
+    (folder / "old.pspec").write_text(old)
+    (folder / "new.pspec").write_text(new)
+    result = run.diff(folder / "old.pspec", folder / "new.pspec", engine="python", cache=False)
+    assert (result.newly_possible, result.no_longer_possible) == (None, None)
+    assert result.exit_code == (1 if result.definitions else 0)
+    return [(change.kind, change.name) for change in result.definitions]
+
+
+def with_body(lines: str) -> str:
+    return SPEC.format(lines.replace("; ", "\n    "))
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("n += 2; if n > 7: bad = true; n -= 1", "n += 2; n -= 1; if n > 7: bad = true"),
+        ("n += 3; if n > 7: bad = true; n -= 2", "n += 2; if n > 7: bad = true; n -= 1"),
+        ("if n < 7:;     when false; bad = true", "if n < 8:;     when false; bad = true"),
+        ("for k in 0..6:;     when n != k; bad = true", "for k in 0..7:;     when n != k; bad = true"),
+        (
+            "either:;     when n > 7;     bad = true; or:;     when n > 8;     n = 0",
+            "either:;     when n > 8;     bad = true; or:;     when n > 7;     n = 0",
+        ),
+    ],
+)
+def test_a_ghost_that_detects_something_else(tmp_path: Path, old: str, new: str) -> None:
+    assert list_changes(tmp_path, with_body(old), with_body(new)) == [("ghost", "bad")]
+
+
+def test_a_ghost_that_depends_on_the_order_of_a_loop(tmp_path: Path) -> None:
+    old = with_body("n += 1; for s in Stage:;     if n > 7: bad = s == late")
+    assert list_changes(tmp_path, old, old.replace("early, late", "late, early")) == [("ghost", "bad")]
