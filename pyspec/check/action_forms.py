@@ -1,4 +1,4 @@
-"""Runs an action on normal forms, to say what it does to a ghost in a way that two versions can compare.
+"""Runs an action on normal forms, so that its updates of ghosts and its assertions can be compared between versions.
 
 The order of statements counts only where one reads the other's result: the form of an expression includes the earlier
 assignments to the variables that it reads. Of a variable that is no ghost and is assigned to once, only that fact is
@@ -32,6 +32,8 @@ class ActionReader:
         self._described = overwritten | set(ghosts)
         self._guards: set[int] = set()
         self._choices: Counter[int] = Counter()
+        self._path: tuple[int, ...] = ()  # the conditions and loops around the current statement
+        self._assertions: set[tuple[int, frozenset[int]]] = set()
 
     def read_updates(self) -> _Writes:
         """What the action does to each variable."""
@@ -44,6 +46,19 @@ class ActionReader:
         # The runs need not show a changed guard: the other assignments of the action may change nothing.
         guards = frozenset(self._guards)
         return {name: self._forms.number("update", form, guards) for name, form in writes.items()}
+
+    def read_assertions(self) -> frozenset[tuple[int, frozenset[int]]]:
+        """Each assertion, in the branches in which it stands, with the guards before it.
+
+        A guard counts even if no run changes with it: an action may do nothing but assert.
+        """
+        binders = Binders()
+        # A parameter is known by its position, so that another range is reported as a guard and not as a condition.
+        for position, param in enumerate(self._action.params):
+            self._guards.add(self._forms.number("range", position, self._evaluate(param.domain, binders, {})))
+            binders = binders.define(param.name, self._forms.number("parameter", position))
+        self._run(self._action.body, binders, {})
+        return frozenset(self._assertions)
 
     def _choose(self, domain: int) -> int:
         """A value of a domain, distinct from the earlier ones of that domain."""
@@ -62,12 +77,16 @@ class ActionReader:
             if isinstance(statement, core.Let):
                 binders = binders.define(statement.name, self._evaluate(statement.value, binders, writes))
             elif isinstance(statement, core.Any):
-                choice = self._choose(self._evaluate(statement.domain, binders, writes))
-                binders = binders.define(statement.var, choice)
+                domain = self._evaluate(statement.domain, binders, writes)
+                self._guards.add(domain)  # an empty one disables the step
+                binders = binders.define(statement.var, self._choose(domain))
                 if statement.cond is not None:
                     self._guards.add(self._evaluate(statement.cond, binders, writes))
             elif isinstance(statement, core.When):
                 self._guards.add(self._evaluate(statement.cond, binders, writes))
+            elif isinstance(statement, core.Assert):
+                claim = self._forms.number("assert", self._path, self._evaluate(statement.cond, binders, writes))
+                self._assertions.add((claim, frozenset(self._guards)))
             else:
                 describe = self._describe(statement, binders, writes)
                 targets = variables_written((statement,))
@@ -75,13 +94,18 @@ class ActionReader:
                 writes = {**writes, **marks, **{name: describe(name) for name in targets & self._described}}
         return writes
 
-    def _run_branch(self, block: core.Block, binders: Binders, writes: _Writes) -> tuple[_Writes, frozenset[int]]:
-        """Runs an inner block. Its guards are returned and not added, since they apply only if it is entered."""
+    def _run_branch(
+        self, block: core.Block, binders: Binders, writes: _Writes, *entry: int
+    ) -> tuple[_Writes, frozenset[int]]:
+        """Runs an inner block under the condition or loop `entry`. Its guards are returned: they apply only in there."""
         outer = self._guards
+        path = self._path
         self._guards = set(outer)
+        self._path = (*path, *entry)
         after = self._run(block, binders, writes)
         own = frozenset(self._guards - outer)
         self._guards = outer
+        self._path = path
         return after, own
 
     def _describe(self, statement: core.Stmt, binders: Binders, writes: _Writes) -> Callable[[str], int]:
@@ -92,20 +116,20 @@ class ActionReader:
             return lambda name: number("assign", writes.get(name), value)
         if isinstance(statement, core.If):
             condition = self._evaluate(statement.cond, binders, writes)
-            then, then_guards = self._run_branch(statement.then, binders, writes)
-            other, other_guards = self._run_branch(statement.other, binders, writes)
+            then, then_guards = self._run_branch(statement.then, binders, writes, number("then", condition))
+            other, other_guards = self._run_branch(statement.other, binders, writes, number("else", condition))
             if then_guards or other_guards:
                 self._guards.add(number("guards of if", condition, then_guards, other_guards))
             return lambda name: number("if", condition, then.get(name), other.get(name))
         if isinstance(statement, core.For):
             domain = self._forms.of_loop_domain(statement.domain, self._evaluate(statement.domain, binders, writes))
             inside = self._forms.bind(binders, [statement.var])
-            after, guards = self._run_branch(statement.body, inside, writes)
+            after, guards = self._run_branch(statement.body, inside, writes, domain)
             if guards:
                 self._guards.add(number("guards of for", domain, guards))
             return lambda name: number("for", domain, after[name])
-        branches = statement.branches if isinstance(statement, core.Either) else ()
-        outcomes = [self._run_branch(branch, binders, writes) for branch in branches]
+        assert isinstance(statement, core.Either)
+        outcomes = [self._run_branch(branch, binders, writes) for branch in statement.branches]
         if any(guards for _, guards in outcomes):
             self._guards.add(number("guards of either", frozenset(guards for _, guards in outcomes)))
         return lambda name: number("either", frozenset((after.get(name), guards) for after, guards in outcomes))

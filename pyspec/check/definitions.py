@@ -11,6 +11,7 @@ from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Se
 from dataclasses import dataclass
 from typing import Literal
 
+from pyspec.check.action_forms import ActionReader
 from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -151,59 +152,13 @@ class Definitions:
             asserts = tuple(node for node in descendants(action.body) if isinstance(node, core.Assert))
             if not asserts:
                 continue
-            binders = Binders()
-            guards: set[Hashable] = set()
-            for number, param in enumerate(action.params):
-                guards.add(("parameter", number, self.forms.of(param.domain, binders)))
-                binders = binders.define(param.name, self.forms.number("parameter", number))
-            guarded = frozenset(self._asserted(action.body, binders, (), guards))
+            reader = ActionReader(self.forms, lambda node: variables_read(node, self._functions), action, set())
+            guarded = reader.read_assertions()
             aspects: dict[str, Hashable] = {
                 "what they assert": frozenset(condition for condition, _ in guarded),
                 "what leads to them": guarded,
             }
             yield Definition("assert", "assertions of", self._original(action.name), aspects, asserts)
-
-    def _asserted(
-        self, block: core.Block, binders: Binders, path: tuple[Hashable, ...], guards: set[Hashable]
-    ) -> Iterator[tuple[Hashable, Hashable]]:
-        """Each assertion of a block with the guards before it. Adds the guards of the block to `guards`.
-
-        A guard counts even if no run changes with it: an action may do nothing but assert.
-        """
-        forms = self.forms
-        for statement in block:
-            if isinstance(statement, core.Assert):
-                yield self._place(statement.cond, binders, path), frozenset(guards)
-            elif isinstance(statement, core.When):
-                guards.add(self._place(statement.cond, binders, path))
-            elif isinstance(statement, core.Let):
-                binders = binders.define(statement.name, forms.of(statement.value, binders))
-            elif isinstance(statement, core.Any):
-                guards.add(self._place(statement.domain, binders, path))
-                binders = binders.define(statement.var, forms.number("any", forms.of(statement.domain, binders)))
-                if statement.cond is not None:
-                    guards.add(self._place(statement.cond, binders, path))
-            elif isinstance(statement, core.Assign):
-                path = (*path, statement.var)
-            elif isinstance(statement, core.For):
-                each = forms.number("each", forms.of(statement.domain, binders), len(path))
-                yield from self._asserted(statement.body, binders.define(statement.var, each), (*path, each), guards)
-            elif isinstance(statement, core.If):
-                condition = forms.of(statement.cond, binders)
-                yield from self._asserted(statement.then, binders, (*path, (condition, True)), guards)
-                yield from self._asserted(statement.other, binders, (*path, (condition, False)), guards)
-            elif isinstance(statement, core.Either):
-                # Each branch starts from the same guards, so that their order does not count.
-                branch_guards = [set(guards) for _ in statement.branches]
-                for branch, own in zip(statement.branches, branch_guards, strict=True):
-                    yield from self._asserted(branch, binders, path, own)
-                if any(own != guards for own in branch_guards):
-                    guards.add(frozenset(frozenset(own - guards) for own in branch_guards))
-
-    def _place(self, expr: core.Expr, binders: Binders, path: tuple[Hashable, ...]) -> Hashable:
-        """An expression with the branches that lead to it and the earlier assignments that it reads."""
-        used = variables_read(expr, self._functions)
-        return self.forms.of(expr, binders), tuple(step for step in path if not isinstance(step, str) or step in used)
 
     def _flaws(self) -> Iterator[Definition]:
         for flaw in self.spec.flaws:

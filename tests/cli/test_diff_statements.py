@@ -51,3 +51,17 @@ def test_a_ghost_that_detects_something_else(tmp_path: Path, old: str, new: str)
 def test_a_ghost_that_depends_on_the_order_of_a_loop(tmp_path: Path) -> None:
     old = with_body("n += 1; for s in Stage:;     if n > 7: bad = s == late")
     assert list_changes(tmp_path, old, old.replace("early, late", "late, early")) == [("ghost", "bad")]
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("n += 1; let k = n; assert k < 7", "let k = n; n += 1; assert k < 7"),
+        ("n += 1; if n > 7: assert false", "if n > 7: assert false; n += 1"),
+        ("if n < 5: n += 1; assert n < 7", "assert n < 7; if n < 5: n += 1"),
+        ("n += 3; assert n < 7; n -= 2", "n += 2; assert n < 7; n -= 1"),
+        ("any a in 0..1; any b in 0..1; assert a - b < n + 2", "any a in 0..1; any b in 0..1; assert a - a < n + 2"),
+    ],
+)
+def test_an_assertion_about_other_values(tmp_path: Path, old: str, new: str) -> None:
+    assert list_changes(tmp_path, with_body(old), with_body(new)) == [("assertions of", "up")]
