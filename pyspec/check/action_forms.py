@@ -97,7 +97,7 @@ class ActionReader:
     def _run_branch(
         self, block: core.Block, binders: Binders, writes: _Writes, *entry: int
     ) -> tuple[_Writes, frozenset[int]]:
-        """Runs an inner block under the condition or loop `entry`. Its guards are returned: they apply only in there."""
+        """Runs an inner block under the condition or loop `entry`. Returns its guards, which apply only in there."""
         outer = self._guards
         path = self._path
         self._guards = set(outer)
@@ -125,6 +125,11 @@ class ActionReader:
             domain = self._forms.of_loop_domain(statement.domain, self._evaluate(statement.domain, binders, writes))
             inside = self._forms.bind(binders, [statement.var])
             after, guards = self._run_branch(statement.body, inside, writes, domain)
+            # A later round reads what an earlier one assigned, so the body is read again after all those assignments.
+            if carried := variables_written(statement.body) & self._find_reads(statement.body):
+                rounds = number("rounds", domain, frozenset((self._forms.name_shared(v), after[v]) for v in carried))
+                later = {**after, **{name: number("carried", rounds, after[name]) for name in carried}}
+                after, guards = self._run_branch(statement.body, inside, later, domain)
             if guards:
                 self._guards.add(number("guards of for", domain, guards))
             return lambda name: number("for", domain, after[name])

@@ -59,6 +59,10 @@ def test_a_ghost_that_depends_on_the_order_of_a_loop(tmp_path: Path) -> None:
         ("n += 1; let k = n; assert k < 7", "let k = n; n += 1; assert k < 7"),
         ("n += 1; if n > 7: assert false", "if n > 7: assert false; n += 1"),
         ("if n < 5: n += 1; assert n < 7", "assert n < 7; if n < 5: n += 1"),
+        (
+            "for k in 0..1:;     assert n < 7;     n += 2; n -= 3",
+            "for k in 0..1:;     assert n < 7;     n += 1; n -= 1",
+        ),
         ("n += 3; assert n < 7; n -= 2", "n += 2; assert n < 7; n -= 1"),
         ("any a in 0..1; any b in 0..1; assert a - b < n + 2", "any a in 0..1; any b in 0..1; assert a - a < n + 2"),
     ],
