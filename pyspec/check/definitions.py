@@ -174,9 +174,8 @@ class Definitions:
         if self.spec.origin is None and self._other.origin is None:
             for const in self.spec.consts:
                 if const.name in common and not const.name.startswith("budget."):
-                    form = (
-                        "int" if isinstance(const.type, ty.Int) else self.forms.of(const.type)
-                    )  # not the model's range
+                    # The form of `int` has the model's range, which is no part of the declaration.
+                    form = "int" if isinstance(const.type, ty.Int) else self.forms.of(const.type)
                     yield Definition("const", "const", const.name, {"its type": form})
 
     def _fault_modes(self) -> Iterator[Definition]:
@@ -255,9 +254,9 @@ def find_unmatched(old: Sequence[Definition], new: Sequence[Definition]) -> tupl
         return definition.group, name, frozenset(definition.aspects.items())
 
     common = set(map(identify, old)) & set(map(identify, new))
-    return [item for item in old if identify(item) not in common], [
-        item for item in new if identify(item) not in common
-    ]
+    removed = [definition for definition in old if identify(definition) not in common]
+    added = [definition for definition in new if identify(definition) not in common]
+    return removed, added
 
 
 def describe_changes(

@@ -30,17 +30,17 @@ def equivalent(original: Instance, mutants: Sequence[Instance], max_states: int)
     machine = Machine(original, only=())
     initial = machine.initial()
     comparisons = [_Comparison(machine, mutant) for mutant in mutants]
-    alike = [one for one in comparisons if one.starts_in(initial)]
+    alike = [comparison for comparison in comparisons if comparison.starts_in(initial)]
     seen = set(initial)
     queue = deque(initial)
     while queue and alike and len(seen) <= max_states:
         state = queue.popleft()
-        steps = list(_steps(machine, machine.runners, state)) if machine.within_limits(state) else None
-        alike = [one for one in alike if one.agrees(state, steps)]
+        steps = list(_list_steps(machine, machine.runners, state)) if machine.within_limits(state) else None
+        alike = [comparison for comparison in alike if comparison.agrees(state, steps)]
         new = [after for _, _, after in steps or () if after not in seen]
         seen.update(new)
         queue.extend(dict.fromkeys(new))
-    return [(None if queue else True) if one in alike else False for one in comparisons]
+    return [(None if queue else True) if comparison in alike else False for comparison in comparisons]
 
 
 class _Comparison:
@@ -65,7 +65,10 @@ class _Comparison:
         try:
             if not self._machine.within_limits(here):
                 return steps is None
-            own = [(name, args, self._as_original(to)) for name, args, to in _steps(self._machine, self._runners, here)]
+            own = [
+                (name, args, self._as_original(to))
+                for name, args, to in _list_steps(self._machine, self._runners, here)
+            ]
         except EvaluationError:
             return False
         if steps is None:
@@ -85,7 +88,7 @@ def _names_actions(spec: core.Spec) -> bool:
     return bool(fairness_of(spec)) or any(function.name.startswith("taken ") for function in spec.functions)
 
 
-def _steps(machine: Machine, runners: Iterable[Runner], state: State) -> Iterator[_Step]:
+def _list_steps(machine: Machine, runners: Iterable[Runner], state: State) -> Iterator[_Step]:
     """The steps of some actions that change the state."""
     for runner in runners:
         for args in machine.arguments(runner, state):
@@ -103,4 +106,4 @@ def changed_actions(old: core.Spec, new: core.Spec) -> set[str]:
 
 
 def _calls(node: object, names: set[str]) -> bool:
-    return any(isinstance(found, core.Call) and found.name in names for found in descendants(node))
+    return any(isinstance(part, core.Call) and part.name in names for part in descendants(node))

@@ -22,8 +22,8 @@ def with_liveness(instance: Instance, names: tuple[str, ...], result: CheckResul
     if failed or result.error is not None or result.stopped_by is not None:
         return result
     second = again(replace(instance, view=None), names, result.seconds)
-    found = {p.name: p for p in second.properties}
-    properties = tuple(found.get(p.name, p) for p in result.properties)
+    decided = {p.name: p for p in second.properties}
+    properties = tuple(decided.get(p.name, p) for p in result.properties)
     verdicts = [p.verdict for p in properties]
     return replace(
         result,

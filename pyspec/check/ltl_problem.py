@@ -81,8 +81,8 @@ class Problem:
 
         try:
             for claim in self.claims:
-                if (found := run(ltl.negation(claim.formula))) is not None:
-                    trace = confirmed(machine, prop, claim.values, *found)
+                if (lasso := run(ltl.negation(claim.formula))) is not None:
+                    trace = confirmed(machine, prop, claim.values, *lasso)
                     return PropertyResult(prop.name, prop.kind, "violated", "counterexample", trace, prop.span)
             premise = ltl.joined("or", (claim.premise for claim in self.claims)) if self.claims else ltl.TRUE
             vacuous = premise != ltl.TRUE and run(premise) is None
@@ -173,6 +173,7 @@ class Atoms:
         if e.op == CHANGING:
             return self._atom("step", e.args[0], bound)
         if e.op == OR_STUTTER:
+            # A step atom is false on stuttering, so the negation of `not p` is true there, and `p` on every other step.
             return ltl.negation(self._atom("step", core.Op(BOOL, "not", e.args, span=e.span), bound))
         if e.op in FAIRNESS:
             return self._fairness(e, bound)
@@ -188,6 +189,7 @@ class Atoms:
     def _fairness(self, e: core.Op, bound: Bound) -> Formula:
         taken = self._atom("step", e.args[0], bound)
         enabled = self._atom("state", e.args[1], bound) if e.args[1:] else self._atom("enabled", e.args[0], bound)
+        # Weak fairness excuses an action that is disabled again and again, strong fairness one that stays disabled.
         idle = ltl.negation(enabled)
         excused = ltl.always(ltl.eventually(idle)) if e.op == "weakly_fair" else ltl.eventually(ltl.always(idle))
         return ltl.joined("or", (excused, ltl.always(ltl.eventually(taken))))
@@ -198,6 +200,8 @@ class Atoms:
             raise TooLarge(f"its quantifiers expand to more than {MOST_PREDICATES:,} predicates")
         if kind == "state" and not variables_read_by_table(e, self._reading):
             return ltl.TRUE if self._constant(e, bound) else ltl.FALSE
+        # The values of bound names become part of the atom, so equal atoms mean the same. Unused ones would only split
+        # it.
         used = locals_in(e)
         for name in filter(used.__contains__, reversed(bound)):
             e = core.LetExpr(BOOL, name, bound[name], e, span=e.span)

@@ -14,16 +14,17 @@ from operator import or_
 
 from pyspec.check.ltl_formulas import FALSE, TRUE, Formula, TooLarge, is_plain, joined
 
-MOST_SUCCESSORS = 1024  # of one state on one letter: runtime/common/product.c
+#: Of one state on one letter. It is the size of a buffer in the native runtime/common/product.c.
+MOST_SUCCESSORS = 1024
 START = 1  # the state that holds only the whole formula
 
 
 @dataclass(eq=False)
-class _Node:
+class _Subformula:
     """A subformula. `reads` has the bits of the letter that it depends on, and `bit` is its own in a state."""
 
     op: str
-    parts: tuple[_Node, ...] = ()
+    parts: tuple[_Subformula, ...] = ()
     reads: int = 0
     bit: int = 0
     known: dict[int, tuple[list[int], bool]] = field(default_factory=dict)
@@ -31,25 +32,28 @@ class _Node:
     def step(self, letter: int) -> tuple[list[int], bool]:
         """The sets of subformulas of which one must hold after a letter for this formula to hold before it, and whether
         it holds if the letter repeats forever."""
+        # Letters that agree on these bits give the same answer, and share one entry.
         letter &= self.reads
         if letter not in self.known:
-            self.known[letter] = self._step(letter)
+            self.known[letter] = self._apply_rule(letter)
         return self.known[letter]
 
-    def _step(self, letter: int) -> tuple[list[int], bool]:
+    def _apply_rule(self, letter: int) -> tuple[list[int], bool]:
         if self.op == "plain":
             return ([0], True) if letter else ([], False)
         steps = [part.step(letter) for part in self.parts]
         choices = [choice for choice, _ in steps]
         forever = [holds for _, holds in steps]
         if self.op == "and":
-            return _both(choices), all(forever)
+            return _conjoin(choices), all(forever)
         if self.op == "or":
-            return _minimal(one for choice in choices for one in choice), any(forever)
+            return _keep_minimal(owed for choice in choices for owed in choice), any(forever)
         left, right = choices
+        # `a until b` is `b`, or `a` and the same again. `a release b` is `b`, and `a` or the same again. On a letter
+        # that repeats forever every suffix is alike, so both mean `b`.
         if self.op == "until":
-            return _minimal([*right, *(one | self.bit for one in left)]), forever[1]
-        return _both((right, [*left, self.bit])), forever[1]
+            return _keep_minimal([*right, *(owed | self.bit for owed in left)]), forever[1]
+        return _conjoin((right, [*left, self.bit])), forever[1]
 
 
 class Tableau:
@@ -60,54 +64,61 @@ class Tableau:
 
     def __init__(self, formula: Formula) -> None:
         self.plain: list[Formula] = []
-        self.owed = [_Node("and")]  # the first is the whole formula, which is compiled last
-        self._nodes = {TRUE: _Node("and"), FALSE: _Node("or")}
+        self.owed = [_Subformula("and")]  # the first is the whole formula, which is compiled last
+        self._nodes = {TRUE: _Subformula("and"), FALSE: _Subformula("or")}
         self.owed[0] = self._compile(formula)
+        # A set, because the whole formula is listed twice if it is an `until` itself.
         self.untils = sum({node.bit for node in self.owed if node.op == "until"})
 
-    def _compile(self, f: Formula) -> _Node:
-        if f in self._nodes:
-            return self._nodes[f]
-        if is_plain(f):
-            node = _Node("plain", reads=1 << len(self.plain))
-            self.plain.append(f)
+    def _compile(self, formula: Formula) -> _Subformula:
+        if formula in self._nodes:
+            return self._nodes[formula]
+        if is_plain(formula):
+            node = _Subformula("plain", reads=1 << len(self.plain))
+            self.plain.append(formula)
         else:
-            parts = tuple(map(self._compile, _parts(f)))
-            node = _Node(f.op, parts, reduce(or_, (part.reads for part in parts)))
+            parts = tuple(map(self._compile, _list_operands(formula)))
+            node = _Subformula(formula.op, parts, reduce(or_, (part.reads for part in parts)))
         if node.op in ("until", "release"):
             node.bit = 1 << len(self.owed)
             self.owed.append(node)
-        self._nodes[f] = node
+        self._nodes[formula] = node
         return node
 
     def step(self, state: int, letter: int) -> tuple[list[int], bool]:
         """The successors of a state, and whether it accepts this letter repeated forever. Raises TooLarge."""
         steps = [node.step(letter) for bit, node in enumerate(self.owed) if state >> bit & 1]
-        return _both(choice for choice, _ in steps), all(holds for _, holds in steps)
+        return _conjoin(choice for choice, _ in steps), all(holds for _, holds in steps)
 
 
-def _parts(f: Formula) -> tuple[Formula, ...]:
+def _list_operands(formula: Formula) -> tuple[Formula, ...]:
     """The operands of a formula; the plain ones of a connective count as one."""
-    if f.op not in ("and", "or"):
-        return f.args
-    return joined(f.op, filter(is_plain, f.args)), *(part for part in f.args if not is_plain(part))
+    if formula.op not in ("and", "or"):
+        return formula.args
+    return joined(formula.op, filter(is_plain, formula.args)), *(part for part in formula.args if not is_plain(part))
 
 
-def _both(choices: Iterable[list[int]]) -> list[int]:
+def _conjoin(choices: Iterable[list[int]]) -> list[int]:
     """The unions of one set from each choice."""
-    found = [0]
+    unions = [0]
     for choice in choices:
-        found = [a | b for a in found for b in choice]
-        found = _minimal(found) if len(found) > 1 else found
-    return found
+        unions = [a | b for a in unions for b in choice]
+        if len(unions) > 1:
+            unions = _keep_minimal(unions)
+    return unions
 
 
-def _minimal(sets: Iterable[int]) -> list[int]:
-    """The sets that contain no other. A state with more obligations accepts no further run."""
-    found: list[int] = []
-    for one in sorted(set(sets)):
-        if all(other & ~one for other in found):
-            found.append(one)
-        if len(found) > MOST_SUCCESSORS:
+def _keep_minimal(sets: Iterable[int]) -> list[int]:
+    """The sets that contain no other.
+
+    A state with more obligations accepts no further run: the smaller one can follow each of its steps, and never owes
+    an `until` that the larger one does not.
+    """
+    kept: list[int] = []
+    # As a number, a subset is less than its supersets, so it is met first.
+    for candidate in sorted(set(sets)):
+        if all(other & ~candidate for other in kept):
+            kept.append(candidate)
+        if len(kept) > MOST_SUCCESSORS:
             raise TooLarge(f"a state of its automaton has more than {MOST_SUCCESSORS:,} successors")
-    return found
+    return kept

@@ -4,6 +4,10 @@ A normal form has no names of bound variables or functions: calls and `let` are 
 bound variable is the depth of its binder. The operands of `and` and `or` are a set, since their order decides only
 which evaluation errors occur. Constants keep their definitions and are not evaluated: a weakened formula must get
 another number even if the model at hand cannot tell the two apart. Different numbers prove nothing.
+
+The invariant is that two nodes with one number have the same value wherever both are defined. So whatever decides a
+value must be among the parts of its form. That includes what no operand shows: the order of the members of an enum, for
+each construct that compares, picks or goes through values.
 """
 
 from __future__ import annotations
@@ -20,6 +24,7 @@ from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.type_walk import type_parts
 
 TAKEN = "taken "  # the prefix of the functions that stand for `taken(action)`
+#: Commutative operators. Sequences and bags have operators of their own, so `add` is that of integers.
 _UNORDERED = ("and", "or", "eq", "ne", "set.union", "set.inter", "add", "mul")
 _MIRRORED = {"gt": "lt", "ge": "le"}
 #: Operators whose result depends on the order in which the members of an enum are declared.
@@ -83,6 +88,8 @@ class NormalForms:
             return self.number("tuple", *(self.of(item, binders) for item in node))
         if not dataclasses.is_dataclass(node):
             return self.number("literal", type(node).__name__, node)
+        # Spans do not take part in comparisons. The type follows from the operands; where it does not, `_RULES` has a
+        # rule.
         names = [part.name for part in dataclasses.fields(node) if part.compare and part.name != "type"]
         return self.number(type(node).__name__, *(self.of(getattr(node, name), binders) for name in names))
 
@@ -95,8 +102,8 @@ class NormalForms:
     def of_action(self, name: str) -> int:
         """The normal form of an action, without its assignments to variables that the other version lacks."""
         action = self._actions[name]
-        domains, inside = self._ranges(((param.name, param.domain) for param in action.params), Binders())
-        return self.number("action", domains, *self._statements(action.body, inside))
+        domains, inside = self._number_ranges(((param.name, param.domain) for param in action.params), Binders())
+        return self.number("action", domains, *self._number_statements(action.body, inside))
 
     def name_shared(self, variable: str) -> str | None:
         """The name of a variable that is the same in both versions; None if the other version lacks it."""
@@ -108,7 +115,7 @@ class NormalForms:
 
     def of_loop_domain(self, domain: core.Expr, form: int) -> int:
         """The normal form of what a loop runs over: that of its domain, with the order of the elements."""
-        return self.number("in order", _members_in(domain.type), form)
+        return self.number("in order", _list_ordering_names(domain.type), form)
 
     def of_constant(self, name: str) -> int:
         """The normal form of a constant: its declaration and the model's setting, but not its type."""
@@ -121,26 +128,29 @@ class NormalForms:
             else:
                 setting = self._settings.get(("const", name))
                 definition = self.of((const.default, const.quorum, setting and setting.value))
-                self._known[name] = self.number("const", label, self._sort_label(const.quorum_of), definition)
+                self._known[name] = self.number("const", label, self._label_sort(const.quorum_of), definition)
         return self._known[name]
 
     # ------------------------------------------------------------------------------------------------ expressions
 
-    def _literal(self, node: core.Lit, binders: Binders) -> int:
+    def _number_literal(self, node: core.Lit, binders: Binders) -> int:
         return self.of(node.value)
 
-    def _variable(self, node: core.StateVar, binders: Binders) -> int:
+    def _number_variable(self, node: core.StateVar, binders: Binders) -> int:
         return self.number("variable", self._variables[node.name], binders.primed)
 
-    def _let(self, node: core.LetExpr, binders: Binders) -> int:
+    def _number_let(self, node: core.LetExpr, binders: Binders) -> int:
+        # The value is numbered here, so a prime or a binder around a use of the name does not change its meaning.
         return self.of(node.body, binders.define(node.name, self.of(node.value, binders)))
 
-    def _operator(self, node: core.Op, binders: Binders) -> int:
+    def _number_operator(self, node: core.Op, binders: Binders) -> int:
         if node.op.startswith(TAKEN):
-            return self._taken(node.op, node.args, binders)
+            return self._number_taken(node.op, node.args, binders)
         if node.op in ("and", "or"):
             neutral = self._true if node.op == "and" else self._false
-            items = {self.of(item, binders) for item in _flatten(node, node.op)} - {neutral} or {neutral}
+            items = {self.of(item, binders) for item in _flatten(node, node.op)} - {neutral}
+            if not items:
+                return neutral
             return items.pop() if len(items) == 1 else self.number(node.op, frozenset(items))
         operands = [self.of(item, binders) for item in node.args]
         if node.op in ("eq", "ne") and self._is_frame(operands):
@@ -148,7 +158,7 @@ class NormalForms:
         if node.op in _MIRRORED:
             operands.reverse()
         name = _MIRRORED.get(node.op, node.op)
-        order = _members_in(node.args[0].type) if name in _BY_POSITION else ()
+        order = _list_ordering_names(node.args[0].type) if name in _BY_POSITION else ()
         return self.number(name, order, *(sorted(operands) if name in _UNORDERED else operands))
 
     def _is_frame(self, operands: list[int]) -> bool:
@@ -161,12 +171,13 @@ class NormalForms:
             for name in self._own_variables
         )
 
-    def _call(self, node: core.Call, binders: Binders) -> int:
+    def _number_call(self, node: core.Call, binders: Binders) -> int:
         if node.name.startswith(TAKEN):  # its last arguments are the next values of all variables
-            return self._taken(node.name, node.args[: len(node.args) - len(self._spec.vars)], binders)
+            return self._number_taken(node.name, node.args[: len(node.args) - len(self._spec.vars)], binders)
         arguments = tuple(self.of(item, binders) for item in node.args)
         if node.name in binders.open_calls:
             return self.number("recur", binders.open_calls.index(node.name), binders.primed, arguments)
+        # All that the form of the body depends on: a function sees no local name but its parameters.
         key = (node.name, arguments, binders.depth, binders.primed, binders.open_calls)
         if key not in self._known:
             function = self._functions[node.name]
@@ -179,7 +190,7 @@ class NormalForms:
                 self._known[key] = self.of(function.body, inside)
         return self._known[key]
 
-    def _taken(self, name: str, arguments: tuple[core.Expr, ...], binders: Binders) -> int:
+    def _number_taken(self, name: str, arguments: tuple[core.Expr, ...], binders: Binders) -> int:
         """`taken(action)` by its action, because the generated function changes with every new variable."""
         function = self._functions[name]
         given = [param for param, _ in function.params[: len(arguments)]]
@@ -194,7 +205,9 @@ class NormalForms:
         conjuncts = {self.of(item, inside) for item in _flatten(function.body, "and")}
         return self.number("taken", frozenset(conjuncts - frames), self.of(arguments, binders))
 
-    def _ranges(self, ranges: Iterable[tuple[str, core.Expr]], binders: Binders) -> tuple[tuple[int, ...], Binders]:
+    def _number_ranges(
+        self, ranges: Iterable[tuple[str, core.Expr]], binders: Binders
+    ) -> tuple[tuple[int, ...], Binders]:
         """The domains of some variables, each of which may use the earlier ones, and the binders after them."""
         domains = []
         for name, domain in ranges:
@@ -202,74 +215,86 @@ class NormalForms:
             binders = self.bind(binders, [name])
         return tuple(domains), binders
 
-    def _binding(self, kind: Hashable, gens: Iterable[core.Gen], inner: object, binders: Binders) -> int:
-        domains, inside = self._ranges(((gen.var, gen.domain) for gen in gens), binders)
+    def _number_binding(self, kind: Hashable, gens: Iterable[core.Gen], inner: object, binders: Binders) -> int:
+        domains, inside = self._number_ranges(((gen.var, gen.domain) for gen in gens), binders)
         # With its depth, a binder that is put under another one for a call or `let` is not confused with that one.
         return self.number("binding", kind, binders.depth, domains, self.of(inner, inside))
 
-    def _quantifier(self, node: core.Quant, binders: Binders) -> int:
-        return self._binding(node.kind, [core.Gen(node.var, node.domain)], node.body, binders)
+    def _number_quantifier(self, node: core.Quant, binders: Binders) -> int:
+        return self._number_binding(node.kind, [core.Gen(node.var, node.domain)], node.body, binders)
 
-    def _choice(self, node: core.Choose, binders: Binders) -> int:
-        return self._binding(("choose", _members_in(node.type)), [core.Gen(node.var, node.domain)], node.cond, binders)
+    def _number_choice(self, node: core.Choose, binders: Binders) -> int:
+        return self._number_binding(
+            ("choose", _list_ordering_names(node.type)), [core.Gen(node.var, node.domain)], node.cond, binders
+        )
 
-    def _map(self, node: core.MapComp, binders: Binders) -> int:
+    def _number_map(self, node: core.MapComp, binders: Binders) -> int:
         assert isinstance(node.type, ty.Map)
         return self.number(
             "map", binders.depth, self.of(node.type.key), self.of(node.body, self.bind(binders, [node.var]))
         )
 
-    def _fold(self, node: core.Fold, binders: Binders) -> int:
+    def _number_fold(self, node: core.Fold, binders: Binders) -> int:
         body = self.of(node.body, self.bind(binders, [node.acc, node.var]))
         return self.number(
-            "fold", binders.depth, _members_in(node.domain.type), self.of((node.init, node.domain), binders), body
+            "fold",
+            binders.depth,
+            _list_ordering_names(node.domain.type),
+            self.of((node.init, node.domain), binders),
+            body,
         )
 
-    def _record(self, node: core.RecordExpr, binders: Binders) -> int:
+    def _number_record(self, node: core.RecordExpr, binders: Binders) -> int:
         assert isinstance(node.type, ty.Record)
-        return self._named("record", zip((name for name, _ in node.type.fields), node.fields, strict=True), binders)
+        return self._number_named(
+            "record", zip((name for name, _ in node.type.fields), node.fields, strict=True), binders
+        )
 
-    def _case(self, node: core.CaseExpr, binders: Binders) -> int:
+    def _number_case(self, node: core.CaseExpr, binders: Binders) -> int:
         assert isinstance(node.type, ty.Union)
         case = next(case for case in node.type.cases if case.name == node.case)
-        return self._named(("case", node.case), zip(dict(case.fields), node.fields, strict=True), binders)
+        return self._number_named(("case", node.case), zip(dict(case.fields), node.fields, strict=True), binders)
 
-    def _named(self, kind: Hashable, parts: Iterable[tuple[str, object]], binders: Binders) -> int:
+    def _number_named(self, kind: Hashable, parts: Iterable[tuple[str, object]], binders: Binders) -> int:
         return self.number("named", kind, frozenset((name, self.of(part, binders)) for name, part in parts))
 
-    def _collection(self, node: core.SetLit | core.BagLit | core.MapLit, binders: Binders) -> int:
+    def _number_collection(self, node: core.SetLit | core.BagLit | core.MapLit, binders: Binders) -> int:
+        # Sorted, not a set: the order of the items means nothing, but their number does in a bag.
         return self.number(type(node).__name__, *sorted(self.of(item, binders) for item in node.items))
 
     # ------------------------------------------------------------------------------------------------------ types
 
-    def _sort_label(self, name: str | None) -> str | None:
+    def _label_sort(self, name: str | None) -> str | None:
         return name if name in self._common else None
 
-    def _integers(self, node: ty.Int, binders: Binders) -> int:
+    def _number_int_type(self, node: ty.Int, binders: Binders) -> int:
         """`int` has the range that the model gives it. That of a translation is no part of the original."""
         return self.number("int", self.of(self._settings.get(("int", "int")) if self._spec.origin is None else None))
 
     # ------------------------------------------------------------------------------------------------- statements
 
-    def _statements(self, block: core.Block, binders: Binders) -> Iterator[int]:
+    def _number_statements(self, block: core.Block, binders: Binders) -> Iterator[int]:
         for statement in block:
             if isinstance(statement, core.Let):  # not replaced by its value, which a later assignment may change
                 yield self.number("let", self.of(statement.value, binders))
                 binders = self.bind(binders, [statement.name])
             elif isinstance(statement, core.Any):
-                yield self._binding("any", [core.Gen(statement.var, statement.domain)], statement.cond, binders)
+                yield self._number_binding("any", [core.Gen(statement.var, statement.domain)], statement.cond, binders)
                 binders = self.bind(binders, [statement.var])
+            # Such a variable can matter only where it is read, and that read has no equal in the other version.
             elif not (isinstance(statement, core.Assign) and statement.var in self._own_variables):
-                yield self._statement(statement, binders)
+                yield self._number_statement(statement, binders)
 
-    def _statement(self, statement: core.Stmt, binders: Binders) -> int:
+    def _number_statement(self, statement: core.Stmt, binders: Binders) -> int:
         if isinstance(statement, core.If):
-            blocks = (tuple(self._statements(block, binders)) for block in (statement.then, statement.other))
+            blocks = (tuple(self._number_statements(block, binders)) for block in (statement.then, statement.other))
             return self.number("if", self.of(statement.cond, binders), *blocks)
         if isinstance(statement, core.Either):
-            return self.number("either", frozenset(tuple(self._statements(b, binders)) for b in statement.branches))
+            return self.number(
+                "either", frozenset(tuple(self._number_statements(b, binders)) for b in statement.branches)
+            )
         if isinstance(statement, core.For):
-            body = self._statements(statement.body, self.bind(binders, [statement.var]))
+            body = self._number_statements(statement.body, self.bind(binders, [statement.var]))
             return self.number("for", self.of_loop_domain(statement.domain, self.of(statement.domain, binders)), *body)
         if isinstance(statement, core.Assign):
             return self.number(
@@ -286,39 +311,43 @@ def _flatten(node: core.Expr, operator: str) -> Iterator[core.Expr]:
         yield node
 
 
-def _members_in(of: ty.Type) -> tuple[Hashable, ...]:
+def _list_ordering_names(of: ty.Type) -> tuple[Hashable, ...]:
     """The members, cases and fields that decide the order of the values of a type."""
     if isinstance(of, ty.Enum):
         return of.members
     names = [case.name for case in of.cases] if isinstance(of, ty.Union) else []
     if isinstance(of, ty.Record):
         names += [name for name, _ in of.fields]
-    return (*names, *(member for part in type_parts(of) for member in _members_in(part)))
+    return (*names, *(member for part in type_parts(of) for member in _list_ordering_names(part)))
 
 
 _RULES: dict[type, Callable[[NormalForms, Any, Binders], int]] = {
-    core.Lit: NormalForms._literal,
+    core.Lit: NormalForms._number_literal,
     core.Const: lambda forms, node, binders: forms.of_constant(node.name),
-    core.StateVar: NormalForms._variable,
+    core.StateVar: NormalForms._number_variable,
     core.Local: lambda forms, node, binders: binders.locals[node.name],
     core.Prime: lambda forms, node, binders: forms.of(node.item, replace(binders, primed=True)),
-    core.LetExpr: NormalForms._let,
-    core.Op: NormalForms._operator,
-    core.Call: NormalForms._call,
-    core.Quant: NormalForms._quantifier,
-    core.Choose: NormalForms._choice,
-    core.SetComp: lambda forms, node, binders: forms._binding("set", node.gens, (node.cond, node.body), binders),
-    core.SeqComp: lambda forms, node, binders: forms._binding("seq", [node.gen], (node.cond, node.body), binders),
-    core.MapComp: NormalForms._map,
-    core.Fold: NormalForms._fold,
-    core.RecordExpr: NormalForms._record,
-    core.CaseExpr: NormalForms._case,
-    core.SetLit: NormalForms._collection,
-    core.BagLit: NormalForms._collection,
-    core.MapLit: NormalForms._collection,
-    ty.Int: NormalForms._integers,
+    core.LetExpr: NormalForms._number_let,
+    core.Op: NormalForms._number_operator,
+    core.Call: NormalForms._number_call,
+    core.Quant: NormalForms._number_quantifier,
+    core.Choose: NormalForms._number_choice,
+    core.SetComp: lambda forms, node, binders: forms._number_binding("set", node.gens, (node.cond, node.body), binders),
+    core.SeqComp: lambda forms, node, binders: forms._number_binding(
+        "seq", [node.gen], (node.cond, node.body), binders
+    ),
+    core.MapComp: NormalForms._number_map,
+    core.Fold: NormalForms._number_fold,
+    core.RecordExpr: NormalForms._number_record,
+    core.CaseExpr: NormalForms._number_case,
+    core.SetLit: NormalForms._number_collection,
+    core.BagLit: NormalForms._number_collection,
+    core.MapLit: NormalForms._number_collection,
+    ty.Int: NormalForms._number_int_type,
     ty.Enum: lambda forms, node, binders: forms.number("enum", frozenset(node.members)),
-    ty.Sort: lambda forms, node, binders: forms.number("sort", forms._sort_label(node.name)),
-    ty.Record: lambda forms, node, binders: forms._named("record type", node.fields, binders),
-    ty.Union: lambda forms, node, binders: forms._named("union", ((case.name, case) for case in node.cases), binders),
+    ty.Sort: lambda forms, node, binders: forms.number("sort", forms._label_sort(node.name)),
+    ty.Record: lambda forms, node, binders: forms._number_named("record type", node.fields, binders),
+    ty.Union: lambda forms, node, binders: forms._number_named(
+        "union", ((case.name, case) for case in node.cases), binders
+    ),
 }

@@ -58,11 +58,13 @@ def _with_states_beyond(instance: Instance, properties: tuple[core.Property, ...
 
     def confine(action: core.Action) -> core.Action:
         # The domains of the parameters are evaluated before the body, and may be undefined beyond the limit.
-        params = tuple(
-            replace(param, domain=core.IfExpr(kind, guard, param.domain, core.SetLit(kind, ())))
-            for param, kind in ((param, param.domain.type) for param in action.params[:1])
-        )
-        return replace(action, params=params + action.params[1:], body=(core.When(guard), *action.body), fair=None)
+        # Guarding the first is enough: if it is empty, the later ones are not evaluated.
+        params = list(action.params)
+        if params:
+            domain = params[0].domain
+            guarded = core.IfExpr(domain.type, guard, domain, core.SetLit(domain.type, ()))
+            params[0] = replace(params[0], domain=guarded)
+        return replace(action, params=tuple(params), body=(core.When(guard), *action.body), fair=None)
 
     spec = instance.spec
     actions = tuple(map(confine, spec.actions))

@@ -1,6 +1,10 @@
 """A tree-walking evaluator for core expressions, with one small function per node class and operator.
 
 It evaluates constants during instantiation, explains properties, and is the oracle for the generated model.
+
+Binders write into the scope's own table of locals and never restore it. That is safe because the core never shadows a
+name, and each call gets a new table. Sets are gone through in canonical order, so that the result of `choose` and
+`fold`, and the first error met, do not depend on hashing.
 """
 
 from __future__ import annotations
@@ -38,6 +42,7 @@ class Scope:
     def inside(self, function: core.Function, values: Iterable[Value]) -> Scope:
         """The scope of a function's body when it is called from this scope."""
         given = {name: value for (name, _), value in zip(function.params, values, strict=True)}
+        # A call that leaves a cycle cannot come back to it, so the count may start again.
         depth = self.depth + 1 if function.name in self.cycle else 1
         return Scope(self.state, self.next, self.functions, given, function.cycle, depth)
 
@@ -68,63 +73,64 @@ def enum_value(of: ty.Type, value: Value) -> Value:
     return value
 
 
-def _const(expr: core.Const, scope: Scope) -> Value:
+def _evaluate_const(expr: core.Const, scope: Scope) -> Value:
     raise AssertionError(f"constant {expr.name} was not folded")
 
 
-def _prime(expr: core.Prime, scope: Scope) -> Value:
+def _evaluate_prime(expr: core.Prime, scope: Scope) -> Value:
     assert scope.next is not None, "a primed value outside a step property"
+    # Locals keep their values: a name bound outside the prime was evaluated in the current state.
     return evaluate(expr.item, replace(scope, state=scope.next, next=None))
 
 
-def _if(expr: core.IfExpr, scope: Scope) -> Value:
+def _evaluate_if(expr: core.IfExpr, scope: Scope) -> Value:
     return evaluate(expr.then if evaluate(expr.cond, scope) else expr.other, scope)
 
 
-def _let(expr: core.LetExpr, scope: Scope) -> Value:
+def _evaluate_let(expr: core.LetExpr, scope: Scope) -> Value:
     scope.locals[expr.name] = evaluate(expr.value, scope)
     return evaluate(expr.body, scope)
 
 
-def _items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
-    found = evaluate(expr, scope)
-    return ordered(found) if isinstance(found, frozenset) else found  # type: ignore[return-value]
+def _evaluate_items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
+    collection = evaluate(expr, scope)
+    return ordered(collection) if isinstance(collection, frozenset) else collection  # type: ignore[return-value]
 
 
-def _quant(expr: core.Quant, scope: Scope) -> Value:
-    stop = expr.kind == "exists"
-    for item in _items(expr.domain, scope):
+def _evaluate_quant(expr: core.Quant, scope: Scope) -> Value:
+    decisive = expr.kind == "exists"
+    for item in _evaluate_items(expr.domain, scope):
         scope.locals[expr.var] = item
-        if evaluate(expr.body, scope) == stop:
-            return stop
-    return not stop
+        if evaluate(expr.body, scope) == decisive:
+            return decisive
+    return not decisive
 
 
-def _set_comp(expr: core.SetComp, scope: Scope) -> Value:
-    found: set[Value] = set()
+def _evaluate_set_comp(expr: core.SetComp, scope: Scope) -> Value:
+    members: set[Value] = set()
 
     def visit(depth: int) -> None:
         if depth < len(expr.gens):
-            for item in _items(expr.gens[depth].domain, scope):
+            for item in _evaluate_items(expr.gens[depth].domain, scope):
                 scope.locals[expr.gens[depth].var] = item
                 visit(depth + 1)
         elif expr.cond is None or evaluate(expr.cond, scope):
-            found.add(evaluate(expr.body, scope))
+            members.add(evaluate(expr.body, scope))
 
     visit(0)
-    return frozenset(found)
+    return frozenset(members)
 
 
-def _seq_comp(expr: core.SeqComp, scope: Scope) -> Value:
-    found = []
-    for item in _items(expr.gen.domain, scope):
+def _evaluate_seq_comp(expr: core.SeqComp, scope: Scope) -> Value:
+    items = []
+    for item in _evaluate_items(expr.gen.domain, scope):
         scope.locals[expr.gen.var] = item
         if expr.cond is None or evaluate(expr.cond, scope):
-            found.append(evaluate(expr.body, scope))
-    return tuple(found)
+            items.append(evaluate(expr.body, scope))
+    return tuple(items)
 
 
-def _map_comp(expr: core.MapComp, scope: Scope) -> Value:
+def _evaluate_map_comp(expr: core.MapComp, scope: Scope) -> Value:
     assert isinstance(expr.type, ty.Map)
     pairs = {}
     for key in values_of(expr.type.key):
@@ -133,23 +139,24 @@ def _map_comp(expr: core.MapComp, scope: Scope) -> Value:
     return Map(pairs)
 
 
-def _choose(expr: core.Choose, scope: Scope) -> Value:
+def _evaluate_choose(expr: core.Choose, scope: Scope) -> Value:
     def test(item: Value) -> bool:
         scope.locals[expr.var] = item
         return expr.cond is None or evaluate(expr.cond, scope) is True
 
-    return operators.choose(_items(expr.domain, scope), test)
+    return operators.choose(_evaluate_items(expr.domain, scope), test)
 
 
-def _fold(expr: core.Fold, scope: Scope) -> Value:
+def _evaluate_fold(expr: core.Fold, scope: Scope) -> Value:
     value = evaluate(expr.init, scope)
-    for item in _items(expr.domain, scope):
-        scope.locals[expr.acc], scope.locals[expr.var] = value, item
+    for item in _evaluate_items(expr.domain, scope):
+        scope.locals[expr.acc] = value
+        scope.locals[expr.var] = item
         value = evaluate(expr.body, scope)
     return value
 
 
-def _call(expr: core.Call, scope: Scope) -> Value:
+def _evaluate_call(expr: core.Call, scope: Scope) -> Value:
     function = scope.functions[expr.name]
     inner = scope.inside(function, [evaluate(argument, scope) for argument in expr.args])
     if not function.cycle:
@@ -167,7 +174,7 @@ def record_value(of: ty.Record, values: list[Value], index: int = 0) -> Rec:
     return Rec(of.name, tuple(name for name, _ in of.fields), values, index)
 
 
-def _record(expr: core.RecordExpr, scope: Scope) -> Value:
+def _evaluate_record(expr: core.RecordExpr, scope: Scope) -> Value:
     assert isinstance(expr.type, ty.Record)
     return record_value(expr.type, [evaluate(part, scope) for part in expr.fields])
 
@@ -175,108 +182,110 @@ def _record(expr: core.RecordExpr, scope: Scope) -> Value:
 def case_of(of: ty.Type, name: str) -> tuple[ty.Record, int]:
     """A case of a union and its position."""
     assert isinstance(of, ty.Union)
-    at = [case.name for case in of.cases].index(name)
-    return of.cases[at], at
+    position = [case.name for case in of.cases].index(name)
+    return of.cases[position], position
 
 
-def _case(expr: core.CaseExpr, scope: Scope) -> Value:
-    case, at = case_of(expr.type, expr.case)
-    return record_value(case, [evaluate(part, scope) for part in expr.fields], at)
+def _evaluate_case(expr: core.CaseExpr, scope: Scope) -> Value:
+    case, position = case_of(expr.type, expr.case)
+    return record_value(case, [evaluate(part, scope) for part in expr.fields], position)
 
 
-def _rec(expr: core.Expr, scope: Scope) -> Rec:
+def _evaluate_to_record(expr: core.Expr, scope: Scope) -> Rec:
     value = evaluate(expr, scope)
     assert isinstance(value, Rec)
     return value
 
 
-def _with(expr: core.With, scope: Scope) -> Value:
-    item = _rec(expr.item, scope)
+def _evaluate_with(expr: core.With, scope: Scope) -> Value:
+    item = _evaluate_to_record(expr.item, scope)
     value = evaluate(expr.value, scope)
     assert isinstance(expr.item.type, ty.Record)
     kind = dict(expr.item.type.fields)[expr.name]
     return item._with(expr.name, fits(value, kind, f"field {expr.item.type.name}.{expr.name}"))
 
 
-def _proj(expr: core.Proj, scope: Scope) -> Value:
+def _evaluate_proj(expr: core.Proj, scope: Scope) -> Value:
     value = evaluate(expr.item, scope)
     assert isinstance(value, tuple)
     return value[expr.index]
 
 
-def _all(items: tuple[core.Expr, ...], scope: Scope) -> tuple[Value, ...]:
+def _evaluate_all(items: tuple[core.Expr, ...], scope: Scope) -> tuple[Value, ...]:
     return tuple(evaluate(item, scope) for item in items)
 
 
-def _map_lit(expr: core.MapLit, scope: Scope) -> Value:
+def _evaluate_map_lit(expr: core.MapLit, scope: Scope) -> Value:
     assert isinstance(expr.type, ty.Map)
     pairs = [(evaluate(key, scope), evaluate(value, scope)) for key, value in expr.items]
     return Map(operators.entries(pairs, expr.type))
 
 
-def _op(expr: core.Op, scope: Scope) -> Value:
+def _evaluate_op(expr: core.Op, scope: Scope) -> Value:
     if expr.op in LAZY:
         return LAZY[expr.op](expr, scope)
-    return STRICT[expr.op](expr, *_all(expr.args, scope))
+    return STRICT[expr.op](expr, *_evaluate_all(expr.args, scope))
 
 
 EXPRESSIONS: dict[type, Callable[..., Value]] = {
     core.Lit: lambda expr, scope: enum_value(expr.type, expr.value),
-    core.Const: _const,
+    core.Const: _evaluate_const,
     core.StateVar: lambda expr, scope: scope.state[expr.name],
     core.Local: lambda expr, scope: scope.locals[expr.name],
-    core.Prime: _prime,
-    core.Op: _op,
-    core.IfExpr: _if,
-    core.LetExpr: _let,
-    core.Quant: _quant,
-    core.SetComp: _set_comp,
-    core.SeqComp: _seq_comp,
-    core.MapComp: _map_comp,
-    core.Choose: _choose,
-    core.Fold: _fold,
+    core.Prime: _evaluate_prime,
+    core.Op: _evaluate_op,
+    core.IfExpr: _evaluate_if,
+    core.LetExpr: _evaluate_let,
+    core.Quant: _evaluate_quant,
+    core.SetComp: _evaluate_set_comp,
+    core.SeqComp: _evaluate_seq_comp,
+    core.MapComp: _evaluate_map_comp,
+    core.Choose: _evaluate_choose,
+    core.Fold: _evaluate_fold,
     core.Domain: lambda expr, scope: domain(expr.of),
-    core.RecordExpr: _record,
-    core.CaseExpr: _case,
-    core.IsCase: lambda expr, scope: _rec(expr.item, scope)._name == expr.case,
-    core.CaseField: lambda expr, scope: operators.field_of_case(_rec(expr.item, scope), expr.case, expr.name),
-    core.Field: lambda expr, scope: _rec(expr.item, scope)[expr.name],
-    core.With: _with,
-    core.TupleExpr: lambda expr, scope: _all(expr.items, scope),
-    core.Proj: _proj,
-    core.SetLit: lambda expr, scope: frozenset(_all(expr.items, scope)),
-    core.BagLit: lambda expr, scope: Bag(_all(expr.items, scope)),
-    core.SeqLit: lambda expr, scope: _all(expr.items, scope),
-    core.MapLit: _map_lit,
-    core.Call: _call,
+    core.RecordExpr: _evaluate_record,
+    core.CaseExpr: _evaluate_case,
+    core.IsCase: lambda expr, scope: _evaluate_to_record(expr.item, scope)._name == expr.case,
+    core.CaseField: lambda expr, scope: operators.field_of_case(
+        _evaluate_to_record(expr.item, scope), expr.case, expr.name
+    ),
+    core.Field: lambda expr, scope: _evaluate_to_record(expr.item, scope)[expr.name],
+    core.With: _evaluate_with,
+    core.TupleExpr: lambda expr, scope: _evaluate_all(expr.items, scope),
+    core.Proj: _evaluate_proj,
+    core.SetLit: lambda expr, scope: frozenset(_evaluate_all(expr.items, scope)),
+    core.BagLit: lambda expr, scope: Bag(_evaluate_all(expr.items, scope)),
+    core.SeqLit: lambda expr, scope: _evaluate_all(expr.items, scope),
+    core.MapLit: _evaluate_map_lit,
+    core.Call: _evaluate_call,
 }
 
 
 # ---------------------------------------------------------------------------------------------- operators
 
 
-def _and(expr: core.Op, scope: Scope) -> Value:
+def _evaluate_and(expr: core.Op, scope: Scope) -> Value:
     return all(evaluate(part, scope) for part in expr.args)
 
 
-def _or(expr: core.Op, scope: Scope) -> Value:
+def _evaluate_or(expr: core.Op, scope: Scope) -> Value:
     return any(evaluate(part, scope) for part in expr.args)
 
 
-def _implies(expr: core.Op, scope: Scope) -> Value:
+def _evaluate_implies(expr: core.Op, scope: Scope) -> Value:
     return not evaluate(expr.args[0], scope) or evaluate(expr.args[1], scope)
 
 
-def _or_else(expr: core.Op, scope: Scope) -> Value:
+def _evaluate_or_else(expr: core.Op, scope: Scope) -> Value:
     item = evaluate(expr.args[0], scope)
     return evaluate(expr.args[1], scope) if item is None else item
 
 
 LAZY: dict[str, Callable[[core.Op, Scope], Value]] = {
-    "and": _and,
-    "or": _or,
-    "implies": _implies,
-    "or_else": _or_else,
+    "and": _evaluate_and,
+    "or": _evaluate_or,
+    "implies": _evaluate_implies,
+    "or_else": _evaluate_or_else,
 }
 
 
@@ -292,20 +301,20 @@ _SIGNS: dict[str, Callable[..., Value]] = {
 }  # fmt: skip
 
 
-def _meaning(python: str) -> Callable[..., Value]:
+def _resolve_python(python: str) -> Callable[..., Value]:
     """The Python function for the `python` field of an operator."""
     if python in _SIGNS:
-        of = _SIGNS[python]
+        function = _SIGNS[python]
     elif python.startswith("."):
         return lambda node, item, *rest: getattr(item, python[1:])(*rest)
     else:
-        of = getattr(operators, python[3:]) if python.startswith("rt.") else getattr(builtins, python)
-    return lambda node, *args: of(*args)
+        function = getattr(operators, python[3:]) if python.startswith("rt.") else getattr(builtins, python)
+    return lambda node, *args: function(*args)
 
 
 #: Operators that evaluate every argument first: the node (for its types) and the values.
 STRICT: dict[str, Callable[..., Value]] = {
-    **{name: _meaning(one.python) for name, one in OPERATORS.items() if one.python},
+    **{name: _resolve_python(entry.python) for name, entry in OPERATORS.items() if entry.python},
     "not": lambda op, a: not a,
     "succ": lambda op, a: operators.succ(a, values_of(op.args[0].type)),
     "pred": lambda op, a: operators.pred(a, values_of(op.args[0].type)),
@@ -313,5 +322,6 @@ STRICT: dict[str, Callable[..., Value]] = {
     "set.majority": lambda op, a: 2 * len(a) > len(values_of(set_item(op.args[0].type))),
     "range.seq": lambda op, a, b: tuple(operators.each(a, b)),
     "map.values": lambda op, a: frozenset(a.values()),
+    # A present option is the value itself.
     "some": lambda op, a: a,
 }
