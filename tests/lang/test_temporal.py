@@ -177,3 +177,22 @@ def test_parentheses_are_known_without_positions() -> None:
 
     assert liveness("always (p and eventually q)").parenthesized
     assert not liveness("always (p) and (eventually q)").parenthesized
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "step s: let size = len(S): size' >= size",
+        "step s: let kept = S: len(kept)' >= len(kept)",
+        "step s: all n in S: n' == n",
+        "liveness s: always (let was = p: was implies was')",
+    ],
+)
+def test_a_prime_that_has_no_effect_is_refused(claim):
+    with pytest.raises(SpecError) as raised:
+        load_text(f"{HEAD}{claim}\n")
+    assert raised.value.diagnostics[0].code == "E0336"
+
+
+def test_a_local_name_may_stand_beside_a_variable_under_a_prime():
+    assert load_text(f"{HEAD}step s: all n in S: (n in S)'\n").properties[0].kind == "step"

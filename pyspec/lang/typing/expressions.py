@@ -11,6 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, INT, article, join, ordered, same, show, value_type
+from pyspec.lang.core.walk import descendants, locals_in
 from pyspec.lang.typing import lexicographic, options, partial_maps
 from pyspec.lang.typing.infer import (
     NeedsContext,
@@ -202,6 +203,10 @@ def _prime(e: s.PrimeExpr, env: Env, want: Want) -> c.Expr:
     inner = env.child()
     inner.step, inner.present = False, under_prime(env.present)
     x = infer(e.item, inner, want)
+    # A local name is a value, the same after the step. `n' >= n` would be a tautology that looks like a claim.
+    if locals_in(x) and not any(isinstance(node, c.StateVar | c.Call) for node in descendants(x)):
+        hint = "a name from `let`, `match` or a quantifier keeps its value: prime the expression that it stands for"
+        raise error("E0336", "this prime has no effect, because no variable is read under it", e.span, hint)
     return c.Prime(x.type, x, span=e.span)
 
 
