@@ -257,3 +257,9 @@ def test_an_action_named_like_a_fault_is_refused():
 def test_an_initial_value_outside_its_range_comes_with_advice(pyspec_command):  # noqa: F811
     done = pyspec_command("prove spec.pspec", "protocol p\nconst N: int = 3\nvar x: 0..N = 1\ninvariant low: x > 0\n")
     assert done.code == 1 and "exclude these constants with an `assume`" in done.out
+
+
+def test_a_model_that_lacks_a_set_is_no_counterexample():
+    """The solver need not have a value for each set, so it can deny that the empty one is a subset."""
+    text = "var held: set[0..2] = {}\ninvariant one: len(subsets(held)) == 1"
+    assert prove(spec(text), options=OPTIONS).verdict != "refuted"

@@ -278,11 +278,15 @@ class Search:
         try:
             return self._solve(until, polish, [])
         except EngineDisagreement:
-            # Extensionality slows the solver down, so it is added only if its absence may be the cause.
-            if not (extensionality := state_extensionality(self.problem.encoder.u)):
+            if not self.problem.encoder.u.list_ident_types():
                 raise
+        # The model may tell equal collections apart, or lack one. Extensionality rules out the first, and is added
+        # only now because it slows the solver down. Nothing rules out the second, so that is no bug of the encoding.
         self.confirmation.error = None
-        return self._solve(until, polish, extensionality)
+        try:
+            return self._solve(until, polish, state_extensionality(self.problem.encoder.u))
+        except EngineDisagreement:
+            return None
 
     def _solve(self, until: float, polish: float, axioms: list[Truth]) -> Trace | None:
         with self.place.solver(self.run, self.obligation) as self.solver:
