@@ -21,6 +21,8 @@ from pyspec.model.traces.result import CheckResult, PropertyResult
 NOT_CLAIMS = frozenset({"assume", "hint", "terminal"})
 #: The claim that every search makes: no assertion fails, and every expression has a value.
 EVALUATION = "evaluation"
+#: How the extent of a search begins that ended before it had seen every state.
+ENDED_EARLY = "the first"
 NOT_TRANSLATED = "E0024"
 BUDGETS = {
     "time": "the time budget ran out",
@@ -100,7 +102,7 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]
     ended_early = _may_have_ended_early(result)
-    extent = f"the first {states}" if ended_early else states
+    extent = f"{ENDED_EARLY} {states}" if ended_early else states
     if bounds:
         extent += f" within {' and '.join(bounds)}"
     return "bounded" if ended_early or bounds else "exhaustive", _with_sizes(extent, instance)

@@ -197,3 +197,17 @@ def test_nothing_holds_for_want_of_a_correct_node(write, liars, code):
     text = "protocol few\nbyzantine role Node:\n    lit: bool = false\n    action start: lit = true\n"
     text += f"invariant dark: all n in correct(Node): not n.lit\nmodel ci: Node = 2, byzantine = {liars}\n"
     assert check(write(text)).exit_code == run.simulate(write(text), runs=5).exit_code == code
+
+
+def test_named_only_says_that_it_ends_at_the_goal(write):
+    text = """protocol p
+var x: 0..3 = 0
+flaw stuck violates moved
+action up:
+    when x < 3 and not stuck
+    x += 1
+    assert x < 3
+reachable moved: x == 1
+"""
+    result = run.flaws(write(text), engine="python", named_only=True)
+    assert result.ok and [item.claim for item in result.skipped] == ["evaluation in all states without a flaw"]
