@@ -3,8 +3,8 @@
 The two types of a variable give a pair of functions that turn its values into plain data. That data has the names of
 members, cases and fields, but not their positions, and only the fields that both types have.
 
-Two values get equal data exactly if they agree on all that is compared. What is dropped of the user's state is listed in
-`omitted`, so that no difference can hide in it without the report saying so.
+Two values get equal data exactly if they agree on all that is compared. What is dropped of the user's state is listed
+in `omitted`, so that no difference can hide in it without the report saying so.
 """
 
 from __future__ import annotations
