@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -45,10 +46,19 @@ def test_the_verdicts_agree_with_the_scenarios(runs: Path) -> None:
         assert set(found.suspects) <= set(case.culprits)
 
 
+def find_dump_tool(vendor: str) -> str:
+    """Return the vendor's own dump tool, or skip the test."""
+    name = "mariadb-binlog" if vendor == "mariadb" else "mysqlbinlog"
+    for folder in os.get_exec_path():
+        tool = shutil.which(name, path=folder)
+        # MariaDB installs a link called mysqlbinlog to its own tool, which may come before MySQL's on the path.
+        if tool and Path(tool).resolve().name.startswith("mariadb") == (vendor == "mariadb"):
+            return tool
+    pytest.skip(f"the dump tool of {vendor} is not installed")
+
+
 def test_gtids_and_rows_agree_with_the_dump_tool(runs: Path) -> None:
-    tool = shutil.which("mariadb-binlog" if runs.name == "mariadb" else "mysqlbinlog")
-    if tool is None or Path(tool).resolve().name.startswith("mariadb") != (runs.name == "mariadb"):
-        pytest.skip(f"the dump tool of {runs.name} is not installed")
+    tool = find_dump_tool(runs.name)
     for folder in runs.glob("*/*/db?"):
         log = read_log("", files.binary_logs(folder)[0], Progress())
         options = ["--skip-gtid-strict-mode"] * log.is_mariadb
