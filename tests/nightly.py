@@ -10,7 +10,13 @@ from collections.abc import Generator
 import pytest
 
 #: Reasons to skip a generated case that does not apply. No installation makes such a case run.
-DOES_NOT_APPLY = ("the front end refuses this random specification", "the prover cannot encode this action")
+DOES_NOT_APPLY = (
+    "the front end refuses this random specification",
+    "the prover cannot encode this action",
+    "this random specification has too many states",
+    "TLC refuses a limit that is constantly false",
+    "no flaw of this specification shows early enough for TLC",
+)
 
 
 def shard(text: str) -> tuple[int, int]:

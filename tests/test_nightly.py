@@ -1,12 +1,69 @@
-"""The shards of `make nightly` together run every test once, and with `--no-skips` a skip is a failure."""
+"""The shards of `make nightly` together run every test once, and with `--no-skips` a skip is a failure.
 
+Every reason to skip a test is either about a generated case, or about something that the nightly workflow provides.
+"""
+
+import ast
 import os
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
+from tests.nightly import DOES_NOT_APPLY
+
 ROOT = Path(__file__).resolve().parent.parent
+IMAGE = "python:3.11-bookworm"
+SERVERS = "redis-server etcd-server postgresql mariadb-server galera-4 zookeeper mongodb mysql-server"
+#: Each reason to skip, or module to skip without, and the words of the workflow that provide what is missing.
+PROVIDED_BY = {
+    # programs
+    "needs Java, and TLC's jar in TLA2TOOLS": "default-jdk-headless extension/tools/tla2tools.jar TLA2TOOLS",
+    "needs the jar of the community modules in TLA2TOOLS": "extension/tools/CommunityModules-deps.jar",
+    "code-server is not installed": "code-server",
+    "not built: `npm run vsix` in docs/editors/vscode": "docs/editors/vscode vsix",
+    "the program dot is not on this machine": "graphviz",
+    "LaTeX is not on this machine": "texlive-latex-base",
+    "TikZ is not on this machine": "texlive-pictures",
+    "there is no Chromium on this machine": "chromium",
+    "needs Node.js and npm": "actions/setup-node",
+    "{tool} is not installed": "actions/setup-node actions/setup-go rustc-web",
+    "needs node, and redlock 5 and ioredis in $NODE_PATH": "redlock ioredis NODE_PATH",
+    "no ps here": "procps",
+    # servers
+    "apt-get install redis-server": "redis-server",
+    "needs redis-server 7.0": f"redis-server {IMAGE}",
+    "apt-get install zookeeper": "zookeeper",
+    "needs mongod": "mongodb",
+    "{name} is not installed: apt-get install {' '.join(absent)}": f"{SERVERS} postgresql-client mariadb-client rsync",
+    "no server of {system} is on PATH or in $PYSPEC_SERVERS": SERVERS,
+    "{program} is not installed": "etcd-server mongodb mariadb-server",
+    "the dump tool of {vendor} is not installed": "mariadb-client mysql-client",
+    "needs java, and the jars of {name} in $PYSPEC_SERVERS/{name}-VERSION/lib": "maven PYSPEC_SERVERS",
+    # Python packages; `make setup` installs the dependencies and the extra `dev`
+    "backports.zstd": "setup",
+    "kazoo.client": "setup",
+    "mcp": "setup",
+    "cvc5": "cvc5",
+    "solver": "cvc5",  # a parameter, z3 or cvc5
+    "ziglang": "ziglang",
+    "needs the extra `compiler`": "ziglang",
+    "playwright.sync_api": "playwright",
+    "IPython.core.interactiveshell": "ipython",
+    "traitlets.config": "ipython",
+    "pymysql": "pymysql",
+    "{library} is not installed": "docs/examples/libraries/requirements.txt",
+    # the machine and the clone
+    "there is no C compiler": IMAGE,
+    "needs git": IMAGE,
+    "no /dev/full here": IMAGE,
+    "the oldest versions have wheels for the oldest Python": IMAGE,
+    "the stored addresses {', '.join(taken)} are in use": "container",
+    "the search was saved on another architecture": "ubuntu-latest",
+    "the history with {commit} is not here": "fetch-depth",
+    "the history with {release} is not here: {done.stderr.decode().strip()}": "fetch-depth",
+}
 SWEEP = """import pytest
 
 @pytest.mark.parametrize("seed", range(9))
@@ -54,3 +111,39 @@ def test_skipped_tests_and_modules_fail(tmp_path: Path) -> None:
     assert strict.returncode == 1
     assert "1 failed, 1 skipped, 1 xfailed, 2 errors" in strict.stdout
     assert "skipped under --no-skips: no etcd" in strict.stdout
+
+
+def format_reason(node: ast.expr) -> str:
+    """The text of a string, with the fields of an f-string in braces; for another expression, its source."""
+    match node:
+        case ast.Constant(value):
+            return str(value)
+        case ast.JoinedStr(parts):
+            return "".join(map(format_reason, parts))
+        case ast.FormattedValue(value):
+            return f"{{{ast.unparse(value)}}}"
+    return ast.unparse(node)
+
+
+def read_skip_reasons(source: str) -> Iterator[str]:
+    """The reason of each `skip` and `skipif` in a module, and the module of each `importorskip`."""
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Call(ast.Attribute(attr="skip" | "importorskip"), [reason, *_]):
+                yield format_reason(reason)
+            case ast.Call(ast.Attribute(attr="skip" | "skipif"), keywords=keywords):
+                yield from (format_reason(keyword.value) for keyword in keywords if keyword.arg == "reason")
+
+
+def test_every_reason_to_skip_is_listed() -> None:
+    paths = set(ROOT.glob("tests/**/*.py")) - set(ROOT.glob("tests/bench/**/*.py"))  # benchmarks do not run at night
+    sources = [path.read_text(encoding="utf-8") for path in paths]
+    reasons = {reason for source in sources if "skip" in source for reason in read_skip_reasons(source)}
+    assert reasons == {*PROVIDED_BY, *DOES_NOT_APPLY}
+
+
+def test_the_workflow_provides_what_tests_skip_without() -> None:
+    workflow = (ROOT / ".github/workflows/nightly.yml").read_text(encoding="utf-8")
+    without_prose = re.sub(r"#.*|name: .*", "", workflow)
+    words = set(re.findall(r"[\w./:-]*\w", without_prose))
+    assert {word for needed in PROVIDED_BY.values() for word in needed.split()} - words == set()

@@ -27,11 +27,11 @@ jobs:
         with: {node-version: "22"}
       - uses: actions/setup-go@v5
         with: {go-version: stable, cache: false}
-      - name: browser, Graphviz, Rust and servers
+      - name: browser, Graphviz, LaTeX, Rust and servers
         env: {DEBIAN_FRONTEND: noninteractive}
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends chromium graphviz procps rustc-web \
+          apt-get install -y -q --no-install-recommends chromium graphviz procps rustc-web texlive-latex-base texlive-pictures \
             redis-server redis-tools etcd-server postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
             zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
       - name: code-server, MongoDB and MySQL, which Debian does not have
@@ -39,7 +39,7 @@ jobs:
         with:
           micromamba-root-path: /opt/mamba
           environment-name: tools
-          create-args: -c conda-forge code-server mongodb mysql-server
+          create-args: -c conda-forge code-server mongodb mysql-server mysql-client
           init-shell: none
       - name: ZooKeeper 3.9 and Curator, for the tests of the Zab cluster
         run: |
@@ -47,6 +47,14 @@ jobs:
             mvn -q -B -f tests/impl/zookeeper/pom.xml dependency:copy-dependencies -DoutputDirectory=/opt/servers/$name/lib
           done
           echo PYSPEC_SERVERS=/opt/servers >> "$GITHUB_ENV"
+      # The tests need TLC 1.8, whose own download is replaced at every commit. The TLA+ project's extension for
+      # VS Code has fixed versions, and each holds that day's jars of TLC and of the community modules.
+      - name: TLC and the community modules
+        env: {VERSION: "2026.10.301552"}
+        run: |
+          curl -fsSL --retry 3 -o /tmp/tla.vsix "https://open-vsx.org/api/tlaplus/vscode-ide/$VERSION/file/tlaplus.vscode-ide-$VERSION.vsix"
+          unzip -j /tmp/tla.vsix extension/tools/tla2tools.jar extension/tools/CommunityModules-deps.jar -d /opt/tla
+          echo TLA2TOOLS=/opt/tla/tla2tools.jar:/opt/tla/CommunityModules-deps.jar >> "$GITHUB_ENV"
       - name: optional Python packages and the editor extension
         run: |
           make setup

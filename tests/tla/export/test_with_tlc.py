@@ -123,7 +123,7 @@ def test_library_flaw(path: Path, tmp_path: Path) -> None:
         if ours.verdict == "violated":
             break
     else:
-        pytest.skip("no flaw shows that early")
+        pytest.skip("no flaw of this specification shows early enough for TLC")
     found = compare(spec, tmp_path, model, flaws=(flaw.name,), check=lambda *_, **__: ours)
     print(f"\n{path.stem} --flaw {flaw.name}: TLC: {found.theirs.kind} {found.theirs.violated}")
     assert_agree(found)
@@ -140,9 +140,9 @@ def test_random_specification(source: str, seed: int, tmp_path: Path) -> None:
         spec = random_specs.make(seed) if source == "core" else load_spec(write_spec(seed, tmp_path))
         instance = instantiate(spec)
     except SpecError:
-        pytest.skip("the generator made an invalid specification")
+        pytest.skip("the front end refuses this random specification")
     if search.check(instance, max_states=1500, keep_going=True).stopped_by:
-        pytest.skip("too many states")
+        pytest.skip("this random specification has too many states")
     found = compare(spec, tmp_path)
     if "The constraint of" in found.theirs.output:
         pytest.skip("TLC refuses a limit that is constantly false")
