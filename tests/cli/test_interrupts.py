@@ -104,12 +104,19 @@ def test_ctrl_c_inside_a_function(file, function, after):
 @pytest.mark.parametrize("delay", [0.15, 0.3, 0.5, 0.8, 1.2])
 def test_ctrl_c_at_any_time(delay: float) -> None:
     code, said = interrupted(delay)
-    while "Traceback" in said and str(ROOT) not in said:  # a slow machine: Python had not come to our code
+    while came_before_main(code, said):  # a slow machine
         delay *= 2
         code, said = interrupted(delay)
     assert code == exits.BUDGET, said
     assert "Traceback" not in said
     assert "interrupted" in said
+
+
+def came_before_main(code: int, said: str) -> bool:
+    """Whether Ctrl-C ended the process while Python started or imported the package, before `main` could handle it."""
+    if not said:
+        return code == -signal.SIGINT
+    return code != exits.BUDGET and "KeyboardInterrupt" in said and ", in main\n" not in said
 
 
 def interrupted(delay: float) -> tuple[int, str]:
