@@ -6,37 +6,13 @@ import json
 import os
 import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
 
-from tests.docs import test_commands as docs
+from tests.wheel import ROOT, examples
 
-ROOT = Path(__file__).resolve().parent.parent
-
-
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder that a wheel of this checkout unpacks to."""
-    made = tmp_path_factory.mktemp("wheel")
-    command = [
-        sys.executable,
-        "-m",
-        "pip",
-        "wheel",
-        "--quiet",
-        "--no-deps",
-        "--no-build-isolation",
-        "-w",
-        str(made),
-        ".",
-    ]
-    subprocess.run(command, cwd=ROOT, check=True, capture_output=True)
-    (wheel,) = made.glob("*.whl")
-    with zipfile.ZipFile(wheel) as content:
-        content.extractall(made / "site")
-    return made / "site"
+pytestmark = pytest.mark.processes
 
 
 def environment_of(installed: Path) -> dict[str, str]:
@@ -67,6 +43,13 @@ def test_the_reference_of_the_language_is_installed(installed: Path, tmp_path: P
     assert done.stdout.startswith("### Flaws")
 
 
+def test_help_and_hints_lead_to_the_installed_manual(installed: Path, tmp_path: Path) -> None:
+    folder = installed.resolve() / "pyspec" / "bundled" / "docs"
+    assert {page.name for page in folder.glob("*.md")} == {page.name for page in (ROOT / "docs").glob("*.md")}
+    assert str(folder) in run(installed, tmp_path, "refine", "--help")
+    assert str(folder / "other-languages.md") in run(installed, tmp_path, "explain", "E0868")
+
+
 def test_the_library_is_found_by_name_and_a_file_of_that_name_wins(installed: Path, tmp_path: Path) -> None:
     assert "two_phase_commit" in run(installed, tmp_path, "list")
     assert "34 states" in run(installed, tmp_path, "check", "two_phase_commit", "-c", "RM=2").replace("\n", " ")
@@ -91,14 +74,6 @@ def python(installed: Path, folder: Path, code: str) -> str:
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
-
-
-def examples(folder: Path) -> None:
-    """Write the files that the manual shows."""
-    for page in ("clusters.md", "refinement.md"):
-        for step in docs.commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
-            if isinstance(step, docs.Edit) and step.what.startswith("file "):
-                step.apply(folder)
 
 
 def test_everything_bundled_imports_beside_a_users_impl_and_finds_its_layout(installed: Path, tmp_path: Path) -> None:

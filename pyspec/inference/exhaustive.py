@@ -3,6 +3,12 @@
 The exact form finds a run that explains the views. The relaxed form follows each node alone, lets it receive whatever
 any state of another node could have sent, and merges states that differ only in messages. It has far fewer states, and
 what it rejects the exact form rejects too.
+
+The invariant: after each change, every state that a run can reach while it shows the views so far, within the limit on
+detours, is covered by a kept state. So if none is left, there is no such run. Whatever drops a state for another reason
+must set `_gave_up`, which turns the rejection into "unknown".
+
+The relaxed form keeps states that no run reaches, so it never accepts.
 """
 
 from __future__ import annotations
@@ -13,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from pyspec.inference.observations import Change
+from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
 from pyspec.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
@@ -21,9 +27,11 @@ from pyspec.inference.views import View
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
 #: again after each message that does not come closer either.
+#: This limit is part of the definition of the check (docs/your-code.md), so reaching it is not giving up.
 DETOURS = 2
 #: The most states that the exact form visits for one change, and that it keeps afterwards.
-VISITS, WIDTH = 3000, 200
+VISITS = 3000
+WIDTH = 200
 
 
 class _Trail(NamedTuple):
@@ -52,6 +60,7 @@ class _State(NamedTuple):
 
     def covers(self, other: _State) -> bool:
         """Return whether everything that can follow another state with the same variables can follow this one."""
+        # More messages sent and fewer gone take no step away, because actions cannot read tracked messages.
         return self.detours <= other.detours and not other.sent & ~self.sent and not self.gone & ~other.gone
 
 
@@ -75,10 +84,14 @@ class Exhaustive:
         relaxed: bool,
         tokens: Tokens,
     ) -> None:
-        self._stepper, self._relaxed = stepper, relaxed
-        self._tokens, self._targets = tokens, Targets(stepper)
+        self._stepper = stepper
+        self._relaxed = relaxed
+        self._tokens = tokens
+        self._targets = Targets(stepper)
         self._actors = {actor: at for at, actor in enumerate(stepper.private)}
         written = set(stepper.shared) & stepper.written
+        # If one actor can change what another reads, and no view shows when, their steps must be interleaved. Influence
+        # then also travels without messages, so the clocks do not bound it.
         self._coupled = bool(hidden & written) or bool(stepper.foreign_writes) or stepper.has_environment
         self._clocks = None if self._coupled else clocks
         # Another node's silent steps matter at once if it shares state with us, or if we do not see when it sends.
@@ -95,7 +108,8 @@ class Exhaustive:
         self._settled: dict[str, object] = {}
         self._reached: list[_State] = []
         self._gave_up: str | None = None
-        self._index, self._bounded = -1, True
+        self._index = -1
+        self._bounded = True
 
     def follow(self, changes: Sequence[Change], until: int) -> Witness | Stuck | None:
         """Return the first change without an explanation; else a run that explains all, or None if `relaxed`."""
@@ -113,11 +127,12 @@ class Exhaustive:
             try:
                 explained = self._explain(change)
             except OutOfEffort as why:
-                explained, self._gave_up = False, str(why)
+                explained = False
+                self._gave_up = str(why)
             if not explained:
                 reached = [self._position(state, change.node) for state in self._reached if not state.detours]
                 return Stuck(change, self._gave_up or self._tokens.overflow, reached)
-        return None if self._relaxed else self._witness(self._groups[""][0].trail)
+        return None if self._relaxed else self._build_witness(self._groups[""][0].trail)
 
     def _group(self, actor: str) -> str:
         return actor if self._separate else ""
@@ -128,7 +143,8 @@ class Exhaustive:
     # ----------------------------------------------------------------------------------------------- changes
 
     def _explain(self, change: Change) -> bool:
-        node, self._index = change.node, change.index
+        node = change.node
+        self._index = change.index
         self._tokens.begin(change.index)
         changed = change.view is not self._views[node] or change.crash or change.unseen or node in self._unseen
         if self._clocks is not None:
@@ -150,11 +166,12 @@ class Exhaustive:
 
     def _past(self, clock: dict[str, int], node: str) -> int:
         """Return the messages that can have reached a node: its own, and those from its causal past."""
-        tokens, found = self._tokens, 0
+        tokens = self._tokens
+        too_late = 0
         for sender, sent in tokens.sent_by.items():
             if sender != node:
-                found |= sent & ~((1 << self._count_at[clock.get(sender, -1)]) - 1)
-        return ~found
+                too_late |= sent & ~((1 << self._count_at[clock.get(sender, -1)]) - 1)
+        return ~too_late
 
     def _inputs(self, node: str) -> object:
         """Return what decides whether a node whose view has not changed can do anything new."""
@@ -180,11 +197,11 @@ class Exhaustive:
 
     def _changes_shared(self, change: Change) -> bool:
         before = () if change.node in self._unseen else self._views[change.node]
-        return any(one.variable in self._stepper.shared and one not in before for one in change.view)
+        return any(shown.variable in self._stepper.shared and shown not in before for shown in change.view)
 
-    def _set_status(self, node: str, status: str) -> None:
+    def _set_status(self, node: str, status: NodeStatus) -> None:
         def after(state: _State) -> _State:
-            return self._after_all(state, node, status_moves(self._stepper, self._position(state, node), status))
+            return self._apply_all(state, node, status_moves(self._stepper, self._position(state, node), status))
 
         self._keep(node, [after(state) for state in self._starts(node)])
 
@@ -195,12 +212,14 @@ class Exhaustive:
             return states
         self._outside = 0
         for other, theirs in self._groups.items():
-            for state in theirs if other != node else ():
-                self._outside |= state.sent
+            if other != node:
+                for state in theirs:
+                    self._outside |= state.sent
         return [state._replace(shared=shared) for state in states for shared in self._shared]
 
     def _keep(self, node: str, states: list[_State]) -> None:
         if not self._relaxed and len(states) > WIDTH:
+            # Those that have sent the most are the likeliest to explain later changes.
             states = sorted(states, key=lambda state: -state.sent.bit_count())[:WIDTH]
             self._gave_up = TOO_MANY
         self._groups[self._group(node)] = states
@@ -208,13 +227,14 @@ class Exhaustive:
 
     def _advance(self, node: str, target: Target, change: Change | None) -> bool:
         """Replace the states by those that match the target. Without a change, only silent steps are taken."""
-        at, starts = self._actors[node], self._starts(node)
+        at = self._actors[node]
+        starts = self._starts(node)
         if change is not None and change.crash:
             # A program that recovers more than the specification requires need not take its `crash`.
             starts = [*(state._replace(must_crash=True) for state in starts), *starts]
         # The state of an unseen node need not lie on the way to its nearest view.
         self._bounded = change is not None and not change.unseen
-        self._reached = self._closure(starts, target, silent=change is None)
+        self._reached = self._explore(starts, target, silent=change is None)
         unseen = change is None or change.unseen
         matching: dict[object, list[_State]] = {}
         for state in self._reached:
@@ -236,13 +256,15 @@ class Exhaustive:
         if self._relaxed and alike:
             old = alike[0]
             detours = min(state.detours, old.detours)
+            # The merged state covers both. It may allow more than either, which is safe for rejecting.
             state = state._replace(sent=state.sent | old.sent, gone=state.gone & old.gone, detours=detours)
         alike[:] = [state, *[other for other in alike if not state.covers(other)]]
         return state
 
-    def _closure(self, starts: list[_State], target: Target, silent: bool) -> list[_State]:
+    def _explore(self, starts: list[_State], target: Target, silent: bool) -> list[_State]:
         """Return every state that steps lead to, visiting those nearest to the target first."""
-        at, order = self._actors[target.node], itertools.count()
+        at = self._actors[target.node]
+        order = itertools.count()
         table: dict[object, list[_State]] = {}
         heap: list[tuple[int, int, int, _State]] = []
         distances: dict[object, int] = {}
@@ -262,17 +284,18 @@ class Exhaustive:
         for state in starts:
             push(state)
         for visits in itertools.count():
-            if not heap or self._exhausted(visits):
+            if not heap or self._give_up_if_exhausted(visits):
                 break
             state = heapq.heappop(heap)[-1]
+            # A state that was covered while it waited has nothing to add.
             if any(other is state for other in table[state.owns, state.shared, state.must_crash]):
-                larger = self._with_sends(state, actors)
+                larger = self._send_all(state, actors)
                 state = self._add(table, larger) or state if larger is not state else state
                 for after in self._successors(state, actors, target, distance, silent):
                     push(after)
         return [state for states in table.values() for state in states]
 
-    def _exhausted(self, visits: int) -> bool:
+    def _give_up_if_exhausted(self, visits: int) -> bool:
         if self._relaxed or visits < VISITS:
             return False
         self._gave_up = TOO_MANY
@@ -281,15 +304,18 @@ class Exhaustive:
     def _available(self, state: _State, actor: str) -> int:
         return (state.sent | self._outside) & self._tokens.addressed[actor] & self._known[actor] & ~state.gone
 
-    def _with_sends(self, state: _State, actors: list[str]) -> _State:
+    def _send_all(self, state: _State, actors: list[str]) -> _State:
         """Return the state with every message that can be sent without changing it."""
         while True:
             before = state
             for actor in actors:
                 if self._stepper.awaited:
-                    state = self._filled(state, actor)
-                position, available = self._position(state, actor), self._available(state, actor)
+                    state = self._fill(state, actor)
+                position = self._position(state, actor)
+                available = self._available(state, actor)
                 edges = self._tokens.edges(position, available)
+                # Sending at once loses nothing: the larger state covers this one, and nobody has to receive the
+                # message.
                 sent = edges.sends
                 for answer, requests in edges.answers.items():
                     if requests & available:
@@ -301,11 +327,12 @@ class Exhaustive:
             if state is before:
                 return state
 
-    def _filled(self, state: _State, actor: str) -> _State:
+    def _fill(self, state: _State, actor: str) -> _State:
         """Return the state with the awaited messages that an actor can send without changing anything else."""
-        stepper, tokens = self._stepper, self._tokens
+        stepper = self._stepper
+        tokens = self._tokens
         moves = stepper.fill(self._position(state, actor))
-        state = self._after_all(state, actor, moves)
+        state = self._apply_all(state, actor, moves)
         tokens.spend(len(moves))
         for number in members(self._available(state, actor) & ~tokens.single):
             position = self._position(state, actor)
@@ -313,7 +340,7 @@ class Exhaustive:
             for move in stepper.receive(position, tokens.messages[number]):
                 if stepper.only_fills(position, move.own, move.shared):
                     effect = (move.own, move.shared, move.sent)
-                    state = self._after(
+                    state = self._apply(
                         state, actor, effect, 0, _Trail(state.trail, self._index, position, None, effect, number)
                     )
                     break
@@ -322,11 +349,13 @@ class Exhaustive:
     def _successors(
         self, state: _State, actors: list[str], target: Target, distance: Callable[[_State], int], silent: bool
     ) -> Iterator[_State]:
-        node, at = target.node, self._actors[target.node]
+        node = target.node
+        at = self._actors[target.node]
         if state.must_crash:
-            crashed = self._after_all(state, node, reboot(self._stepper, self._position(state, node)))
+            crashed = self._apply_all(state, node, reboot(self._stepper, self._position(state, node)))
             yield crashed._replace(must_crash=False, detours=0)
-        shown, far = target.values(state.owns[at], state.shared), distance(state)
+        shown = target.values(state.owns[at], state.shared)
+        far = distance(state)
         for actor in actors:
             for after, received in self._steps(state, actor):
                 self._tokens.work += 1
@@ -335,6 +364,7 @@ class Exhaustive:
                 matching = not far and not state.must_crash
                 if distance(after) == far and (matching or target.values(after.owns[at], after.shared) == shown):
                     yield after
+                # A silent step must leave the view as it is. A variable that only grows cannot come back to its target.
                 elif silent or (self._bounded and target.is_past(after.owns[at], after.shared, after.must_crash)):
                     continue
                 elif distance(after) < far:
@@ -345,29 +375,32 @@ class Exhaustive:
                     yield after._replace(detours=after.detours + 1)
 
     def _same_view(self, node: str, before: _State, after: _State) -> bool:
-        target, at = Target(self._stepper, node, self._views[node]), self._actors[node]
-        old, new = (before.owns[at], before.shared), (after.owns[at], after.shared)
+        target = Target(self._stepper, node, self._views[node])
+        at = self._actors[node]
+        old = (before.owns[at], before.shared)
+        new = (after.owns[at], after.shared)
         return target.values(*old) == target.values(*new) or not (target.distance(*old) or target.distance(*new))
 
     def _steps(self, state: _State, actor: str) -> Iterator[tuple[_State, bool]]:
         """Yield the state after each step of an actor that changes it, and whether the step received a message."""
-        position, available = self._position(state, actor), self._available(state, actor)
+        position = self._position(state, actor)
+        available = self._available(state, actor)
         edges = self._tokens.edges(position, available)
         for move in edges.own:
-            yield self._after_all(state, actor, [move]), move.rule.action.kind == "handler"
+            yield self._apply_all(state, actor, [move]), move.rule.action.kind == "handler"
         for effect, messages in list(edges.handled.items()):
             if messages & available:
                 for number, gone in self._tokens.choices(messages & available):
                     trail = _Trail(state.trail, self._index, position, None, effect, number)
-                    yield self._after(state, actor, effect, gone, trail), True
+                    yield self._apply(state, actor, effect, gone, trail), True
 
-    def _after_all(self, state: _State, actor: str, moves: list[Move]) -> _State:
+    def _apply_all(self, state: _State, actor: str, moves: list[Move]) -> _State:
         for move in moves:
             trail = _Trail(state.trail, self._index, self._position(state, actor), move)
-            state = self._after(state, actor, (move.own, move.shared, move.sent), 0, trail)
+            state = self._apply(state, actor, (move.own, move.shared, move.sent), 0, trail)
         return state
 
-    def _after(self, state: _State, actor: str, effect: Effect, gone: int, trail: _Trail) -> _State:
+    def _apply(self, state: _State, actor: str, effect: Effect, gone: int, trail: _Trail) -> _State:
         own, shared, messages = effect
         at = self._actors[actor]
         owns = (*state.owns[:at], own, *state.owns[at + 1 :])
@@ -375,17 +408,19 @@ class Exhaustive:
         kept = None if self._relaxed else trail
         return _State(owns, shared, sent, state.gone | gone, kept, state.must_crash, state.detours)
 
-    def _witness(self, trail: Any) -> Witness:
+    def _build_witness(self, trail: Any) -> Witness:
         """Return the steps of a trail. Of the steps that only send, it keeps those whose messages were received."""
+        # The trail runs backwards, so each message is known to be needed before the step that sends it is reached.
         steps: list[Step] = []
         needed = 0
         while isinstance(trail, _Trail):
-            position, moves = trail.position, []
+            position = trail.position
+            moves = []
             if trail.move is not None:
                 moves.append(trail.move)
             elif trail.effect is not None:
                 handled = self._stepper.receive(position, self._tokens.messages[trail.number])
-                moves.append(next(one for one in handled if (one.own, one.shared, one.sent) == trail.effect))
+                moves.append(next(move for move in handled if (move.own, move.shared, move.sent) == trail.effect))
                 needed |= 1 << trail.number
             for number in members(trail.sent & needed):
                 move, request = self._tokens.sender_of(position, number, trail.available)

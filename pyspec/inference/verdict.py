@@ -1,4 +1,8 @@
-"""Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones."""
+"""Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones.
+
+Each search is trusted for one thing. A run from the fast or the exact search proves acceptance. Only an exhaustive
+search that cut nothing off proves rejection. Everything else is "unknown".
+"""
 
 from __future__ import annotations
 
@@ -39,13 +43,16 @@ class Budget:
     deadline: float = math.inf
 
 
-class Run:
+class RunCheck:
     """The check of one run. `showable` names the variables that each node has."""
 
     def __init__(
         self, models: Models, showable: Mapping[str, set[str]], observations: Sequence[Observation], budget: Budget
     ) -> None:
-        self._models, self._showable, self._observations, self._budget = models, showable, observations, budget
+        self._models = models
+        self._showable = showable
+        self._observations = observations
+        self._budget = budget
         self.changes = changes(observations)
         self._needs: dict[str, int] = {}
         whole: dict[str, set[str]] = {}
@@ -64,14 +71,14 @@ class Run:
         #: The variables that some view leaves out, or shows only in part.
         self._hidden = set(stepper.model.attributes).difference(inferred, *whole.values())
         self._hidden.update(*(names - whole.get(node, set()) for node, names in showable.items()))
-        causal = all(one.causes is not None for one in observations)
+        causal = all(observation.causes is not None for observation in observations)
         self._clocks = functools.cache(lambda: clocks(observations)) if causal else None
 
     def follow(
         self, until: int | None = None, prefix: tuple[Witness, int] | None = None
     ) -> tuple[Change | None, Greedy]:
         """Run the fast search, and again eagerly if that can help. Return where the better one stopped, if it did."""
-        part = self.changes if until is None else [one for one in self.changes if one.index <= until]
+        part = self.changes if until is None else [change for change in self.changes if change.index <= until]
         lazy = Greedy(self._stepper, self._clocks, self._hidden, self._budget.tries, eager=False)
         failed = lazy.follow(part, *prefix or ())
         if failed is not None and self._hidden & self._stepper.written:
@@ -83,13 +90,14 @@ class Run:
 
     def outcome(self) -> Outcome:
         """Return the verdict. Where only the exhaustive search finds an explanation, the fast one goes on from it."""
-        prefix, repairs = None, 1
+        prefix = None
+        repairs = 1
         while True:
             failed, greedy = self.follow(prefix=prefix)
-            before = self._with_properties(greedy.witness())
+            before = self._check_properties(greedy.witness(), failed)
             if failed is None or before.verdict == "violated":
                 return before
-            undone, unnoticed = self._after_rollback(failed)
+            undone, unnoticed = self._check_after_rollback(failed)
             if undone and (undone.verdict == "accepted" or (unnoticed and (undone.index or 0) > failed.index)):
                 return undone
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
@@ -97,10 +105,11 @@ class Run:
             if isinstance(decided, Stuck):
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
-                return self._failure(decided, greedy if decided.change is failed else None, before)
-            prefix, repairs = (decided, until), repairs + 1
+                return self._report_failure(decided, greedy if decided.change is failed else None, before)
+            prefix = (decided, until)
+            repairs = repairs + 1
 
-    def _after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
+    def _check_after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
         """Return the verdict without the steps that a crash may have undone, and whether those sent nothing."""
         # A single node has no witness but its clients, whose replies are not seen.
         if not failed.crash or len(self._showable) == 1:
@@ -108,32 +117,38 @@ class Run:
         earlier = rolled_back(self._observations, failed, {var.name for var in self._models.spec.vars if var.stable})
         if earlier is None:
             return None, False
-        return Run(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
+        return RunCheck(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
 
     def _decide(self, failed: Change, until: int) -> Witness | Stuck:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
         if not self._budget.effort:
             return Stuck(failed, "only the fast search ran", [])
-        found = self._exhaustive(until, relaxed=True)
-        if not isinstance(found, Stuck) or found.gave_up is not None:
-            found = self._exhaustive(until, relaxed=False)
-        assert found is not None
-        return Stuck(failed, found.gave_up, []) if isinstance(found, Stuck) and found.gave_up else found
+        # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
+        # nothing.
+        result = self._search_exhaustively(until, relaxed=True)
+        if not isinstance(result, Stuck) or result.gave_up is not None:
+            result = self._search_exhaustively(until, relaxed=False)
+        assert result is not None
+        return Stuck(failed, result.gave_up, []) if isinstance(result, Stuck) and result.gave_up else result
 
-    def _exhaustive(self, until: int, relaxed: bool) -> Witness | Stuck | None:
+    def _search_exhaustively(self, until: int, relaxed: bool) -> Witness | Stuck | None:
         tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
         search = Exhaustive(self._stepper, self._clocks, self._hidden, relaxed, tokens)
         return search.follow(self.changes, until)
 
     # ------------------------------------------------------------------------------------------------ reasons
 
-    def _failure(self, stuck: Stuck, greedy: Greedy | None, before: Outcome) -> Outcome:
-        change, name = stuck.change, self._models.spec.name
-        earlier = (one for one in reversed(self.changes) if one.node == change.node and one.index < change.index)
-        last = next((one.view for one in earlier), ())
+    def _report_failure(self, stuck: Stuck, greedy: Greedy | None, before: Outcome) -> Outcome:
+        change = stuck.change
+        name = self._models.spec.name
+        earlier = (
+            other for other in reversed(self.changes) if other.node == change.node and other.index < change.index
+        )
+        last = next((other.view for other in earlier), ())
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
-        lines = self._diagnosis(stuck, greedy, last) if self._budget.effort else []
-        gave_up = self._too_small(change) or stuck.gave_up
+        lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
+        # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
+        gave_up = self._find_exceeded_bound(change) or stuck.gave_up
         if gave_up is None:
             reason = (f"no steps of {name} explain {what}", *lines)
         else:
@@ -141,7 +156,7 @@ class Run:
                 f"found no steps of {name} that explain {what}",
                 *lines,
                 f"no verdict: {gave_up}",
-                *self._advice(),
+                *self._advise(),
             )
         return Outcome(
             "unknown" if gave_up else "rejected",
@@ -152,25 +167,28 @@ class Run:
             differing=tuple(shown.name for shown in change.view if shown not in last),
         )
 
-    def _diagnosis(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
-        change, stepper = stuck.change, self._stepper
+    def _diagnose(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
+        change = stuck.change
+        stepper = self._stepper
         unmoved = Target(stepper, change.node, last)
         # The state that was reached last has handled the most messages, so its hidden variables are the likeliest.
-        positions = [one for one in stuck.positions if last and not unmoved.distance(one.own, one.shared)][-1:]
+        positions = [
+            candidate for candidate in stuck.positions if last and not unmoved.distance(candidate.own, candidate.shared)
+        ][-1:]
         if not positions and greedy is None:
             return []
         position = greedy.position(change.node) if greedy and not positions else positions[0]
-        letters = islice(greedy.mail.likely(change.node), MESSAGES) if greedy else ()
+        sent_messages = islice(greedy.messages.likely(change.node), MESSAGES) if greedy else ()
         target = Target(stepper, change.node, change.view)
         diagnosis = Diagnosis(stepper, self._models.unguarded(stepper), position, target)
-        return diagnosis.lines([letter.message for letter in letters], change.crash)
+        return diagnosis.lines([sent.message for sent in sent_messages], change.crash)
 
-    def _advice(self) -> list[str]:
+    def _advise(self) -> list[str]:
         names = self._hidden & self._stepper.written & set().union(*self._showable.values())
         short = sorted(name.rpartition(".")[2] for name in names)
         return [f"it may help to show {', '.join(short)} in the view, whole"] if short else []
 
-    def _too_small(self, change: Change) -> str | None:
+    def _find_exceeded_bound(self, change: Change) -> str | None:
         """Return which bound of the instance a view exceeds, if any."""
         constants = self._stepper.model.instance.constants
         for shown in change.view:
@@ -180,17 +198,27 @@ class Run:
                     return f"`{shown.name}` needs {name} = {size} or more, and it is {limit}"
         return None
 
-    def _with_properties(self, witness: Witness) -> Outcome:
-        """Return the verdict on a run that the specification explains."""
+    def _find_shown_start(self, witness: Witness, failed: Change | None) -> int | None:
+        """Return the first observation with a view if it needs no step, and so shows the initial state."""
+        first = next((change for change in self.changes if not change.unseen), None)
+        if first is None or (failed is not None and failed.index <= first.index):
+            return None
+        return None if witness.steps and witness.steps[0].observation <= first.index else first.index
+
+    def _check_properties(self, witness: Witness, failed: Change | None) -> Outcome:
+        """Return the verdict on the part of the run that the specification explains: all before `failed`."""
+        start_shown_at = self._find_shown_start(witness, failed)
         try:
-            replay = self._models.replay(witness, self._needs, self._budget.goals)
+            replay = self._models.replay(witness, self._needs, self._budget.goals, start_shown_at)
         except TooSmall as problem:
             line = f"no verdict: the properties cannot be evaluated on this run: {problem}"
             return Outcome("unknown", len(self._observations) - 1, (line,), steps=witness.steps)
         outcome = Outcome("accepted", steps=witness.steps, goals=frozenset(replay.goals))
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
-        for predicate, step, lines, between_views in replay.violations:
+        for predicate, observation, lines, between_views in replay.violations:
+            # The views fix the variables that they show. Others are those of one explanation, perhaps not the
+            # program's.
             visible = predicate.reads <= shown and not between_views
             if not visible and stepper.model.instance.flaws:
                 continue  # an inferred run may use a tolerated flaw where the program does not
@@ -198,9 +226,7 @@ class Run:
             kind = {"step": "step property", "initially": "initial condition"}.get(predicate.kind, "invariant")
             reason = (f"the {kind} {predicate.name} is false{where}", *lines)
             if visible or not stepper.network.single:
-                return replace(
-                    outcome, verdict="violated", index=step.observation, reason=reason, invariant=predicate.name
-                )
+                return replace(outcome, verdict="violated", index=observation, reason=reason, invariant=predicate.name)
             line = "no verdict: that run may skip a message or answer it twice, which the network does not allow"
-            outcome = replace(outcome, verdict="unknown", index=step.observation, reason=(*reason, line))
+            outcome = replace(outcome, verdict="unknown", index=observation, reason=(*reason, line))
         return outcome

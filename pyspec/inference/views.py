@@ -48,7 +48,8 @@ class Views:
     """Reads the views of the nodes of one instance."""
 
     def __init__(self, spec: core.Spec, instance: Instance, nodes: Mapping[str, Atom | None]) -> None:
-        self._spec, self._nodes = spec, nodes
+        self._spec = spec
+        self._nodes = nodes
         self._keys = {node: _keys_named(node, instance) for node, atom in nodes.items() if atom is None}
         self._kept = {var.name for var in instance.spec.vars}
         self._decoder = _Decoder(instance)
@@ -61,7 +62,8 @@ class Views:
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
         """Return the variables that a node may show, by name, and whether each has a value for each node."""
-        atom, found = self._nodes[node], {}
+        atom = self._nodes[node]
+        showable = {}
         for var in self._spec.vars:
             if var.name in self._kept and var.kind in ("var", "field"):
                 key = var.type.key if isinstance(var.type, ty.Map) else None
@@ -69,8 +71,8 @@ class Views:
                 keyed = keyed or var.name in self._keys.get(node, ())
                 if keyed or var.kind == "var":
                     short = self._spec.origin.name(var.name) if self._spec.origin else var.name.rpartition(".")[2]
-                    found[var.name if short in found else short] = (var, keyed)
-        return found
+                    showable[var.name if short in showable else short] = (var, keyed)
+        return showable
 
     def snapshot(self, node: str, view: object) -> View:
         """Validate and copy a view. An unchanged view gives the same object. Raises SpecError."""
@@ -83,8 +85,9 @@ class Views:
         last = self._last[node]
         for name, value in view.items():
             if name not in last or last[name][0] != value:
+                # The copy is for the next comparison: the program may change its own object in place.
                 shown = self._shown(node, name, value)
-                last[name] = (_copied(value), shown)
+                last[name] = (_copy_value(value), shown)
         made = tuple([last[name][1] for name in view])
         self._whole[node] = ({name: last[name][0] for name in view}, made)
         return made
@@ -94,7 +97,8 @@ class Views:
         if known is None:
             var, keyed = self._variable(node, name)
         else:
-            var, keyed = self._declared[known[1].variable], known[1].key is not None
+            var = self._declared[known[1].variable]
+            keyed = known[1].key is not None
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
@@ -115,10 +119,12 @@ class Views:
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:
         variables = self.variables(node)
-        found = variables.get(name) or next((one for one in variables.values() if one[0].name == name), None)
-        if found is None:
+        variable = variables.get(name) or next(
+            (candidate for candidate in variables.values() if candidate[0].name == name), None
+        )
+        if variable is None:
             raise self._unknown(node, str(name), list(variables))
-        return found
+        return variable
 
     def _unknown(self, node: str, name: str, known: list[str]) -> SpecError:
         close = difflib.get_close_matches(name, known, 1)
@@ -146,15 +152,15 @@ def _extends(value: object, old: object) -> bool:
     return type(value) is list and type(old) is list and value[: len(old)] == old
 
 
-def _copied(value: Any) -> object:
+def _copy_value(value: Any) -> object:
     """Return a copy that later changes of the program's data do not reach."""
     kind = type(value)
     if kind in _IMMUTABLE:
         return value
     if kind is list or kind is tuple:
-        return kind([item if type(item) in _IMMUTABLE else _copied(item) for item in value])
+        return kind([item if type(item) in _IMMUTABLE else _copy_value(item) for item in value])
     if kind is dict:
-        return {key: item if type(item) in _IMMUTABLE else _copied(item) for key, item in value.items()}
+        return {key: item if type(item) in _IMMUTABLE else _copy_value(item) for key, item in value.items()}
     if kind is set and _IMMUTABLE.issuperset(map(type, value)):
         return set(value)
     try:
@@ -282,10 +288,10 @@ class _Decoder:
     def _key(self, key: object, of: ty.Type) -> Pattern:
         if isinstance(of, ty.Range) and isinstance(key, str) and key.isdecimal() and len(key) < 19:
             key = int(key)  # JSON has only string keys
-        found = self.decode(key, of)
-        if not is_exact(found):
+        pattern = self.decode(key, of)
+        if not is_exact(pattern):
             raise _Mismatch("the keys of a map must be shown whole, without ...")
-        return found
+        return pattern
 
 
 def _sequence(items: list[Pattern]) -> Pattern:

@@ -12,6 +12,7 @@ import pytest
 
 from pyspec.draw.output import layout
 from tests.cli.conftest import Done
+from tests.waiting import WAIT_LIMIT
 
 ROOT = Path(__file__).resolve().parents[2]
 Run = Callable[..., Done]
@@ -50,28 +51,25 @@ def test_a_system_without_a_source(pyspec_command: Run, system: str, said: str) 
 def program(folder: Path, *words: str) -> str:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     command = [sys.executable, "-m", "pyspec", *words]
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=WAIT_LIMIT)
     assert "Traceback" not in done.stderr
     return done.stdout + done.stderr
 
 
+@pytest.mark.processes
 def test_campaigns_keep_nothing_in_the_users_folder(tmp_path: Path) -> None:
-    asked = (
-        "import click, refinement.__main__ as r, hypothesis.configuration as c\n"
-        "try: r.main(['campaign', '--help'], standalone_mode=False)\n"
-        "finally: print('kept in', c.storage_directory('examples').path)"
-    )
-    environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYSPEC_CACHE": str(tmp_path / "cache")}
-    command = [sys.executable, "-c", asked]
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
-    assert f"kept in {tmp_path / 'cache'}" in done.stdout
+    said = program(tmp_path, "refine", "campaign", "crdt_counter", "--seconds", "0.1", "--jobs", "1")
+    assert "every step was a step of the specification" in said
+    assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.processes
 def test_every_protocol_is_named_whole_in_the_help(tmp_path: Path) -> None:
     said = program(tmp_path, "refine", "campaign", "--help")
     assert "campaign [OPTIONS] PROTOCOL" in said and "redis_lock" in said
 
 
+@pytest.mark.processes
 def test_a_cluster_in_the_foreground_says_how_to_stop_it(tmp_path: Path) -> None:
     said = program(tmp_path, "cluster", "up", "crdt_counter", "--port", "0", "--seconds", "0.5")
     assert "Ctrl-C stops the cluster" in said
@@ -86,6 +84,7 @@ def test_missing_graphviz_is_reported_once(pyspec_command: Run, monkeypatch: pyt
     assert done.code == 0 and done.out.count(".mmd") > 1 and (done.out + done.err).count("apt-get install") == 1
 
 
+@pytest.mark.processes
 def test_a_cluster_whose_reader_has_gone_is_stopped(tmp_path: Path) -> None:
     """As in `pyspec cluster up raft | head -1`."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -93,7 +92,7 @@ def test_a_cluster_whose_reader_has_gone_is_stopped(tmp_path: Path) -> None:
     with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE) as up:
         assert up.stdout is not None and up.stdout.readline()
         up.stdout.close()
-        up.wait(60)
+        up.wait(WAIT_LIMIT)
     try:
         assert program(tmp_path, "cluster", "status").count("down") == 3
     finally:

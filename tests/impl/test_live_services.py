@@ -9,7 +9,10 @@ import pytest
 import redis
 
 from pyspec.runtime.processes import cluster, plan
-from tests.impl.live import Live, running, until
+from tests.impl.live import Live, running
+from tests.waiting import until
+
+pytestmark = pytest.mark.processes
 
 
 def test_a_node_that_was_away_gets_a_snapshot_and_keeps_it(tmp_path: Path) -> None:

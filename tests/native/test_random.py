@@ -10,28 +10,16 @@ import pytest
 
 from pyspec.check import search
 from pyspec.model.instances.instance import instantiate
-from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
 from tests.native.random_specs import make
+from tests.native.summaries import summary
+
+pytestmark = pytest.mark.compiler
 
 COUNT = int(os.environ.get("PYSPEC_RANDOM", "60"))
 FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
 CHUNK = 20
 MOST = 3000  # states; larger ones are not compared
-
-
-def summary(result: CheckResult) -> dict[str, object]:
-    """What must be equal."""
-    return {
-        "counts": (result.distinct, result.generated, result.depth),
-        "verdict": result.verdict,
-        "properties": {p.name: (p.verdict, p.evidence, p.trace and len(p.trace)) for p in result.properties},
-        "fired": {a.name: a.fired for a in result.actions},
-        "error": result.error is not None,  # with several threads either of two at the same depth
-        "error length": result.error_trace and len(result.error_trace),
-        "warnings": [w.code for w in result.warnings],
-        "limited": result.limited,
-    }
 
 
 def compare(seed: int, symmetry: bool) -> bool:
@@ -52,5 +40,6 @@ def compare(seed: int, symmetry: bool) -> bool:
 @pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
 @pytest.mark.sampled(2)
 def test_native_and_python_agree(first: int) -> None:
-    compared = sum(compare(seed, seed % 2 == 0) for seed in range(first, min(first + CHUNK, FIRST + COUNT)))
-    assert compared > 0
+    seeds = range(first, min(first + CHUNK, FIRST + COUNT))
+    too_large = [seed for seed in seeds if not compare(seed, seed % 2 == 0)]
+    assert len(too_large) <= len(seeds) // 10, "too few specifications were compared"

@@ -10,8 +10,10 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from tests.cli.test_one_verdict import HOLDS
-from tests.test_structure import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
+from tests.cli.endings import HOLDS
+from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
+
+pytestmark = pytest.mark.processes
 
 
 def test_only_the_entry_point_imports_the_command_line() -> None:
@@ -65,6 +67,13 @@ def test_help_and_a_cached_verdict_load_no_parser(tmp_path: Path) -> None:
     cached = loaded_by(command("check p.pspec --engine python"), tmp_path)
     assert "pyspec.run.verbs.check" in cached
     assert not cached & {"lark", "pyspec.lang", "pyspec.model", "multiprocessing", "pyspec.run.verbs.prove"}
+
+
+def test_checking_a_users_program_loads_no_cluster_runtime(tmp_path: Path) -> None:
+    code = "from pyspec.cli.main import guarded\nassert guarded(['refine', 'absent.py']) == 2"
+    loaded = loaded_by(code, tmp_path)
+    assert "pyspec.run.verbs.refine" in loaded
+    assert not loaded & {"pyspec.runtime", "pyspec.refine", "cryptography"}
 
 
 def test_no_import_cycle_is_hidden_by_a_late_import() -> None:

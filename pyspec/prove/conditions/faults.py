@@ -17,6 +17,7 @@ from pyspec.model.instances.given import all_settings
 
 def never_crash(spec: core.Spec) -> tuple[str, ...]:
     """The roles for which the specification never mentions crashes."""
+    # Leaving an action out weakens what is proved, so `excluded_faults` names each one for the report.
     budgets = {setting.name for setting in all_settings(spec) if setting.kind == "budget"}
     roles = [action.role for action in spec.actions if is_crash(action)]
     return tuple(role for role in roles if role is not None and not mentions_crashes(role, spec.vars, budgets))
@@ -26,8 +27,8 @@ def never_disconnect(spec: core.Spec) -> bool:
     """Whether every model has `disconnects <= 0`, and no flaw and no imported model allows more."""
 
     def budgets(settings: Iterable[core.Setting]) -> set[object]:
-        named = (one for one in settings if (one.kind, one.name) == ("budget", "disconnects"))
-        return {getattr(one.value, "value", None) for one in named}
+        named = (setting for setting in settings if (setting.kind, setting.name) == ("budget", "disconnects"))
+        return {getattr(setting.value, "value", None) for setting in named}
 
     models = spec.models or spec.imported_models
     never = bool(models) and all(budgets(model.settings) == {0} for model in models)

@@ -14,9 +14,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.lang.core.walk import expressions, parameter_bounds, rewritten
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.walk import expressions, rewritten
 
 Change = Callable[[core.Expr], core.Expr | None]
 
@@ -39,8 +39,8 @@ def freed(spec: core.Spec) -> core.Spec:
     free = {decl.name: decl for decl in spec.consts if decl.name in names(spec)}
 
     def read(expr: core.Expr) -> core.Expr | None:
-        found = isinstance(expr, core.Const) and expr.name in free
-        return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if found else None  # type: ignore[attr-defined]
+        is_free = isinstance(expr, core.Const) and expr.name in free
+        return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if is_free else None  # type: ignore[attr-defined]
 
     def first(expr: core.Expr) -> core.Expr | None:
         return plain(free[expr.name].type) if isinstance(expr, core.Const) and expr.name in free else None
@@ -51,7 +51,8 @@ def freed(spec: core.Spec) -> core.Spec:
     about = {
         prop.name
         for prop in spec.properties
-        if any(map(read, expressions(prop))) or not readers.isdisjoint(reachable(callees(prop), graph))
+        if any(map(read, expressions(prop)))
+        or not readers.isdisjoint(reachable(callees((prop, parameter_bounds(prop))), graph))
     }
     properties = (_property(prop, read, prop.name in about) for prop in spec.properties)
     return dataclasses.replace(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Container
 from dataclasses import dataclass
+from typing import Literal
 
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
@@ -20,6 +21,7 @@ EVALUATION = ""
 NAMED = "what the conjunct names"
 #: The label prefix of a hypothesis that the report lists as assumed; the rest of the label describes it.
 ASSUMED = "assumed that "
+ObligationKind = Literal["initial", "step", "implied", "follows", "defined", "law"]
 #: Hypotheses, each with its label.
 Given = list[tuple[str, Truth]]
 #: Kinds of properties of steps, which are proved from the inductive ones.
@@ -53,7 +55,7 @@ class Obligation:
     follows from other conjuncts), "defined" (the action, property or `subject` evaluates without error), or "law".
     """
 
-    kind: str
+    kind: ObligationKind
     action: str | None
     part: Part | None
     hypotheses: tuple[tuple[str, Truth], ...]
@@ -74,7 +76,9 @@ class Obligation:
 
     def without(self, labels: Container[str]) -> Obligation:
         """The same goal without these hypotheses."""
-        return dataclasses.replace(self, hypotheses=tuple(one for one in self.hypotheses if one[0] not in labels))
+        return dataclasses.replace(
+            self, hypotheses=tuple(hypothesis for hypothesis in self.hypotheses if hypothesis[0] not in labels)
+        )
 
 
 #: Name suffixes of the obligations that involve no step.
@@ -83,14 +87,16 @@ _WITHOUT_A_STEP = {"implied": "from the others", "follows": "from the lemmas", "
 
 def conjuncts(expr: core.Expr) -> list[core.Expr]:
     """Splits a condition into conjuncts, distributing over `all`, `implies` and `let`."""
+    # The conjunction of the parts is equivalent to the whole. Each is a smaller goal, and a hypothesis that an attempt
+    # can leave out. `exists` and `or` do not distribute over `and`.
     if isinstance(expr, core.Op) and expr.op == "and":
-        return [one for part in expr.args for one in conjuncts(part)]
+        return [conjunct for part in expr.args for conjunct in conjuncts(part)]
     if isinstance(expr, core.Quant) and expr.kind == "all":
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
+        return [dataclasses.replace(expr, body=conjunct) for conjunct in conjuncts(expr.body)]
     if isinstance(expr, core.LetExpr):
-        return [dataclasses.replace(expr, body=one) for one in conjuncts(expr.body)]
+        return [dataclasses.replace(expr, body=conjunct) for conjunct in conjuncts(expr.body)]
     if isinstance(expr, core.Op) and expr.op == "implies":
-        return [dataclasses.replace(expr, args=(expr.args[0], one)) for one in conjuncts(expr.args[1])]
+        return [dataclasses.replace(expr, args=(expr.args[0], conjunct)) for conjunct in conjuncts(expr.args[1])]
     return [expr]
 
 

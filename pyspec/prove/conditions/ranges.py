@@ -6,18 +6,20 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.queries.unparse import expr_text, type_text
-from pyspec.model.instances.walk import type_parts
 
 
 def inhabited(spec: core.Spec) -> list[tuple[str, core.Expr]]:
     """The conditions under which every variable's type has a value, each as a description and an expression."""
     declared = (var for var in spec.vars if var.kind != "budget")
-    return list(dict(found for var in declared for found in _conditions(var.type)).items())
+    return list(dict(condition for var in declared for condition in _conditions(var.type)).items())
 
 
 def _conditions(of: ty.Type) -> Iterator[tuple[str, core.Expr]]:
+    # Options, sets, bags and sequences have an empty value, and a union may use another case. So their parts give
+    # nothing.
     if isinstance(of, ty.Range):
         yield f"{type_text(of)} is not empty", core.Op(BOOL, "le", (_number(of.lo), _number(of.hi)))
     elif isinstance(of, ty.Seq) and of.capacity is not None:

@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
-from pyspec.prove.encoding.reading import reads
+from pyspec.lang.core.walk import descendants, variables_read
 
 
 def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> core.Stmt | None:
@@ -22,24 +21,27 @@ def as_one_append(loop: core.For, functions: Mapping[str, core.Function]) -> cor
     outer = loop.body[0]
     inner = outer if isinstance(outer, core.For) and isinstance(outer.domain.type, ty.Set) else None
     append = inner.body[0] if inner and len(inner.body) == 1 else outer
-    if not isinstance(append, core.Assign) or (parts := _appended(append)) is None:
+    if not isinstance(append, core.Assign) or (parts := _split_append(append)) is None:
         return None
     keys, queue, item = parts
     fixed = [*keys, inner.domain] if inner else keys
-    if any(append.var in reads(expr, functions) for expr in (*fixed, item, domain)):
+    # All items are now computed in the state before the loop. They are the same only if none sees an earlier append.
+    if any(append.var in variables_read(expr, functions) for expr in (*fixed, item, domain)):
         return None
-    if any(_names(expr, loop.var) for expr in fixed) or (
-        inner and (inner.var == loop.var or _names(domain, inner.var))
+    # Every iteration must append to the same queues, and exchanging the two loops must not capture a name.
+    if any(_mentions(expr, loop.var) for expr in fixed) or (
+        inner and (inner.var == loop.var or _mentions(domain, inner.var))
     ):
         return None
     numbers = replace(domain, op="range.seq", type=ty.Seq(domain.args[0].type))
     items = core.SeqComp(queue.type, core.Gen(loop.var, numbers), None, item, span=loop.span)
     longer = replace(append, value=core.Op(queue.type, "seq.concat", (queue, items), span=loop.span))
+    # An empty loop evaluates neither the key nor the receivers, so it must not get their errors.
     any_at_all = core.Op(ty.Bool(), "le", domain.args, span=loop.span)
     return core.If(any_at_all, (replace(inner, body=(longer,)) if inner else longer,), (), span=loop.span)
 
 
-def _appended(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Expr] | None:
+def _split_append(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Expr] | None:
     """Splits `v += [item]` or `v[key] += [item]` into the keys, the sequence and the item."""
     match assign.value:
         case core.Op(op="seq.concat", args=(queue, core.SeqLit(items=(item,)))):
@@ -51,5 +53,5 @@ def _appended(assign: core.Assign) -> tuple[list[core.Expr], core.Expr, core.Exp
     return None
 
 
-def _names(expr: core.Expr, local: str) -> bool:
-    return any(isinstance(node, core.Local) and node.name == local for node in nodes(expr))
+def _mentions(expr: core.Expr, local: str) -> bool:
+    return any(isinstance(node, core.Local) and node.name == local for node in descendants(expr))

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import expressions
 from pyspec.model.instances.given import all_settings
-from pyspec.model.instances.walk import expressions
 from pyspec.prove.encoding.logic import Truth, conj, neg
 from pyspec.prove.encoding.structure import fits, lift
 from pyspec.prove.encoding.values import SetVal, Val
@@ -41,6 +41,7 @@ def constant(e: Encoder, name: str) -> Val:
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:
     """Encodes a quorum system: constrained by the assumptions that mention it, or else by the axioms of its kind."""
     sort = e.spec.types[decl.quorum_of or ""]
+    # Majorities intersect by counting, so that needs no proof. An assumption or a listed system may mean other sets.
     if decl.quorum == "majority" and not is_assumed(e.spec, decl.name) and not is_listed(e.spec, decl.name):
         return majorities(e, sort)
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), decl.name)
@@ -79,7 +80,9 @@ def assume_few_byzantine(e: Encoder, state: Mapping[str, Val]) -> None:
 
 def byzantine_quorums(spec: core.Spec) -> Iterator[tuple[core.Var, core.ConstDecl]]:
     """Each set of Byzantine nodes with each Byzantine quorum system of its sort."""
-    for var in (var for var in spec.vars if var.kind == "byzantine"):
+    for var in spec.vars:
+        if var.kind != "byzantine":
+            continue
         assert isinstance(var.type, ty.Set)
         for decl in spec.consts:
             if decl.quorum == "byzantine" and spec.types.get(decl.quorum_of or "") == var.type.item:
@@ -99,6 +102,7 @@ def majorities(e: Encoder, sort: ty.Type) -> SetVal:
     name = f"majority of {sort.name}"
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), name)
     e.u.axiom(name, f"any two majorities of {sort.name} have an element in common", lambda: intersecting(system))
+    # The formula says less than its text: only that some majority exists. It is true because sorts are not empty.
     whole = f"all of {sort.name} are a majority"
     e.u.axiom(f"{INITIALLY}{sort.name}", whole, lambda: system.each("exists", lambda q: True))
     return system

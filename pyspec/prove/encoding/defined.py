@@ -2,6 +2,9 @@
 
 The condition follows the order of evaluation: `and`, `or`, `implies` and `if` guard the operands that they skip. A
 quantifier's body must be defined for every element, although real evaluation may stop earlier.
+
+So the condition may be stricter than evaluation, and as a goal that is the safe side. The value of an undefined
+expression is arbitrary in encode.py; only this condition says whether it can be trusted.
 """
 
 from __future__ import annotations
@@ -13,8 +16,8 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.map_keys import has_each_key_once
+from pyspec.lang.core.walk import children, descendants
 from pyspec.model.instances.bounds import item_type, narrowed
-from pyspec.model.instances.walk import nodes, parts
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
 from pyspec.prove.encoding.greatest import with_greatest
@@ -33,9 +36,10 @@ def defined(e: Encoder, expr: core.Expr, env: Env) -> Truth:
 
 def is_total(e: Encoder, expr: core.Expr) -> bool:
     """Whether an expression contains no operator that can fail."""
+    # By id, because hashing an expression visits all of it.
     known = e.total.get(id(expr))
     if known is None:
-        known = e.total[id(expr)] = (not any(_partial(e, node) for node in nodes(expr)), expr)
+        known = e.total[id(expr)] = (not any(_partial(e, node) for node in descendants(expr)), expr)
     return known[0]
 
 
@@ -69,7 +73,7 @@ def _parts(e: Encoder, parts: tuple[core.Expr, ...], env: Env) -> Truth:
 
 
 def _strict(e: Encoder, expr: core.Expr, env: Env) -> Truth:
-    return _parts(e, tuple(part for part in parts(expr) if isinstance(part, core.Expr)), env)
+    return _parts(e, tuple(part for part in children(expr) if isinstance(part, core.Expr)), env)
 
 
 def _op(e: Encoder, expr: core.Op, env: Env) -> Truth:
@@ -86,18 +90,19 @@ def _op(e: Encoder, expr: core.Op, env: Env) -> Truth:
 
 
 def _connective(e: Encoder, expr: core.Op, env: Env) -> Truth:
-    found: list[Truth] = []
+    conditions: list[Truth] = []
     before: list[Truth] = []
     for part in expr.args:
-        found.append(implies(conj(before), defined(e, part, env)))
+        conditions.append(implies(conj(before), defined(e, part, env)))
         truth = e.truth(part, env)
         before.append(neg(truth) if expr.op == "or" else truth)
-    return conj(found)
+    return conj(conditions)
 
 
 def _if(e: Encoder, expr: core.IfExpr, env: Env) -> Truth:
     cond = e.truth(expr.cond, env)
-    then, other = defined(e, expr.then, env), defined(e, expr.other, env)
+    then = defined(e, expr.then, env)
+    other = defined(e, expr.other, env)
     return conj((defined(e, expr.cond, env), implies(cond, then), implies(neg(cond), other)))
 
 
@@ -114,7 +119,8 @@ def _all_of(e: Encoder, domain: Val, body: Callable[[Val], Truth]) -> Truth:
 
 
 def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
     inner = _all_of(e, domain, lambda x: defined(e, expr.body, env.bind(expr.var, x, of)))
     return conj((defined(e, expr.domain, env), inner))
 
@@ -122,7 +128,9 @@ def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
 def _comprehension(e: Encoder, gens: tuple[core.Gen, ...], tail: Callable[[Env], Truth], env: Env) -> Truth:
     if not gens:
         return tail(env)
-    gen, domain, of = gens[0], e.value(gens[0].domain, env), item_type(gens[0].domain, env.types)
+    gen = gens[0]
+    domain = e.value(gens[0].domain, env)
+    of = item_type(gens[0].domain, env.types)
     inner = _all_of(e, domain, lambda x: _comprehension(e, gens[1:], tail, env.bind(gen.var, x, of)))
     return conj((defined(e, gen.domain, env), inner))
 
@@ -158,19 +166,21 @@ def _map_lit(e: Encoder, expr: core.MapLit, env: Env) -> Truth:
 
 
 def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
-    domain, of = e.value(expr.domain, env), item_type(expr.domain, env.types)
+    domain = e.value(expr.domain, env)
+    of = item_type(expr.domain, env.types)
     cond = expr.cond
 
     def test(x: Val) -> Truth:
         return True if cond is None else e.truth(cond, env.bind(expr.var, x, of))
 
-    found = domain.each("exists", test)
+    has_candidate = domain.each("exists", test)
     tested = True
     if cond is not None and e.finite_sets:
-        found = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
+        # A typical choice is that of a greatest element, which exists only because the set is finite.
+        has_candidate = e.truth(with_greatest(core.Quant(cond.type, "exists", expr.var, expr.domain, cond)), env)
     if cond is not None:
         tested = _all_of(e, domain, lambda x: defined(e, cond, env.bind(expr.var, x, of)))
-    return conj((defined(e, expr.domain, env), tested, found))
+    return conj((defined(e, expr.domain, env), tested, has_candidate))
 
 
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Truth:
@@ -261,8 +271,8 @@ def _key(e: Encoder, expr: core.Op, a: Val, key: Val, *rest: Val) -> Truth:
 
 
 def _only(e: Encoder, expr: core.Op, a: Val) -> Truth:
-    one = a.each("all", lambda x: a.each("all", lambda y: equal(e.u, x, y)))
-    return conj((_not_empty(e, expr, a), one))
+    at_most_one = a.each("all", lambda x: a.each("all", lambda y: equal(e.u, x, y)))
+    return conj((_not_empty(e, expr, a), at_most_one))
 
 
 def _nonzero(e: Encoder, expr: core.Op, a: Val, b: Val) -> Truth:

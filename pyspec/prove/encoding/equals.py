@@ -1,12 +1,17 @@
 """Recognizes congruences: `x == y implies f(x) == f(y)` holds for any `f`, but a solver may fail to prove it once `f`
-is expanded."""
+is expanded.
+
+The test is syntactic. It inlines both sides and replaces equals by equals, and neither changes a value where the
+premises hold. If the sides are then the same expression, they have the same value, provided that they have one: the
+caller also requires that the claim cannot fail.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
 from pyspec.lang import core
-from pyspec.model.instances.walk import locals_in, nodes, rewritten
+from pyspec.lang.core.walk import descendants, locals_in, rewritten
 
 Functions = Mapping[str, core.Function]
 
@@ -20,14 +25,14 @@ def is_congruence(expr: core.Expr, functions: Functions) -> bool:
     given, then = expr.args
     if not (isinstance(then, core.Op) and then.op == "eq"):
         return is_congruence(then, functions)
-    left, right = (_inlined(side, functions, _names(expr)) for side in then.args)
-    for one in given.args if isinstance(given, core.Op) and given.op == "and" else (given,):
-        if isinstance(one, core.Op) and one.op == "eq":
-            left, right = (_with(side, *one.args) for side in (left, right))
+    left, right = (_inline(side, functions, _names(expr)) for side in then.args)
+    for premise in given.args if isinstance(given, core.Op) and given.op == "and" else (given,):
+        if isinstance(premise, core.Op) and premise.op == "eq":
+            left, right = (_substitute(side, *premise.args) for side in (left, right))
     return left == right
 
 
-def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
+def _substitute(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
     """Replaces `old` by `new`, except under a prime, where both are read in another state."""
 
     def change(part: core.Expr) -> core.Expr | None:
@@ -38,7 +43,7 @@ def _with(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
     return rewritten(expr, change)
 
 
-def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:
+def _inline(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr:
     """Inlines function calls, except recursive ones and where that would capture a name."""
 
     def body(part: core.Expr) -> core.Expr | None:
@@ -49,16 +54,16 @@ def _inlined(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Exp
         own = _names(function.body) - given.keys()
         if own & taken:
             return None
-        inside = rewritten(function.body, lambda one: given.get(one.name) if isinstance(one, core.Local) else None)
-        others = {name: one for name, one in functions.items() if name != part.name}
-        return _inlined(inside, others, taken | own)
+        inside = rewritten(function.body, lambda node: given.get(node.name) if isinstance(node, core.Local) else None)
+        others = {name: other for name, other in functions.items() if name != part.name}
+        return _inline(inside, others, taken | own)
 
     return rewritten(expr, body)
 
 
 def _names(expr: core.Expr) -> set[str]:
     """The local names that an expression uses or binds."""
-    several = list(nodes(expr))
+    several = list(descendants(expr))
     bound = {node.var for node in several if isinstance(node, _BINDERS)}
     lets = {node.name for node in several if isinstance(node, core.LetExpr)}
     return locals_in(expr) | bound | lets | {node.acc for node in several if isinstance(node, core.Fold)}

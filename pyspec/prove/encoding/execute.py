@@ -59,6 +59,7 @@ class Run:
         """This run with another check, guarded by its current conditions."""
         if cond is True:
             return self
+        # Only the conditions so far: a later guard that fails does not undo an error.
         return replace(self, checks=(*self.checks, Check(conj(self.conds), cond, what, span)))
 
 
@@ -85,33 +86,33 @@ def block(e: Encoder, statements: Iterable[core.Stmt], run: Run) -> list[Run]:
     return [replace(after, locals=run.locals) for after in runs]
 
 
-def _evaluated(e: Encoder, expr: core.Expr, run: Run) -> Run:
+def _check_defined(e: Encoder, expr: core.Expr, run: Run) -> Run:
     if e.checks_capacities:
         return run  # the main proof covers errors up to the first store that exceeds a capacity
     return run.check(defined(e, expr, run.env), "an undefined value", expr.span)
 
 
 def _when(e: Encoder, s: core.When, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     return [run.when(e.truth(s.cond, run.env))]
 
 
 def _let(e: Encoder, s: core.Let, run: Run) -> list[Run]:
-    run = _evaluated(e, s.value, run)
+    run = _check_defined(e, s.value, run)
     return [run.bind(s.name, e.value(s.value, run.env), narrowed(s.value, run.types))]
 
 
 def _assert(e: Encoder, s: core.Assert, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     return [run.check(e.truth(s.cond, run.env), s.message or "an assertion", s.span)]
 
 
 def _any(e: Encoder, s: core.Any, run: Run) -> list[Run]:
-    run = _evaluated(e, s.domain, run)
+    run = _check_defined(e, s.domain, run)
     value, guard = e.value(s.domain, run.env).pick(s.var)
     run = run.bind(s.var, value, item_type(s.domain, run.types)).when(guard)
     if s.cond is not None:
-        run = _evaluated(e, s.cond, run)
+        run = _check_defined(e, s.cond, run)
         run = run.when(e.truth(s.cond, run.env))
     return [run]
 
@@ -121,21 +122,24 @@ def _either(e: Encoder, s: core.Either, run: Run) -> list[Run]:
 
 
 def _if(e: Encoder, s: core.If, run: Run) -> list[Run]:
-    run = _evaluated(e, s.cond, run)
+    run = _check_defined(e, s.cond, run)
     cond = e.truth(s.cond, run.env)
     if isinstance(cond, bool):
         return block(e, s.then if cond else s.other, run)
-    cond = _named(e, cond)
-    yes, no = block(e, s.then, run.when(cond)), block(e, s.other, run.when(neg(cond)))
+    cond = _name_condition(e, cond)
+    yes = block(e, s.then, run.when(cond))
+    no = block(e, s.other, run.when(neg(cond)))
     if len(yes) == 1 and len(no) == 1:
         return [merged(e, cond, run, yes[0], no[0])]
+    # Alternatives of an `either` cannot be merged into one state. Each run keeps its branch's condition.
     return [*yes, *no]
 
 
-def _named(e: Encoder, cond: Term) -> Truth:
+def _name_condition(e: Encoder, cond: Term) -> Truth:
     """Replaces a quantified condition by a fresh symbol, so that it is not copied into every term of the branches."""
     if e.finite or e.u.bound or not any(word in cond.sexpr() for word in ("(forall ", "(exists ")):
         return cond
+    # The symbol is new, so its definition excludes no state.
     name = e.u.element(ty.Bool(), "if")
     e.u.fact(name == cond)
     return name
@@ -143,6 +147,7 @@ def _named(e: Encoder, cond: Term) -> Truth:
 
 def merged(e: Encoder, cond: Truth, before: Run, yes: Run, no: Run) -> Run:
     """Merges the runs of the two branches of an `if`."""
+    # Both runs begin with the conditions of `before` and then the branch's own, and with the checks of `before`.
     start = len(before.conds) + 1
     conds = (implies(cond, conj(yes.conds[start:])), implies(neg(cond), conj(no.conds[start:])))
     state = {
@@ -156,8 +161,8 @@ def merged(e: Encoder, cond: Truth, before: Run, yes: Run, no: Run) -> Run:
 def _assign(e: Encoder, s: core.Assign, run: Run) -> list[Run]:
     for step in s.path:
         if isinstance(step, core.IndexStep):
-            run = _evaluated(e, step.key, run)
-    run = _evaluated(e, s.value, run)
+            run = _check_defined(e, step.key, run)
+    run = _check_defined(e, s.value, run)
     keys = tuple(e.value(step.key, run.env) if isinstance(step, core.IndexStep) else step.name for step in s.path)
     value = e.value(s.value, run.env)
     var = next(var for var in e.spec.vars if var.name == s.var)
@@ -185,10 +190,13 @@ def store(
     """Returns `old` with the cell at `path` replaced. Appends the store's range and index checks to `places`, and its
     capacity conditions to `rooms`."""
     if not path:
+        # A value outside its range is an error, and one beyond a capacity is no step. The implication below keeps the
+        # first from being dropped as the second.
         places.append((fits(e.u, uncapped(of), value), "a value outside the range of"))
         rooms.append(implies(places[-1][0], fits(e.u, of, value)))
         return value
-    key, rest = path[0], path[1:]
+    key = path[0]
+    rest = path[1:]
     if isinstance(of, ty.Record):
         assert isinstance(key, str)
         at = position(of, key)
@@ -204,7 +212,7 @@ def store(
 
 
 def _for(e: Encoder, s: core.For, run: Run) -> list[Run]:
-    return loop(e, s, _evaluated(e, s.domain, run), block)
+    return loop(e, s, _check_defined(e, s.domain, run), block)
 
 
 STATEMENTS: dict[type, Callable[..., list[Run]]] = {

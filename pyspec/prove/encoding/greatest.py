@@ -2,6 +2,9 @@
 
 The fact is instantiated where a goal needs it. To prove `exists m in S: P(m) and all x in T: R(x, m)`, one may assume:
 if some elements of S satisfy P, and R is total and transitive on them, then one of them is the greatest.
+
+Each added fact has its conditions as premises, so it is true for any P and R. The patterns below only decide where it
+is worth adding. What soundness needs is that the set is finite: see `_is_finite` and `has_infinite_sets`.
 """
 
 from __future__ import annotations
@@ -11,8 +14,9 @@ from typing import cast
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.walk import bodies, expressions, locals_in, nodes, type_parts
+from pyspec.lang.core.walk import bodies, descendants, expressions, locals_in
 
 
 def with_greatest(goal: core.Expr) -> core.Expr:
@@ -20,6 +24,7 @@ def with_greatest(goal: core.Expr) -> core.Expr:
     if isinstance(goal, core.Op) and goal.op in ("and", "or"):
         return replace(goal, args=tuple(map(with_greatest, goal.args)))
     if isinstance(goal, core.Op) and goal.op == "implies":
+        # A premise is assumed and not proved, so no witness is needed for it.
         return replace(goal, args=(goal.args[0], with_greatest(goal.args[1])))
     if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(goal)):
         return _op("implies", known, goal)
@@ -31,9 +36,10 @@ def _principle(goal: core.Quant) -> core.Expr | None:
     of = goal.domain.type
     if not (isinstance(last, core.Quant) and last.kind == "all" and isinstance(of, ty.Set) and _is_finite(goal.domain)):
         return None
-    compares = any(isinstance(one, core.Call) or getattr(one, "op", "") in _ORDER for one in expressions(last.body))
+    compares = any(isinstance(node, core.Call) or getattr(node, "op", "") in _ORDER for node in expressions(last.body))
     if getattr(last.domain.type, "item", None) != of.item or goal.var in locals_in(last.domain) or not compares:
         return None
+    # No name of a specification has a space, so these capture none.
     a, b, c = (core.Local(of.item, f"{goal.var} {number}") for number in range(3))
     true = core.Lit(BOOL, True)
     among = core.SetComp(
@@ -44,8 +50,8 @@ def _principle(goal: core.Quant) -> core.Expr | None:
         return core.LetExpr(BOOL, last.var, x, core.LetExpr(BOOL, goal.var, m, last.body))
 
     def each(kind: str, body: core.Expr, *variables: core.Local) -> core.Expr:
-        for one in variables:
-            body = core.Quant(BOOL, kind, one.name, among, body)
+        for variable in variables:
+            body = core.Quant(BOOL, kind, variable.name, among, body)
         return body
 
     total = each("all", _op("or", below(a, b), below(b, a)), a, b)
@@ -56,37 +62,45 @@ def _principle(goal: core.Quant) -> core.Expr | None:
 
 def tested_both_ways(spec: core.Spec) -> set[int]:
     """The ids of the outermost quantifiers in branch and filter conditions of actions, where both outcomes matter."""
-    functions, found, inner = {function.name: function.body for function in spec.functions}, set(), set[int]()
-    branching = (one for a in spec.actions for one in nodes(a) if isinstance(one, core.If | core.IfExpr | core.SetComp))
-    todo = [one.cond for one in branching if one.cond is not None]
+    functions = {function.name: function.body for function in spec.functions}
+    tested = set()
+    inner = set[int]()
+    branching = (
+        part for a in spec.actions for part in descendants(a) if isinstance(part, core.If | core.IfExpr | core.SetComp)
+    )
+    todo = [part.cond for part in branching if part.cond is not None]
     while todo:
-        for one in expressions(todo.pop()):
-            if isinstance(one, core.Call) and one.name in functions:
-                todo.append(functions.pop(one.name))
-            elif isinstance(one, core.Quant):
-                found.add(id(one))
-                inner |= {id(one.body)} if one.kind == "all" else set()
-    return found - inner
+        for node in expressions(todo.pop()):
+            if isinstance(node, core.Call) and node.name in functions:
+                todo.append(functions.pop(node.name))
+            elif isinstance(node, core.Quant):
+                tested.add(id(node))
+                if node.kind == "all":
+                    inner.add(id(node.body))
+    return tested - inner
 
 
 def last_exists(bound: core.Quant) -> core.Expr | None:
     """For `all x, c: P(x, c) implies c <= a`, the fact that if some x and c satisfy P, then one such c is a valid a."""
-    binders, body = list[core.Quant](), cast(core.Expr, bound)
+    binders = list[core.Quant]()
+    body = cast(core.Expr, bound)
     while isinstance(body, core.Quant) and body.kind == "all":
-        binders, body = [*binders, body], body.body
+        binders = [*binders, body]
+        body = body.body
     match body:
         case core.Op(op="implies", args=(test, core.Op(op="le" | "ge", args=(core.Local() as c, core.Local() as a)))):
-            own = {one.var: one.domain for one in binders}
+            own = {binder.var: binder.domain for binder in binders}
             c, a = (c, a) if c.name in own else (a, c)
         case _:
             return None
-    used = {name for one in (test, *own.values()) for name in locals_in(one)} | set(own)
+    used = {name for expr in (test, *own.values()) for name in locals_in(expr)} | set(own)
+    # If P or a domain read `a`, the candidates would change with the bound, and none need be the greatest.
     if c.name not in own or a.name in used or not all(map(_is_finite, own.values())):
         return None
 
     def some(claim: core.Expr) -> core.Expr:
-        for one in reversed(binders):
-            claim = replace(one, kind="exists", body=claim)
+        for binder in reversed(binders):
+            claim = replace(binder, kind="exists", body=claim)
         return claim
 
     return _op("implies", some(test), some(_op("and", test, core.LetExpr(BOOL, a.name, c, replace(bound)))))
@@ -97,17 +111,18 @@ _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
 
 def has_infinite_sets(spec: core.Spec) -> bool:
     """Whether an infinite set is used as a value, and not only to bind a name or to test membership."""
-    found, harmless = set(), set()
-    for node in (node for body in bodies(spec) for node in nodes(body)):
+    unbounded = set()
+    harmless = set()
+    for node in (node for body in bodies(spec) for node in descendants(body)):
         if isinstance(node, core.Domain) and _is_unbounded(node.of):
-            found.add(id(node))
+            unbounded.add(id(node))
         elif isinstance(node, core.Quant | core.Param | core.Any):
             harmless.add(id(node.domain))
         elif isinstance(node, core.Var):
             harmless.add(id(node.choices))
         elif isinstance(node, core.Op) and node.op == "set.in":
             harmless.add(id(node.args[1]))
-    return bool(found - harmless)
+    return bool(unbounded - harmless)
 
 
 def _is_unbounded(of: ty.Type) -> bool:
@@ -120,9 +135,9 @@ def _is_finite(domain: core.Expr) -> bool:
     if isinstance(domain.type, ty.Set) and isinstance(domain.type.item, bounded):
         return True
     return not any(
-        (isinstance(one, core.Domain) and not isinstance(one.of, bounded))
-        or (isinstance(one, core.Call | core.Local) and not isinstance(one.type, bounded))
-        for one in expressions(domain)
+        (isinstance(node, core.Domain) and not isinstance(node.of, bounded))
+        or (isinstance(node, core.Call | core.Local) and not isinstance(node.type, bounded))
+        for node in expressions(domain)
     )
 
 

@@ -14,12 +14,11 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.model.instances.bounds import item_type
-from pyspec.model.instances.walk import nodes
 from pyspec.prove.encoding.appends import as_one_append
 from pyspec.prove.encoding.encode import Encoder
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.structure import choice, literal_set
 from pyspec.prove.encoding.unsupported import unsupported
 from pyspec.prove.encoding.values import MapVal, SeqVal, SetVal, Val
@@ -48,16 +47,17 @@ def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
         )
     if isinstance(domain, SeqVal):
         longest = e.longest(s.domain, domain, "a `for` loop over a sequence")
-        return _one_by_one(e, s, run, [(domain.at(at), at < domain.length) for at in range(longest)], block)
+        return _unroll(e, s, run, [(domain.at(at), at < domain.length) for at in range(longest)], block)
     if e.finite:
         values = e.elements(s.domain, run.env, "a `for` loop")
-        return _one_by_one(e, s, run, [(value, domain.contains(value)) for value in values], block)
-    return [_at_once(e, s, run, domain, _writes(e, s), block)]
+        return _unroll(e, s, run, [(value, domain.contains(value)) for value in values], block)
+    return [_run_at_once(e, s, run, domain, _writes(e, s), block)]
 
 
-def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
+def _unroll(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
     """Unrolls the loop, guarding each iteration with the condition that its element is present."""
-    of, runs = item_type(s.domain, run.types), [run]
+    of = item_type(s.domain, run.types)
+    runs = [run]
     step = core.If(core.Local(ty.Bool(), HERE), s.body, (), span=s.span)
     for value, here in items:
         starts = [before.bind(s.var, value, of).bind(HERE, here, ty.Bool()) for before in runs]
@@ -68,7 +68,9 @@ def _one_by_one(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]
 # ---------------------------------------------------------------------------------------------------- all at once
 
 
-def _at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
+def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
+    # An iteration that starts from an empty set ends with just what it adds. It cannot tell, since it may not read the
+    # set.
     blank = {name: literal_set(e.u, run.state[name].item, ()) for name, how in writes.items() if how == "added"}
 
     def iteration(x: Val) -> Run:
@@ -80,6 +82,8 @@ def _at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, 
         assert len(runs) == 1, "bodies that split were refused"
         return runs[0]
 
+    # The iterations' conditions are dropped. The body has no guards, so these are only capacities, and more steps are
+    # safe.
     state = dict(run.state)
     for name, how in writes.items():
         after = partial(_value_after, iteration, name)
@@ -120,23 +124,25 @@ def _added(e: Encoder, old: SetVal, domain: SetVal, more: Callable[[Val], SetVal
 
 def _writes(e: Encoder, s: core.For) -> Writes:
     """How the body writes each variable. Raises SpecError if iterations may depend on each other."""
-    found: dict[str, int | str] = {}
+    writes: dict[str, int | str] = {}
     allowed: set[int] = set()
-    assigned = [node for statement in s.body for node in nodes(statement) if isinstance(node, core.Assign)]
-    for node in (node for statement in s.body for node in nodes(statement)):
+    assigned = [node for statement in s.body for node in descendants(statement) if isinstance(node, core.Assign)]
+    for node in (node for statement in s.body for node in descendants(statement)):
+        # A guard or a choice would let one iteration decide about the whole step.
         if isinstance(node, core.When | core.Any | core.Either | core.For | core.Assert):
             raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
     for node in assigned:
         of = next(var.type for var in e.spec.vars if var.name == node.var)
-        how = None if isinstance(of, ty.Seq) else _how(s.var, node, allowed)
-        if how is None or found.setdefault(node.var, how) != how:
+        how = None if isinstance(of, ty.Seq) else _classify_write(s.var, node, allowed)
+        if how is None or writes.setdefault(node.var, how) != how:
             raise unsupported(f"a `for` loop whose iterations share {node.var}", node.span, HINT)
-    _reads_its_own(e, s, found, allowed)
-    return found
+    _require_own_reads(e, s, writes, allowed)
+    return writes
 
 
-def _how(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
+def _classify_write(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
     if node.path and isinstance(node.path[0], core.IndexStep):
+        # Different elements give different keys, so no two iterations meet in a cell.
         return _place(var, node.path[0].key)
     value = node.value
     if not node.path and isinstance(value, core.Op) and value.op == "set.union":
@@ -158,15 +164,16 @@ def _place(var: str, key: core.Expr) -> int | str | None:
     return None
 
 
-def _reads_its_own(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
+def _require_own_reads(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
     """Raises SpecError if the body reads a written variable outside the iteration's own cells."""
-    for node in (node for statement in s.body for node in nodes(statement)):
+    for node in (node for statement in s.body for node in descendants(statement)):
         if isinstance(node, core.Op) and node.op == "map.at" and isinstance(node.args[0], core.StateVar):
             how = written.get(node.args[0].name)
             if how not in (None, "added") and _place(s.var, node.args[1]) == how:
                 allowed.add(id(node.args[0]))
-    for node in (node for statement in s.body for node in nodes(statement)):
+    for node in (node for statement in s.body for node in descendants(statement)):
         if isinstance(node, core.StateVar) and node.name in written and id(node) not in allowed:
             raise unsupported(f"a `for` loop whose iterations read all of {node.name}", node.span, HINT)
-        if isinstance(node, core.Call) and reads(e.functions[node.name].body, e.functions) & set(written):
+        # Which cells a function reads is not analyzed, so it may read none of a written variable.
+        if isinstance(node, core.Call) and variables_read(e.functions[node.name].body, e.functions) & set(written):
             raise unsupported(f"a call of {node.name} in a `for` loop that writes what it reads", node.span, HINT)

@@ -3,6 +3,9 @@
 A lemma such as "stored or dead" is then a simple clause, and the solver unfolds `dead` only where needed. A symbol
 stands for the function in one state, identified by the values that it reads, so an action that changes none of them
 keeps the same symbol.
+
+The symbol is new and its definition is an equivalence without recursion, so it excludes no state. An attempt may leave
+the definition out, which only forgets a fact.
 """
 
 from __future__ import annotations
@@ -15,9 +18,8 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import nodes
+from pyspec.lang.core.walk import descendants, functions_called, variables_read
 from pyspec.prove.encoding.logic import Term, Truth, conj
-from pyspec.prove.encoding.reading import reads
 from pyspec.prove.encoding.values import Row, Shape, Val, is_flat
 
 if TYPE_CHECKING:
@@ -64,7 +66,7 @@ class Opaque:
             and len(self.encoder.u.shapes(ty.Tuple(tuple(kinds)))) <= MOST_SHAPES
             and any(
                 isinstance(node, core.Quant) or getattr(node, "op", "") == "set.majority"
-                for node in nodes(function.body)
+                for node in descendants(function.body)
             )
             and bool(self._read_by(function))
         )
@@ -73,26 +75,22 @@ class Opaque:
     def _claimed(self) -> set[str]:
         """The functions that properties call. Functions used only in guards are inlined: a definition is an
         equivalence, and its unneeded direction can leave the decidable fragment."""
-        found: set[str] = set()
-        todo = [prop.body for prop in self.encoder.spec.properties]
-        while todo:
-            called = {node.name for node in nodes(todo.pop()) if isinstance(node, core.Call)} - found
-            found |= called
-            todo += [self.encoder.functions[name].body for name in called]
-        return found
+        return functions_called(tuple(prop.body for prop in self.encoder.spec.properties), self.encoder.functions)
 
     def _read_by(self, function: core.Function) -> tuple[str, ...]:
         if function.name not in self._reads:
-            self._reads[function.name] = tuple(sorted(reads(function.body, self.encoder.functions)))
+            self._reads[function.name] = tuple(sorted(variables_read(function.body, self.encoder.functions)))
         return self._reads[function.name]
 
     def call(self, function: core.Function, args: tuple[Val, ...], env: Env) -> Truth:
         """Applies the symbol of a function in the current state to arguments."""
         kinds = ty.Tuple(tuple(of for _, of in function.params))
-        u, symbol = self.encoder.u, self._definition(function, env).symbol
+        u = self.encoder.u
+        symbol = self._definition(function, env).symbol
         return u.by_shape(kinds, Row(args), lambda label, leaves: u.apply(symbol + label, leaves, ty.Bool()))
 
     def _definition(self, function: core.Function, env: Env) -> Definition:
+        # States are compared by identity. Equal values in different objects get two symbols, which is only wasteful.
         read = tuple(env.state[name] for name in self._read_by(function))
         before = all(self.first.get(name) is value for name, value in zip(self._read_by(function), read, strict=True))
         if before:
@@ -101,9 +99,9 @@ class Opaque:
                 made.formula.append(self._meaning(function, made.symbol, env))
             return self._before[function.name]
         known = self._during.setdefault(function.name, [])
-        for one in known:
-            if all(a is b for a, b in zip(one.read, read, strict=True)):
-                return one
+        for definition in known:
+            if all(a is b for a, b in zip(definition.read, read, strict=True)):
+                return definition
         primes = "'" * (len(known) + 1)
         known.append(made := Definition(f"{function.name}(){primes}", read, []))
         made.formula.append(self._meaning(function, made.symbol, env))
@@ -117,7 +115,9 @@ class Opaque:
 
     def _meaning_for(self, function: core.Function, symbol: str, shape: Shape, env: Env) -> Truth:
         u = self.encoder.u
-        kept, u.bound = u.bound, []
+        # The definition is closed, whichever quantifiers surround its first call.
+        kept = u.bound
+        u.bound = []
         variables: list[Term] = [z3.Const(f"%{at}", u.sort(leaf)) for at, leaf in enumerate(shape.leaves)]
         u.bound += variables
         try:
@@ -126,7 +126,8 @@ class Opaque:
                     name: item
                     for (name, _), item in zip(function.params, shape.build(tuple(variables)).items, strict=True)
                 }
-                body = self.encoder.value(function.body, replace(env, locals=names, next=None))
+                # The definition serves every call, so it must not inherit what this caller knows about its own names.
+                body = self.encoder.value(function.body, replace(env, locals=names, next=None, types={}))
         finally:
             u.bound = kept
         head = u.apply(symbol, tuple(variables), ty.Bool())
@@ -135,9 +136,13 @@ class Opaque:
 
     def forget_run(self) -> None:
         """Drops the symbols of the current run's states before the next run is encoded."""
+        # The next run uses the same names for other states, so all obligations of this one must have been built by now.
         self._during = {}
 
     def definitions(self) -> list[tuple[str, Truth]]:
         """The labelled definitions of the symbols in the pre-state and in the current run."""
-        found = [*self._before.values(), *(one for several in self._during.values() for one in several)]
-        return [(f"definition {one.symbol}", conj(one.formula)) for one in found]
+        definitions = [
+            *self._before.values(),
+            *(definition for several in self._during.values() for definition in several),
+        ]
+        return [(f"definition {definition.symbol}", conj(definition.formula)) for definition in definitions]

@@ -20,7 +20,7 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.instances.walk import type_parts
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.prove.encoding import flat
 from pyspec.prove.encoding.kinds import kind_name, kind_of, require_same_keys
 from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg
@@ -121,7 +121,8 @@ class Universe:
         if name not in self._sorts:
             constructors = [symbol("member", f"{name}:{member}") for member in members]
             made, values = z3.EnumSort(symbol("sort", name), constructors, self.ctx)
-            self._sorts[name], self._members[name] = made, tuple(values)
+            self._sorts[name] = made
+            self._members[name] = tuple(values)
         return self._sorts[name]
 
     @property
@@ -174,6 +175,8 @@ class Universe:
         last: list[tuple[object, ...]] = []
 
         def repeated(*args: Val) -> Val:
+            # A term made under some bound variables must not be reused under others: its own quantifiers are named by
+            # depth.
             asked = (*args, *self.bound)
             if last and len(last[0]) == len(asked) + 1 and all(map(operator.is_, asked, last[0])):
                 return last[0][-1]
@@ -188,7 +191,8 @@ class Universe:
     @contextmanager
     def collecting(self) -> Iterator[list[Truth]]:
         """Yields a list that collects the side facts produced inside the block."""
-        kept, self.facts = self.facts, []
+        kept = self.facts
+        self.facts = []
         try:
             yield self.facts
         finally:
@@ -197,13 +201,16 @@ class Universe:
     def fact(self, formula: Truth) -> None:
         """Records a side fact about fresh symbols, quantified over the currently bound variables."""
         if formula is not True:
+            # The guards of the enclosing quantifiers are left out. So a caller's fact must be satisfiable for all
+            # values of the variables, also those that the guards exclude.
             self.facts.append(self.close("all", tuple(self.bound), formula))
 
     def axiom(self, name: str, text: str, make: Callable[[], Truth]) -> None:
         """Records an axiom, unless one of that name exists."""
         if name not in self.axioms:
             self.axioms[name] = Axiom(text, True)  # a placeholder, since `make` may request this axiom again
-            kept, self.bound = self.bound, []
+            kept = self.bound
+            self.bound = []
             try:
                 self.axioms[name] = Axiom(text, make())
             finally:
@@ -228,7 +235,8 @@ class Universe:
         if not self.finite:
             return [None]
         if isinstance(leaf, ty.Range):
-            low, high = self.number(leaf.lo), self.number(leaf.hi)
+            low = self.number(leaf.lo)
+            high = self.number(leaf.hi)
             return list(range(low, high + 1)) if high - low < WRITTEN_OUT else [None]
         if isinstance(leaf, ty.Enum | ty.Sort):
             return list(self.members(leaf))
@@ -240,6 +248,8 @@ class Universe:
         leaves: list[Term] = []
         for leaf, value in zip(shape.leaves, row, strict=True):
             if value is None:
+                # Named by depth, so that it differs from every variable in scope, and equal formulas have equal text
+                # for the cache.
                 value = z3.Const(f"%{depth + len(variables)}", self.sort(leaf))
                 variables.append(value)
             leaves.append(value)
@@ -319,12 +329,15 @@ class Universe:
         if isinstance(of, ty.Tuple):
             return self.decide_row(of.items, value.items)
         if isinstance(of, ty.Union):
-            found, start = [], 0
+            decisions = []
+            start = 0
             for case, tag, row in zip(of.cases, value.tags, value.cases, strict=True):
                 if tag is not False:
-                    found += [(conj((tag, guard)), start + at, leaves) for guard, at, leaves in self.decide(case, row)]
+                    decisions += [
+                        (conj((tag, guard)), start + at, leaves) for guard, at, leaves in self.decide(case, row)
+                    ]
                 start += len(self.shapes(case))
-            return found
+            return decisions
         if isinstance(of, ty.Map):
             require_same_keys(of.key, value.key)
         if isinstance(of, COLLECTIONS):
@@ -334,22 +347,23 @@ class Universe:
 
     def decide_row(self, kinds: tuple[ty.Type, ...], items: tuple[Val, ...]) -> flat.Decisions:
         """Like `decide`, for the fields of a record or tuple."""
-        found: flat.Decisions = [(True, 0, ())]
+        decisions: flat.Decisions = [(True, 0, ())]
         for kind, item in zip(kinds, items, strict=True):
-            width, parts = len(self.shapes(kind)), self.decide(kind, item)
-            found = [
+            width = len(self.shapes(kind))
+            parts = self.decide(kind, item)
+            decisions = [
                 (conj((guard, also)), number * width + at, (*leaves, *more))
-                for guard, number, leaves in found
+                for guard, number, leaves in decisions
                 for also, at, more in parts
             ]
-        return found
+        return decisions
 
     def by_shape(self, of: ty.Type, value: Val, make: Callable[[str, tuple[Term, ...]], Val]) -> Val:
         """The result of `make(label, scalars)` for whichever shape the value has."""
         shapes = self.shapes(of)
-        found = self.decide(of, value)
+        decisions = self.decide(of, value)
         result = None
-        for guard, at, leaves in reversed(found):
+        for guard, at, leaves in reversed(decisions):
             made = make(f"/{shapes[at].label}" if len(shapes) > 1 else "", leaves)
             result = made if result is None else choice(self, guard, made, result)
         return result
@@ -358,6 +372,7 @@ class Universe:
 
     def load(self, of: ty.Type, name: str, keys: tuple[Term, ...] = ()) -> Val:
         """The value at `keys` of the family of function symbols called `name`. Equal keys give the same object."""
+        # Keys are identified by their address in z3. The entry keeps them alive, so that no other term gets it.
         place = (name, of, tuple(key if isinstance(key, int) else (key.ast.value,) for key in keys))
         if place not in self._loaded:
             self._loaded[place] = (self._load(of, name, keys), keys)
@@ -441,6 +456,7 @@ class Universe:
         return self._skolem(of, name)
 
     def _skolem(self, of: ty.Type, name: str) -> Term:
+        # A constant would claim that one value serves for all values of the bound variables.
         return self.apply(name, tuple(self.bound), of)
 
     def rigid(self, of: ty.Type, ident: Term) -> Val:
@@ -459,6 +475,7 @@ class Universe:
         """The ident of a collection; a fresh one if it has none yet."""
         if value.ident is not None and value.ident.sort().eq(self.sort(of)):
             return value.ident
+        # Every value has an ident in the intended interpretation, so naming this one excludes no state.
         name = self._skolem(of, self.new(f"the {self.kind(of)}"))
         # No ident equals a set with elements that the type hides. Claiming one would make the hypotheses contradictory.
         has_ident = fits(self, of, value) if self.finite and _hides_elements(of) else True
