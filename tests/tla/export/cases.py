@@ -245,7 +245,7 @@ CASES: dict[str, tuple[str, str]] = {
     "strong_assumption": (TEMPORAL % "strongly_fair", "holds"),
     "always_alone": (UP + "liveness low: always x < 2", "low"),
     "initially": (UP + "initially one: x == 1", "one"),
-    "formula_and_limit": (UP + "liveness low: always x < 2\nmodel ci: limit x < 2", "holds"),
+    "formula_and_limit": (UP + "liveness low: always x < 2\nmodel ci: limit x < 2", "low"),
     # TLC tries both sides of a disjunction in an action.
     "short_circuit": (QUEUE + "action a:\n    when s == [] or s[0] == 1\n    x = 1", "holds"),
     "old_value_under_a_prime": (UP + "step grows:\n    let old = x\n    (x - old)' == 1", "holds"),
