@@ -101,7 +101,10 @@ def tlc(folder: Path, managers: int) -> Run | None:
     module = shutil.copy(HERE / "TwoPhaseCommit.tla", folder)
     (folder / "TwoPhaseCommit.cfg").write_text(f"CONSTANT N = {managers} INIT Init NEXT Next INVARIANT Consistent")
     options = ["-workers", "1", "-deadlock", "-metadir", str(folder / "states")]
-    out, cpu, wall, peak = measured([java, "-XX:+UseParallelGC", "-cp", jar, "tlc2.TLC", *options, module])
+    (folder / ".tlaplus").mkdir(exist_ok=True)
+    (folder / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")  # else TLC looks up a host to send statistics to
+    command = [java, f"-Duser.home={folder}", "-XX:+UseParallelGC", "-cp", jar, "tlc2.TLC", *options, module]
+    out, cpu, wall, peak = measured(command)
     end = out.partition("Model checking completed")[2]
     return Run("TLC", number_before("distinct states", end), number_before("states generated", end), cpu, wall, peak)
 
