@@ -136,8 +136,6 @@ def _assuming(prop: core.Property, scope: Scope) -> Doc:
         formulas = zip(prop.premises, temporal.operands(prop.second, temporal.ASSUMING), strict=True)
         assumed = [doc(module.once(("assumption", one), name, _defining(one, module))) for name, one in formulas]
         return infix("=>", tla.both(*assumed), _temporal(claim, scope))
-    if module.instance.limits:  # TLC would check `[]P` alone as an invariant, and so beyond the limit too
-        return infix("=>", doc("Init"), _temporal(claim, scope))
     step = [
         one for inner in temporal.operands(claim, "always") for one in temporal.operands(inner, temporal.OR_STUTTER)
     ]
