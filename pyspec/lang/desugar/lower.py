@@ -11,6 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
@@ -142,20 +143,43 @@ def _unique(name: str, role: Role | None, out: Lowered, span: Span, numbered: bo
 
 def lower_handler(d: s.HandlerDecl, role: Role | None, out: Lowered) -> None:
     """Lower `on M(...)` to an action with the message as a parameter."""
-    env = Env(out.names)
-    env.role = role
-    message = find_message(d.message.name, env, d.message.span)
-    if message.network == "fifo":
-        params, stmts = _fifo_handler(d, role, env)
-    else:
-        params, stmts = _pool_handler(d, role, env)
     doc, body = suite_doc(d.body)
-    stmts += block(body, env)
+    params, stmts = _lower_receipt(d, body, role, out.names, set())
+    # The names that a fifo handler makes up show in traces, so they change only if the user's own would capture them.
+    if captured := _list_rebound(params, stmts):
+        params, stmts = _lower_receipt(d, body, role, out.names, captured)
     name = _unique(f"on_{d.message.name}", role, out, d.span, numbered=True)
     made = c.Action(
         name, params, tuple(stmts), "handler", role.name if role else None, d.message.name, d.fair, doc, span=d.span
     )
     out.actions.append(made)
+
+
+def _lower_receipt(
+    d: s.HandlerDecl, body: s.Suite, role: Role | None, names: Names, reserved: set[str]
+) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
+    """The parameters and all statements of a handler. No name that is made up for it is one of the `reserved`."""
+    env = Env(names, used=set(reserved))
+    env.role = role
+    message = find_message(d.message.name, env, d.message.span)
+    receive = _fifo_handler if message.network == "fifo" else _pool_handler
+    params, stmts = receive(d, role, env)
+    return params, [*stmts, *block(body, env)]
+
+
+def _list_rebound(params: tuple[c.Param, ...], stmts: list[c.Stmt]) -> set[str]:
+    """The names of a handler's parameters and outermost `let`s to which a later statement gives another value."""
+    bound = {param.name for param in params}
+    rebound = set()
+    for stmt in stmts:
+        for node in descendants(stmt):
+            if isinstance(node, c.Let) and node.value != c.Local(node.value.type, node.name):
+                rebound |= bound & {node.name}
+            elif isinstance(node, c.Any | c.For):
+                rebound |= bound & {node.var}
+        if isinstance(stmt, c.Let):
+            bound.add(stmt.name)
+    return rebound - {"_"}
 
 
 def _bind_self(role: Role, value: c.Expr | None, env: Env, span: Span) -> None:

@@ -1,0 +1,49 @@
+"""Desugaring keeps the verdict: it captures no name, and drops no run and no evaluation error."""
+
+import pytest
+
+from pyspec.check import search
+from pyspec.check.claims import scope_of_search
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+
+
+def _check(text: str) -> str:
+    """The verdict, or `error`; with a mark if it assumes something of forged messages."""
+    instance = instantiate(load_text(text))
+    result = search.check(instance)
+    if result.error:
+        return "error"
+    assumes = any("forged" in line for line in scope_of_search(instance, result).assumed)
+    return f"{result.verdict}, assuming" if assumes else result.verdict
+
+
+ASKING = """protocol asking
+network fifo
+message Ask(about: Node, urgent: bool) from Node to Node
+message Answer from Node to Node
+role Node:
+    asked: bool = false
+    action ask(other in others):
+        when not asked
+        asked = true
+        send Ask(other, true) to other
+    on Answer from peer:
+        assert peer != self
+"""
+
+
+@pytest.mark.parametrize(
+    "handler",
+    [
+        "on Ask(sender, urgent):\n        reply Answer",
+        "on Ask(head, urgent):\n        when urgent\n        reply Answer",
+        "on Ask(about, urgent):\n        let sender = about\n        reply Answer",
+        "on Ask(about, urgent):\n        for sender in {about}:\n            reply Answer",
+        "on Ask(about, urgent) from sender:\n        send Answer to sender",
+    ],
+)
+def test_no_name_in_a_fifo_handler_captures_its_sender_or_its_message(handler: str) -> None:
+    text = f"{ASKING}    {handler}\nmodel ci: Node = 2\n"
+    assert _check(text) == "holds"
+    assert _check(text.replace("peer != self", "peer == self")) == "error"
