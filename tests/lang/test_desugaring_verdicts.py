@@ -47,3 +47,21 @@ def test_no_name_in_a_fifo_handler_captures_its_sender_or_its_message(handler: s
     text = f"{ASKING}    {handler}\nmodel ci: Node = 2\n"
     assert _check(text) == "holds"
     assert _check(text.replace("peer != self", "peer == self")) == "error"
+
+
+PINGS = """protocol pings
+message Ping from Node
+var ticks: 0..2 = 0
+byzantine role Node:
+    idle: bool = false
+fair action tick:
+    when ticks < 2
+    ticks += 1
+def heard(): network.Ping != {}
+def pinged(n: Node): Ping(from = n) in network
+model ci: Node = 2, byzantine = 1
+"""
+
+
+def test_a_test_against_the_empty_set_is_evaluated_beside_a_byzantine_role() -> None:
+    assert _check(f"{PINGS}invariant p: not (ticks > 2 or 2 // ticks in {{}})\n") == "error"

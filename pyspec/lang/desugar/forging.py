@@ -123,10 +123,17 @@ def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
 
 def _adds_nothing(e: c.Op) -> bool:
     """Whether this is `sent or sender in {}`, or `sent | {... for sender in {}}`."""
-    last = e.args[1]
+    first, last = e.args
     senders = None
-    if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in":
+    if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in" and _is_sender_of_read(last.args[0], first):
         senders = last.args[1]
     elif e.op == "set.union" and isinstance(last, c.SetComp):
         senders = last.gens[0].domain
     return isinstance(senders, c.SetLit) and not senders.items
+
+
+def _is_sender_of_read(sender: c.Expr, read: c.Expr) -> bool:
+    """Whether `sender` is a field of the message that `read` looks for. Then it cannot fail unless `read` does."""
+    if not isinstance(read, c.Op) or read.op not in ("set.in", "bag.in"):
+        return False
+    return isinstance(sender, c.Field) and sender.item == read.args[0]
