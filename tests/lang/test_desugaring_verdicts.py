@@ -65,3 +65,14 @@ model ci: Node = 2, byzantine = 1
 
 def test_a_test_against_the_empty_set_is_evaluated_beside_a_byzantine_role() -> None:
     assert _check(f"{PINGS}invariant p: not (ticks > 2 or 2 // ticks in {{}})\n") == "error"
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "liveness p: eventually (heard() and 2 // ticks == 7) or ticks == 2",
+        "action look:\n    when heard()\ninvariant p: (enabled(look) and 2 // ticks == 7) or ticks <= 2",
+    ],
+)
+def test_a_claim_that_is_judged_without_forged_messages_meets_the_errors_behind_them(claim: str) -> None:
+    assert _check(f"{PINGS}{claim}\n") == "error"

@@ -44,7 +44,9 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
     for prop in claims:
         chosen |= choice.needed_by(prop)
         for formula in filter(None, (prop.body, prop.second)):
-            errors.add_formula(formula)
+            # `silence.py` takes forged messages out of these, which skips what is evaluated only after one.
+            withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
+            errors.add_formula(formula, withheld)
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
     for prop in out.properties:
         if prop.kind in SAFETY and prop not in claims:

@@ -5,7 +5,7 @@ In `network.M != {} or 1 // x == 1` the division is evaluated only while no M ha
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
@@ -31,6 +31,7 @@ class HiddenErrors:
         self._reads = reads
         self._variables = {var.name: var for var in out.vars}
         self._of_functions: dict[str, int] = {}
+        self._withheld: Container[str] = ()
 
     def add_action(self, action: c.Action) -> None:
         """Examine the parameters and the statements of an action."""
@@ -38,9 +39,11 @@ class HiddenErrors:
             self.add_formula(param.domain)
         self._block(action.body, {}, NOTHING)
 
-    def add_formula(self, e: c.Expr) -> None:
-        """Examine an expression without free names."""
+    def add_formula(self, e: c.Expr, withheld: Container[str] = ()) -> None:
+        """Examine an expression without free names. It may be evaluated with none of the `withheld` messages forged."""
+        self._withheld = withheld
         self._visit(self._reads.expose(e), {}, NOTHING)
+        self._withheld = ()
 
     def _block(self, block: c.Block, known: Locals, present: Present) -> None:
         for stmt in block:
@@ -97,7 +100,7 @@ class HiddenErrors:
     def _record(self, signs: Signs, risk: int, skips_if: bool | None = None) -> None:
         """Note that a value with these signs decides whether something fails, or skips it by being `skips_if`."""
         for name, grows in signs:
-            if skips_if in (None, grows):
+            if skips_if in (None, grows) or name in self._withheld:
                 self.risks[name] = max(risk, self.risks.get(name, TOTAL))
 
     def _own_risk(self, node: object, present: Present) -> int:
