@@ -76,3 +76,14 @@ def test_a_test_against_the_empty_set_is_evaluated_beside_a_byzantine_role() -> 
 )
 def test_a_claim_that_is_judged_without_forged_messages_meets_the_errors_behind_them(claim: str) -> None:
     assert _check(f"{PINGS}{claim}\n") == "error"
+
+
+@pytest.mark.parametrize(
+    "guard",
+    [
+        "(pinged(n) or 2 // ticks == 1) and n in correct(Node)",
+        "{m for m in {n} if (pinged(m) or 2 // ticks == 1) and m in correct(Node)} != {}",
+    ],
+)
+def test_a_later_condition_that_the_sender_is_correct_excuses_no_error(guard: str) -> None:
+    assert _check(f"{PINGS}action look(n in byzantine(Node)):\n    when {guard}\n") == "error"

@@ -26,9 +26,14 @@ _UNKNOWN: Correct = frozenset()
 
 
 class ForgedReads:
-    """Analyses expressions for the forgeable `messages`, which are given by the names of their placeholders."""
+    """Analyses expressions for the forgeable `messages`, which are given by the names of their placeholders.
 
-    def __init__(self, out: Lowered, messages: Mapping[str, Message]) -> None:
+    With `in_order`, a condition counts only for what is evaluated after it. The value of `a and b` does not depend on
+    `a` where `b` is false, but whether it fails does.
+    """
+
+    def __init__(self, out: Lowered, messages: Mapping[str, Message], in_order: bool = False) -> None:
+        self._in_order = in_order
         self.functions = list(out.functions)  # a copy, since unfolding adds to it
         self._unfolder = Unfolder(self.functions)
         self._byzantine = {var.name: var.type for var in out.vars if var.kind == "byzantine"}
@@ -70,13 +75,26 @@ class ForgedReads:
             then = self._prune(node.then, self._given(node.cond, True, correct))
             other = self._prune(node.other, self._given(node.cond, False, correct))
             return replace(node, cond=self._prune(node.cond, correct), then=then, other=other)
-        correct = self._inside(node, _still_valid(node, correct))
+        if self._in_order and isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
+            operands = []
+            for operand in node.args:
+                operands.append(self._prune(operand, correct))
+                correct = self._given(operand, node.op != "or", correct)
+            return replace(node, args=tuple(operands))
+        outside = _still_valid(node, correct)
+        correct = self._inside(node, outside)
         if isinstance(node, c.Quant):
             deciding = self._given(node.body, node.kind == "exists", correct)
             node = replace(node, domain=self._without_forged(node.var, node.domain, deciding))
         elif isinstance(node, c.SetComp):
             gens = (replace(gen, domain=self._without_forged(gen.var, gen.domain, correct)) for gen in node.gens)
             node = replace(node, gens=tuple(gens))
+            if self._in_order:  # only the body is evaluated after the filter
+                before = self._inside(replace(node, cond=None), outside)
+                body = self._prune(node.body, correct)
+                return replace(
+                    node, gens=self._prune(node.gens, before), cond=self._prune(node.cond, before), body=body
+                )
         return replace(node, **{f.name: self._prune(getattr(node, f.name), correct) for f in fields(node)})
 
     def _inside(self, node: object, correct: Correct) -> Correct:

@@ -33,7 +33,7 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
     """
     messages = forgeable(out)
     choice = _Choice(out, ForgedReads(out, messages))
-    errors = HiddenErrors(out, choice.reads)
+    errors = HiddenErrors(out, messages)
     chosen = {name for name, message in messages.items() if message.network == "fifo"}
     for action in out.actions:
         chosen |= _names(choice.polarity.of_action(action), False) | choice.asserted(action)

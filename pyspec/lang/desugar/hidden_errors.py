@@ -5,7 +5,7 @@ In `network.M != {} or 1 // x == 1` the division is evaluated only while no M ha
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
@@ -15,6 +15,7 @@ from pyspec.lang.core.walk import children
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.typing import narrowing
+from pyspec.lang.typing.names import Message
 from pyspec.lang.typing.narrowing import NOTHING, Present
 
 #: How an expression can fail: never; only by a value beyond the bounds of a type; or by a partial operator.
@@ -26,9 +27,9 @@ _ARITHMETIC = ("add", "sub", "mul", "neg")
 class HiddenErrors:
     """Collects in `risks`, for the placeholder of each message type, the worst failure that it may hide."""
 
-    def __init__(self, out: Lowered, reads: ForgedReads) -> None:
+    def __init__(self, out: Lowered, messages: Mapping[str, Message]) -> None:
         self.risks: dict[str, int] = {}
-        self._reads = reads
+        self._reads = ForgedReads(out, messages, in_order=True)
         self._variables = {var.name: var for var in out.vars}
         self._of_functions: dict[str, int] = {}
         self._withheld: Container[str] = ()

@@ -158,7 +158,7 @@ class _Silence:
         """The message types whose forged messages count as sent in a formula, and may make it true or defined."""
         # A new analysis, since rewriting may have added copies of recursive functions.
         reads = ForgedReads(self.out, self.messages)
-        errors = HiddenErrors(self.out, reads)
+        errors = HiddenErrors(self.out, self.messages)
         errors.add_formula(formula)
         helping = {name for name, grows in reads.signs(formula) if grows}
         helping |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
