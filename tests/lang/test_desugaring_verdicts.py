@@ -87,3 +87,8 @@ def test_a_claim_that_is_judged_without_forged_messages_meets_the_errors_behind_
 )
 def test_a_later_condition_that_the_sender_is_correct_excuses_no_error(guard: str) -> None:
     assert _check(f"{PINGS}action look(n in byzantine(Node)):\n    when {guard}\n") == "error"
+
+
+def test_a_repeated_key_that_a_forged_message_skips_is_listed_as_assumed() -> None:
+    action = "action look(a: bool, b: bool):\n    when heard() or {a: true, b: false}[a]\n"
+    assert _check(PINGS + action) == "holds, assuming"

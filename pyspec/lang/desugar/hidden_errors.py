@@ -120,7 +120,8 @@ class HiddenErrors:
         stored = node.args[1:] if isinstance(node, c.Op) else children(node)
         values = [value for value in stored if isinstance(value, c.Expr)]
         if all(isinstance(value.type, t.Sort | t.Enum | t.Bool) for value in values):
-            return TOTAL
+            # Such values are within their types, but a key of a literal may still be repeated or missing.
+            return BOUNDED if isinstance(node, c.MapLit) else TOTAL
         computed = any(isinstance(value, c.Op) and value.op in _ARITHMETIC for value in values)
         # Waiting for a message of the previous round is too common to pay for with a state for each forged message.
         is_message = isinstance(node.type, t.Record) and node.type.message
