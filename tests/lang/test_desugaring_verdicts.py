@@ -92,3 +92,32 @@ def test_a_later_condition_that_the_sender_is_correct_excuses_no_error(guard: st
 def test_a_repeated_key_that_a_forged_message_skips_is_listed_as_assumed() -> None:
     action = "action look(a: bool, b: bool):\n    when heard() or {a: true, b: false}[a]\n"
     assert _check(PINGS + action) == "holds, assuming"
+
+
+FLOOD = """protocol flood
+message Ping from Node to Node via NETWORK
+byzantine role Node:
+    odd: bool = false
+    fair on Ping:
+        odd = not odd
+model ci: Node = 2, byzantine = 1
+"""
+WAITING = "def waiting(n: Node): exists m in network.Ping: m.to == n\n"
+RESTING = """var rested: bool = false
+strongly fair action rest:
+    when all n in correct(Node): not waiting(n)
+    rested = true
+"""
+
+
+@pytest.mark.parametrize(
+    ("network", "claim"),
+    [
+        ("bag", f"{WAITING}liveness p: always eventually all n in correct(Node): not waiting(n)"),
+        ("bag", f"{WAITING}step p: all n in correct(Node): n.odd' == n.odd or not waiting(n)'"),
+        ("bag", f"{WAITING}{RESTING}liveness p: eventually rested"),
+        ("fifo", "liveness p: always eventually not enabled(on_Ping)"),
+    ],
+)
+def test_a_byzantine_node_can_keep_sending_faster_than_its_messages_are_taken(network: str, claim: str) -> None:
+    assert _check(f"{FLOOD.replace('NETWORK', network)}{claim}\n") == "violated"

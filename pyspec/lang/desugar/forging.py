@@ -42,8 +42,8 @@ def fault_name(name: str, out: Lowered) -> str:
 def forge_action(message: Message, out: Lowered) -> c.Action:
     """Build `forge_M`, in which a Byzantine node sends any message of this type.
 
-    The forged messages in flight are limited to as many as one step can observe. The next can be sent once one has been
-    received.
+    The forged messages in flight are limited to as many as can be told apart: one, or two. The next can be sent once one
+    has been received.
     """
     span = message.decl.span
     record = message.record
@@ -53,11 +53,14 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     parts = {name: c.Field(value_type(kind), msg, name, span=span) for name, kind in record.fields}
     if message.network == "fifo":
         queue, _ = channel_at(message, parts["from"], parts["to"], span)
-        free = op("eq", BOOL, span, op("seq.len", INT, span, queue), c.Lit(INT, 0, span=span))
+        length = op("seq.len", INT, span, queue)
+        free = op("eq", BOOL, span, length, c.Lit(INT, 0, span=span))
+        if _can_see_second_copy(message, out):
+            free = op("lt", BOOL, span, length, c.Lit(INT, 2, span=span))
     else:
         pool = c.StateVar(value_type(out.names.vars[message.var].type), message.var, span=span)
         free = op("not", BOOL, span, op(f"{message.network}.in", BOOL, span, msg, pool))
-        if message.network == "bag" and _read_by_handler(message, out):
+        if message.network == "bag" and _can_see_second_copy(message, out):
             free = op("lt", BOOL, span, op("bag.count", INT, span, pool, msg), c.Lit(INT, 2, span=span))
     payload = tuple(parts[name] for name, _ in message.payload)
     body = (c.When(free, span=span), store(message, payload, parts["from"], parts.get("to"), span))
@@ -80,11 +83,21 @@ def is_forge_step(message: Message, out: Lowered) -> c.Expr:
     return c.Quant(BOOL, "exists", msg.name, added, is_forged, span=span)
 
 
-def _read_by_handler(message: Message, out: Lowered) -> bool:
-    """Whether a handler that has taken a message of this type can see a second copy of it."""
+def _can_see_second_copy(message: Message, out: Lowered) -> bool:
+    """Whether it can matter that a forged message is still in flight just after a handler has taken one.
+
+    A claim about one state cannot tell, since the next message can be forged before that state is looked at. A step
+    takes at most one message, so with two the network need never be without one, and a third shows nothing new.
+    """
+    handlers = [a for a in out.actions if a.kind == "handler" and a.message == message.record.name]
+    claims = [p for p in out.properties if p.kind in ("step", *c.LIVENESS)]
     functions = {function.name: function for function in out.functions}
-    handlers = (a for a in out.actions if a.kind == "handler" and a.message == message.record.name)
-    return any(placeholder(message) in variables_read(handler.body, functions) for handler in handlers)
+    if message.network == "fifo":  # only `enabled` reads such a queue, and any type of message may be at its head
+        return message.var in variables_read(tuple(claims), functions)
+    readers: list[object] = [*claims, *(handler.body for handler in handlers)]
+    if any(p.kind in c.LIVENESS for p in claims):  # fairness may force an action that is enabled only in the gap
+        readers += [a for a in out.actions if a not in handlers]
+    return bool(handlers) and placeholder(message) in variables_read(tuple(readers), functions)
 
 
 def nobody(messages: Iterable[Message]) -> dict[str, c.Expr]:
