@@ -62,14 +62,15 @@ def fairness_of(spec: c.Spec) -> tuple[Fairness, ...]:
     """All fairness conditions of a protocol."""
     if isinstance(spec, FairSpec):
         return spec.fairness
-    return _of_each(spec.actions)
+    return _list_own_fairness(spec.actions)
 
 
-def _of_each(actions: Iterable[c.Action]) -> tuple[Fairness, ...]:
-    return tuple(_own(action) for action in actions if action.fair is not None)
+def _list_own_fairness(actions: Iterable[c.Action]) -> tuple[Fairness, ...]:
+    return tuple(_build_own_fairness(action) for action in actions if action.fair is not None)
 
 
-def _own(action: c.Action) -> Fairness:
+def _build_own_fairness(action: c.Action) -> Fairness:
+    # `fair action` is fair to each value of its parameters, so a handler is fair to each message, or each queue.
     values = tuple(c.Local(p.type, p.name) for p in action.params)
     return Fairness(action.fair == "strong", (Member(action.name, values),), span=action.span)
 
@@ -79,19 +80,24 @@ def _own(action: c.Action) -> Fairness:
 
 def declared_fairness(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
     """The fairness of each `fair action`, then that of the lines `fair A, B`."""
-    return (*_of_each(out.actions), *together(decls, out))
+    return (*_list_own_fairness(out.actions), *together(decls, out))
 
 
 def together(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
     """The fairness of the lines `fair A, B`, at top level and in roles."""
-    found: list[Fairness] = []
+    conditions: list[Fairness] = []
+
+    def add(decl: s.FairDecl, role: Role | None) -> None:
+        conditions.extend(_lower_declaration(decl, role, out))
+
     for d in decls:
-        role = out.names.roles[d.name] if isinstance(d, s.RoleDecl) else None
-        for item in d.items if isinstance(d, s.RoleDecl) else (d,):
-            if isinstance(item, s.FairDecl):
-                # The defaults bind the loop variables; mypy cannot infer the type of such a lambda.
-                out.attempt(lambda i=item, r=role: found.extend(_conditions(i, r, out)))  # type: ignore[misc]
-    return tuple(found)
+        if isinstance(d, s.FairDecl):
+            out.attempt(partial(add, d, None))
+        elif isinstance(d, s.RoleDecl):
+            for item in d.items:
+                if isinstance(item, s.FairDecl):
+                    out.attempt(partial(add, item, out.names.roles[d.name]))
+    return tuple(conditions)
 
 
 def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -> list[T]:
@@ -111,29 +117,32 @@ def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -
 _Use = tuple[s.FairStep, c.Action, dict[str, c.Expr]]
 
 
-def _conditions(d: s.FairDecl, role: Role | None, out: Lowered) -> list[Fairness]:
+def _lower_declaration(d: s.FairDecl, role: Role | None, out: Lowered) -> list[Fairness]:
     """Lower one `fair A, B` declaration. A shared name puts all its actions into the one condition.
 
     A quantified name has one type, so actions that give it different types get a condition for each.
     """
-    uses = [apply_by_role(_find(step, role, out), partial(_use, step, role, out.names)) for step in d.steps]
+    uses = [apply_by_role(_find(step, role, out), partial(_build_use, step, role, out.names)) for step in d.steps]
     conditions = []
-    for kinds in dict.fromkeys(map(_kinds, uses[0])):
-        alike = [[use for use in of_step if _kinds(use) == kinds] for of_step in uses]
+    for kinds in dict.fromkeys(map(_list_types, uses[0])):
+        alike = [[use for use in of_step if _list_types(use) == kinds] for of_step in uses]
+        # Types that some entry lacks get no condition. That assumes less, so it makes no claim hold.
         if all(alike):
-            conditions.append(_fairness(d, role, [use for of_step in alike for use in of_step]))
-    return conditions or [_fairness(d, role, [use for of_step in uses for use in of_step])]  # raises the mismatch
+            conditions.append(_build_condition(d, role, [use for of_step in alike for use in of_step]))
+    if conditions:
+        return conditions
+    return [_build_condition(d, role, [use for of_step in uses for use in of_step])]  # raises the mismatch
 
 
-def _use(step: s.FairStep, role: Role | None, names: Names, action: c.Action) -> _Use:
-    return step, action, _given(step, action, role, names)
+def _build_use(step: s.FairStep, role: Role | None, names: Names, action: c.Action) -> _Use:
+    return step, action, _bind_arguments(step, action, role, names)
 
 
-def _kinds(use: _Use) -> frozenset[tuple[str, t.Type]]:
+def _list_types(use: _Use) -> frozenset[tuple[str, t.Type]]:
     return frozenset((name, value.type) for name, value in use[2].items())
 
 
-def _fairness(d: s.FairDecl, role: Role | None, members: list[_Use]) -> Fairness:
+def _build_condition(d: s.FairDecl, role: Role | None, members: list[_Use]) -> Fairness:
     """One condition for these actions. In a role it applies to each node separately."""
     kinds: dict[str, t.Type] = {}
     for step, _, given in members:
@@ -146,12 +155,12 @@ def _fairness(d: s.FairDecl, role: Role | None, members: list[_Use]) -> Fairness
         if missing:
             message = f"this action lacks the argument `{missing[0]}`, which the others have"
             raise error("E0426", message, step.span, "pass it to every action, or write `_` in all of them")
-    found = tuple(Member(action.name, tuple(given[name] for name in kinds)) for _, action, given in members)
-    text = ", ".join(_text(step) for step in d.steps)
-    return Fairness(d.strong, found, f"{role.name}: {text}" if role is not None else text, span=d.span)
+    lowered = tuple(Member(action.name, tuple(given[name] for name in kinds)) for _, action, given in members)
+    text = ", ".join(_format_step(step) for step in d.steps)
+    return Fairness(d.strong, lowered, f"{role.name}: {text}" if role is not None else text, span=d.span)
 
 
-def _text(step: s.FairStep) -> str:
+def _format_step(step: s.FairStep) -> str:
     return step.action.name + (f"({', '.join(a.name for a in step.args)})" if step.args else "")
 
 
@@ -167,31 +176,31 @@ def _find(step: s.FairStep, role: Role | None, out: Lowered) -> tuple[c.Action, 
 
 def parameters(action: c.Action, names: Names) -> dict[str, c.Expr]:
     """The values that distinguish the steps of an action: its node (for a handler, the receiver) and its parameters."""
-    found: dict[str, c.Expr] = {p.name: c.Local(p.type, p.name) for p in action.params}
+    values: dict[str, c.Expr] = {p.name: c.Local(p.type, p.name) for p in action.params}
     role = names.roles.get(action.role or "")
-    if role is None or role.decl.self_name in found:
-        return found
+    if role is None or role.decl.self_name in values:
+        return values
     let = next(x for x in action.body if isinstance(x, c.Let) and x.name == role.decl.self_name)
-    return {role.decl.self_name: let.value, **found}
+    return {role.decl.self_name: let.value, **values}
 
 
-def _given(step: s.FairStep, action: c.Action, role: Role | None, names: Names) -> dict[str, c.Expr]:
+def _bind_arguments(step: s.FairStep, action: c.Action, role: Role | None, names: Names) -> dict[str, c.Expr]:
     known = parameters(action, names)
-    found: dict[str, c.Expr] = {}
+    quantified: dict[str, c.Expr] = {}
     if role is not None:
-        found[role.decl.self_name] = known.pop(role.decl.self_name)
+        quantified[role.decl.self_name] = known.pop(role.decl.self_name)
     if len(step.args) > len(known):
         usage = f"its parameters are {', '.join(known)}" if known else "it has none"
         raise error("E0323", f"too many arguments for action {step.action.name}", step.span, usage)
     for name, value in zip(step.args, known.values(), strict=False):
         if name.name == "_":
             continue
-        _refuse_known(name, value.type, found, role, names)
+        _refuse_known(name, value.type, quantified, role, names)
         if not isinstance(value.type, t.Bool | t.Int | t.Enum | t.Sort):
             message = f"fairness cannot be quantified over the type {article(value.type).partition(' ')[2]}"
             raise error("E0426", message, name.span, "write `_`, or name elements of a sort, an enum, or numbers")
-        found[name.name] = value
-    return found
+        quantified[name.name] = value
+    return quantified
 
 
 def _refuse_known(name: s.Name, kind: t.Type, given: Container[str], role: Role | None, names: Names) -> None:
@@ -214,8 +223,10 @@ def _refuse_known(name: s.Name, kind: t.Type, given: Container[str], role: Role 
 
 def with_fairness(spec: c.Spec, every: tuple[Fairness, ...]) -> c.Spec:
     """Attach the fairness conditions to a protocol."""
-    if not any(one.text or one.condition for one in every):
+    # `Action.fair` says it all, unless there is a line `fair A, B` or a condition for Byzantine nodes.
+    if not any(fairness.text or fairness.condition for fairness in every):
         return spec
+    # The first condition of an action wins, which is its own `fair` if it has one.
     strength = {m.action: "strong" if f.strong else "weak" for f in reversed(every) for m in f.members}
     actions = tuple(replace(a, fair=strength.get(a.name)) for a in spec.actions)
     return FairSpec(**{**vars(spec), "actions": actions}, fairness=every)

@@ -69,74 +69,79 @@ class ForgedReads:
         if not isinstance(node, c.Expr | c.Gen):
             return node
         if isinstance(node, c.Op) and node.op == "set.in" and self._is_placeholder(node.args[1]):
-            if self._is_correct(_sender(node.args[0]), correct):
+            # The placeholder stands for Byzantine nodes, so it does not contain a correct one.
+            if self._is_correct(_simplify_sender(node.args[0]), correct):
                 return FALSE
         elif isinstance(node, c.IfExpr):
-            then = self._prune(node.then, self._given(node.cond, True, correct))
-            other = self._prune(node.other, self._given(node.cond, False, correct))
+            then = self._prune(node.then, self._assume(node.cond, True, correct))
+            other = self._prune(node.other, self._assume(node.cond, False, correct))
             return replace(node, cond=self._prune(node.cond, correct), then=then, other=other)
         if self._in_order and isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
             operands = []
             for operand in node.args:
                 operands.append(self._prune(operand, correct))
-                correct = self._given(operand, node.op != "or", correct)
+                correct = self._assume(operand, node.op != "or", correct)
             return replace(node, args=tuple(operands))
-        outside = _still_valid(node, correct)
-        correct = self._inside(node, outside)
+        outside = _keep_valid(node, correct)
+        correct = self._assume_inside(node, outside)
         if isinstance(node, c.Quant):
-            deciding = self._given(node.body, node.kind == "exists", correct)
-            node = replace(node, domain=self._without_forged(node.var, node.domain, deciding))
+            # Only an element for which the body is true decides `exists`, and one for which it is false `all`.
+            deciding = self._assume(node.body, node.kind == "exists", correct)
+            node = replace(node, domain=self._drop_forged(node.var, node.domain, deciding))
         elif isinstance(node, c.SetComp):
-            gens = (replace(gen, domain=self._without_forged(gen.var, gen.domain, correct)) for gen in node.gens)
+            gens = (replace(gen, domain=self._drop_forged(gen.var, gen.domain, correct)) for gen in node.gens)
             node = replace(node, gens=tuple(gens))
             if self._in_order:  # only the body is evaluated after the filter
-                before = self._inside(replace(node, cond=None), outside)
+                before = self._assume_inside(replace(node, cond=None), outside)
                 body = self._prune(node.body, correct)
                 return replace(
                     node, gens=self._prune(node.gens, before), cond=self._prune(node.cond, before), body=body
                 )
         return replace(node, **{f.name: self._prune(getattr(node, f.name), correct) for f in fields(node)})
 
-    def _inside(self, node: object, correct: Correct) -> Correct:
+    def _assume_inside(self, node: object, correct: Correct) -> Correct:
         """What may be assumed in the parts of a node, since their values do not matter otherwise."""
         if isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
-            return self._given(node, node.op == "and", correct)
+            # Unless all operands of `and` are true, it is false whatever the others are; `or` and `implies` likewise.
+            return self._assume(node, node.op == "and", correct)
         if isinstance(node, c.LetExpr):
-            return correct | _copied(node.value, c.Local(node.value.type, node.name), correct)
+            return correct | _copy_facts(node.value, c.Local(node.value.type, node.name), correct)
         if isinstance(node, c.Quant):
-            return correct | self._of_element(node.var, node.domain)
+            return correct | self._assume_of_element(node.var, node.domain)
         if isinstance(node, c.SetComp):
-            return self._given(node.cond, True, correct.union(*(self._of_element(g.var, g.domain) for g in node.gens)))
+            return self._assume(
+                node.cond, True, correct.union(*(self._assume_of_element(g.var, g.domain) for g in node.gens))
+            )
         return correct
 
-    def _given(self, cond: c.Expr | None, truth: bool, correct: Correct) -> Correct:
+    def _assume(self, cond: c.Expr | None, truth: bool, correct: Correct) -> Correct:
         """Add the nodes that are correct if a condition has this truth value."""
         if not isinstance(cond, c.Op):
             return correct
         if cond.op == "not":
-            return self._given(cond.args[0], not truth, correct)
+            return self._assume(cond.args[0], not truth, correct)
         if cond.op == ("and" if truth else "or"):
             for part in cond.args:
-                correct = self._given(part, truth, correct)
+                correct = self._assume(part, truth, correct)
             return correct
         if cond.op == "implies" and not truth:
-            return self._given(cond.args[1], False, self._given(cond.args[0], True, correct))
+            return self._assume(cond.args[1], False, self._assume(cond.args[0], True, correct))
         if cond.op == ("eq" if truth else "ne"):
             left, right = cond.args
-            return correct | _copied(left, right, correct) | _copied(right, left, correct)
+            return correct | _copy_facts(left, right, correct) | _copy_facts(right, left, correct)
         if cond.op == "set.in":
-            excluded = _subtracted(cond.args[1]) if truth else cond.args[1]
+            excluded = _find_subtracted(cond.args[1]) if truth else cond.args[1]
             if isinstance(excluded, c.StateVar) and excluded.name in self._byzantine:
                 return correct | {(cond.args[0], excluded.name)}
         return correct
 
-    def _of_element(self, name: str, domain: c.Expr) -> Correct:
-        excluded = _subtracted(domain)
+    def _assume_of_element(self, name: str, domain: c.Expr) -> Correct:
+        excluded = _find_subtracted(domain)
         if isinstance(excluded, c.StateVar) and excluded.name in self._byzantine and isinstance(domain.type, t.Set):
             return frozenset({(c.Local(domain.type.item, name), excluded.name)})
         return _UNKNOWN
 
-    def _without_forged(self, name: str, domain: c.Expr, correct: Correct) -> c.Expr:
+    def _drop_forged(self, name: str, domain: c.Expr, correct: Correct) -> c.Expr:
         """Reduce `network.M` to the sent messages, if only the elements with a correct sender matter."""
         if not (isinstance(domain, c.Op) and domain.op == "set.union" and len(domain.args) == 2):
             return domain
@@ -158,7 +163,7 @@ class ForgedReads:
         return bool(roles) and all((node, name) in correct for name in roles)
 
 
-def _still_valid(node: object, correct: Correct) -> Correct:
+def _keep_valid(node: object, correct: Correct) -> Correct:
     """Drop what a node invalidates in its parts: by binding a name again, or by reading the next state."""
     binders = node.gens if isinstance(node, c.SetComp) else (node.gen if isinstance(node, c.SeqComp) else node,)
     bound = {name for binder in binders for name in bound_names(binder).values()}
@@ -166,20 +171,21 @@ def _still_valid(node: object, correct: Correct) -> Correct:
     def changes(part: object) -> bool:
         if isinstance(part, c.Local):
             return part.name in bound and not isinstance(node, c.Gen)  # its comprehension has dropped those
+        # Which nodes are Byzantine never changes, but a variable may name another node in the next state.
         return isinstance(node, c.Prime) and isinstance(part, c.StateVar | c.Call)
 
     return frozenset(fact for fact in correct if not any(map(changes, descendants(fact[0]))))
 
 
-def _copied(source: c.Expr, target: c.Expr, correct: Correct) -> Correct:
+def _copy_facts(source: c.Expr, target: c.Expr, correct: Correct) -> Correct:
     return frozenset((target, role) for node, role in correct if node == source)
 
 
-def _subtracted(nodes: c.Expr) -> c.Expr | None:
+def _find_subtracted(nodes: c.Expr) -> c.Expr | None:
     return nodes.args[1] if isinstance(nodes, c.Op) and nodes.op == "set.diff" else None
 
 
-def _sender(e: c.Expr) -> c.Expr:
+def _simplify_sender(e: c.Expr) -> c.Expr:
     """Simplify `M(from = r).from` to `r`."""
     if isinstance(e, c.Field) and isinstance(e.item, c.RecordExpr) and isinstance(e.item.type, t.Record):
         return e.item.fields[[name for name, _ in e.item.type.fields].index(e.name)]

@@ -42,8 +42,8 @@ def fault_name(name: str, out: Lowered) -> str:
 def forge_action(message: Message, out: Lowered) -> c.Action:
     """Build `forge_M`, in which a Byzantine node sends any message of this type.
 
-    The forged messages in flight are limited to as many as can be told apart: one, or two. The next can be sent once one
-    has been received.
+    The forged messages in flight are limited to as many as can be told apart: one, or two. The next can be sent once
+    one has been received.
     """
     span = message.decl.span
     record = message.record
@@ -78,6 +78,7 @@ def is_forge_step(message: Message, out: Lowered) -> c.Expr:
     added = op(f"{message.network}.diff", before.type, span, c.Prime(before.type, before, span=span), before)
     if message.network == "bag":
         added = op("bag.support", t.Set(record), span, added)
+    # No user can write this name, so the test may stand inside any formula.
     msg = c.Local(record, "msg..0", span=span)
     is_forged = op("set.in", BOOL, span, c.Field(message.sender, msg, "from", span=span), senders)
     return c.Quant(BOOL, "exists", msg.name, added, is_forged, span=span)
@@ -121,22 +122,24 @@ def resolve(out: Lowered, by_steps: list[Message]) -> None:
 
 def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
     """Substitute the placeholders in a node, and drop reads of forged messages whose set of senders is empty."""
-    found: Any = node
+    rebuilt: Any = node
     if isinstance(node, tuple):
-        found = tuple(filled(item, values) for item in node)
+        rebuilt = tuple(filled(item, values) for item in node)
     elif isinstance(node, c.StateVar) and node.name in values:
-        found = replace(values[node.name], span=node.span)
+        rebuilt = replace(values[node.name], span=node.span)
     elif isinstance(node, _NODES):
-        found = replace(node, **{f.name: filled(getattr(node, f.name), values) for f in fields(node)})
-        if isinstance(found, c.Op) and len(found.args) == 2 and _adds_nothing(found):
-            found = found.args[0]
-    result: Node = found
+        rebuilt = replace(node, **{f.name: filled(getattr(node, f.name), values) for f in fields(node)})
+        if isinstance(rebuilt, c.Op) and len(rebuilt.args) == 2 and _adds_nothing(rebuilt):
+            rebuilt = rebuilt.args[0]
+    result: Node = rebuilt
     return result
 
 
 def _adds_nothing(e: c.Op) -> bool:
     """Whether this is `sent or sender in {}`, or `sent | {... for sender in {}}`."""
     first, last = e.args
+    # Each drops only what cannot fail: a field of a message that is evaluated anyway, or a comprehension whose
+    # outermost domain is empty.
     senders = None
     if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in" and _is_sender_of_read(last.args[0], first):
         senders = last.args[1]

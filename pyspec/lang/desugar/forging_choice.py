@@ -34,38 +34,42 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
     messages = forgeable(out)
     choice = _Choice(out, ForgedReads(out, messages))
     errors = HiddenErrors(out, messages)
+    # The order in a queue matters, so there is no one state in which all messages have been sent.
     chosen = {name for name, message in messages.items() if message.network == "fifo"}
     for action in out.actions:
-        chosen |= _names(choice.polarity.of_action(action), False) | choice.asserted(action)
+        # A step that a message can disable or change would be lost if the message were there from the start.
+        chosen |= _select_names(choice.polarity.of_action(action), False) | choice.find_asserted(action)
         errors.add_action(action)
     for observer in (*observers, *out.init_where):
-        chosen |= _names(choice.reads.signs(observer))
-    claims = _claims(out.properties)
+        # These choose or identify states, and neither truth value is the worst.
+        chosen |= _select_names(choice.reads.signs(observer))
+    claims = _list_claims(out.properties)
     for prop in claims:
-        chosen |= choice.needed_by(prop)
+        chosen |= choice.find_needed(prop)
         for formula in filter(None, (prop.body, prop.second)):
             # `silence.py` takes forged messages out of these, which skips what is evaluated only after one.
             withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
             errors.add_formula(formula, withheld)
+    # The steps of a proof are added only after this: what they may hide is listed as assumed, and costs no states.
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
     for prop in out.properties:
         if prop.kind in SAFETY and prop not in claims:
             errors.add_formula(prop.body)
-    awaited = _names(NONE.union(*map(choice.polarity.of_action, out.actions)))
+    awaited = _select_names(NONE.union(*map(choice.polarity.of_action, out.actions)))
     for name, message in messages.items():
         message.awaited = name not in chosen and name in awaited
         message.assumed_in_bounds = name not in chosen and errors.risks.get(name, TOTAL) != TOTAL
     return [message for name, message in messages.items() if name in chosen]
 
 
-def _claims(properties: list[c.Property]) -> list[c.Property]:
+def _list_claims(properties: list[c.Property]) -> list[c.Property]:
     """The properties other than the steps of a proof, which may count forged messages as sent and then say so."""
     cited = {name for prop in properties if prop.kind in SAFETY for name in prop.premises}
     proof_steps = {prop.name for prop in properties if prop.kind in SAFETY and prop.name in cited}
     return [prop for prop in properties if prop.kind not in ("lemma", "hint") and prop.name not in proof_steps]
 
 
-def _names(signs: Signs, grows: bool | None = None) -> set[str]:
+def _select_names(signs: Signs, grows: bool | None = None) -> set[str]:
     """The placeholders that have this sign, or any."""
     return {name for name, sign in signs if grows in (None, sign)}
 
@@ -78,32 +82,33 @@ class _Choice:
         self.reads = reads
         self.polarity = Polarity(out.functions, forgeable(out))
 
-    def asserted(self, action: c.Action) -> set[str]:
+    def find_asserted(self, action: c.Action) -> set[str]:
         """The messages that can make an assertion true. It fails in the runs that a guard of its negation allows."""
-        return _names(self.polarity.of_action(replace(action, body=_failing(action.body))), False)
+        return _select_names(self.polarity.of_action(replace(action, body=_negate_assertions(action.body))), False)
 
-    def needed_by(self, prop: c.Property) -> set[str]:
+    def find_needed(self, prop: c.Property) -> set[str]:
         if prop.kind in PROGRESS:
-            return self._of_progress(prop)
+            return self._find_for_progress(prop)
+        # A goal that messages only make true is reached with all of them if it is reached with some.
         if prop.kind == "reachable":
-            return _names(self.reads.signs(prop.body), False)
-        return self._of_safety(prop.body, about_one_state=prop.kind == "invariant")
+            return _select_names(self.reads.signs(prop.body), False)
+        return self._find_for_safety(prop.body, about_one_state=prop.kind == "invariant")
 
-    def _of_safety(self, formula: c.Expr, about_one_state: bool) -> set[str]:
+    def _find_for_safety(self, formula: c.Expr, about_one_state: bool) -> set[str]:
         # No order of forging is the worst for a claim about a step, and nothing is forged in an initial state.
-        needed = _names(self.reads.signs(formula), True if about_one_state else None)
+        needed = _select_names(self.reads.signs(formula), True if about_one_state else None)
         if about_one_state:  # `silence.py` evaluates these without forged messages
-            needed -= self.polarity.through(formula, PREFIX) - _names(self.polarity.of(formula), False)
-        return needed | self._of_taken(formula)
+            needed -= self.polarity.through(formula, PREFIX) - _select_names(self.polarity.of(formula), False)
+        return needed | self._find_for_taken(formula)
 
-    def _of_taken(self, formula: c.Expr) -> set[str]:
+    def _find_for_taken(self, formula: c.Expr) -> set[str]:
         """The messages that the actions in `taken(...)` read, where being taken can make a formula true."""
         taken = {node.op for node in descendants(formula) if is_taken(node)}
-        helping = _names(Polarity(self.out.functions, taken).of(formula), True) if taken else set()
+        helping = _select_names(Polarity(self.out.functions, taken).of(formula), True) if taken else set()
         names = {self.out.names.functions[name].name for name in helping}
-        return _names(NONE.union(*(self.polarity.of_action(a) for a in self.out.actions if a.name in names)))
+        return _select_names(NONE.union(*(self.polarity.of_action(a) for a in self.out.actions if a.name in names)))
 
-    def _of_progress(self, prop: c.Property) -> set[str]:
+    def _find_for_progress(self, prop: c.Property) -> set[str]:
         """A claim of progress is evaluated without forged messages, which needs that they can only make it true.
 
         Counting them as sent instead would not do: fairness would ignore messages that the claim sees.
@@ -121,12 +126,12 @@ class _Choice:
         signs = NONE.union(*map(self.polarity.of, claimed))
         premises = frozenset((name, not grows) for part in assumed for name, grows in self.polarity.of(part))
         # All parts of a claim must see the same messages, so here the reads with a correct sender count too.
-        needed = _names(signs | premises, True) & _names(signs | premises, False)
-        needed |= _names(premises, True) & _names(NONE.union(*map(self.polarity.of, invariances)))
-        needed |= _names(NONE.union(*map(self.reads.signs, claimed)), False)
-        needed |= _names(NONE.union(*map(self.reads.signs, assumed)), True)
+        needed = _select_names(signs | premises, True) & _select_names(signs | premises, False)
+        needed |= _select_names(premises, True) & _select_names(NONE.union(*map(self.polarity.of, invariances)))
+        needed |= _select_names(NONE.union(*map(self.reads.signs, claimed)), False)
+        needed |= _select_names(NONE.union(*map(self.reads.signs, assumed)), True)
         for part in invariances:
-            needed |= self._of_safety(part, about_one_state=_is_of_every_state(part))
+            needed |= self._find_for_safety(part, about_one_state=_is_of_every_state(part))
         return needed
 
 
@@ -135,16 +140,16 @@ def _is_of_every_state(invariance: c.Expr) -> bool:
     return is_temporal(invariance) and not of_steps(invariance)
 
 
-def _failing(block: c.Block) -> c.Block:
+def _negate_assertions(block: c.Block) -> c.Block:
     """The statements, with a guard that it is false in place of each assertion."""
 
     def rewrite(stmt: c.Stmt) -> c.Stmt:
         if isinstance(stmt, c.Assert):
             return c.When(c.Op(stmt.cond.type, "not", (stmt.cond,)))
         if isinstance(stmt, c.If):
-            return replace(stmt, then=_failing(stmt.then), other=_failing(stmt.other))
+            return replace(stmt, then=_negate_assertions(stmt.then), other=_negate_assertions(stmt.other))
         if isinstance(stmt, c.Either):
-            return replace(stmt, branches=tuple(map(_failing, stmt.branches)))
-        return replace(stmt, body=_failing(stmt.body)) if isinstance(stmt, c.For) else stmt
+            return replace(stmt, branches=tuple(map(_negate_assertions, stmt.branches)))
+        return replace(stmt, body=_negate_assertions(stmt.body)) if isinstance(stmt, c.For) else stmt
 
     return tuple(map(rewrite, block))

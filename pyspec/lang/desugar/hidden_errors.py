@@ -1,6 +1,10 @@
 """Finds the evaluation errors that forged messages would hide if they all counted as sent.
 
 In `network.M != {} or 1 // x == 1` the division is evaluated only while no M has been sent.
+
+The analysis may overstate a risk, which costs states or a line among the assumptions. It must not understate one. A
+guard statement hides nothing: a type whose messages can make one false is forged by steps, and otherwise more messages
+only let more of the action be evaluated.
 """
 
 from __future__ import annotations
@@ -38,7 +42,7 @@ class HiddenErrors:
         """Examine the parameters and the statements of an action."""
         for param in action.params:
             self.add_formula(param.domain)
-        self._block(action.body, {}, NOTHING)
+        self._visit_block(action.body, {}, NOTHING)
 
     def add_formula(self, e: c.Expr, withheld: Container[str] = ()) -> None:
         """Examine an expression without free names. It may be evaluated with none of the `withheld` messages forged."""
@@ -46,7 +50,7 @@ class HiddenErrors:
         self._visit(self._reads.expose(e), {}, NOTHING)
         self._withheld = ()
 
-    def _block(self, block: c.Block, known: Locals, present: Present) -> None:
+    def _visit_block(self, block: c.Block, known: Locals, present: Present) -> None:
         for stmt in block:
             for part in children(stmt):
                 if isinstance(part, c.Expr):
@@ -55,25 +59,26 @@ class HiddenErrors:
                 value = self._reads.expose(stmt.value)
                 known = {**known, stmt.name: self._reads.polarity.of(value, known)}
             elif isinstance(stmt, c.If):
-                self._block(stmt.then, known, present | narrowing.implied(stmt.cond))
-                self._block(stmt.other, known, present | narrowing.implied(stmt.cond, False))
+                self._visit_block(stmt.then, known, present | narrowing.implied(stmt.cond))
+                self._visit_block(stmt.other, known, present | narrowing.implied(stmt.cond, False))
             elif isinstance(stmt, c.Either):
                 for branch in stmt.branches:
-                    self._block(branch, known, present)
+                    self._visit_block(branch, known, present)
             elif isinstance(stmt, c.For):
-                self._block(stmt.body, known, narrowing.after((stmt,), present, self._variables))
+                self._visit_block(stmt.body, known, narrowing.after((stmt,), present, self._variables))
             present = narrowing.after((stmt,), present, self._variables)
 
     def _visit(self, node: object, known: Locals, present: Present) -> int:
         """Record the failures in an expression that forged messages may hide, and return the worst of all."""
+        # Its records are built from the values of their fields' own types.
         if self._reads.lists_forged(node):
             return TOTAL
         if isinstance(node, c.LetExpr):
             inner = {**known, node.name: self._reads.polarity.of(node.value, known)}
             narrowed = present | narrowing.of_let(node.name, node.value, present)
             return max(self._visit(node.value, known, present), self._visit(node.body, inner, narrowed))
-        risks = [self._visit(part, known, given) for part, given in _parts(node, present)]
-        own = self._own_risk(node, present)
+        risks = [self._visit(part, known, given) for part, given in _list_parts(node, present)]
+        own = self._rate_operator(node, present)
         worst = max((own, *risks))
         if worst == TOTAL:
             return TOTAL
@@ -82,6 +87,7 @@ class HiddenErrors:
             return NONE.union(*(self._reads.polarity.of(part, known) for part in parts))
 
         if isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
+            # `or` skips the rest after a true operand; `and` and `implies` after a false one.
             for at, operand in enumerate(node.args[:-1]):
                 self._record(signs([operand]), max(risks[at + 1 :]), node.op == "or")
         elif isinstance(node, c.IfExpr):
@@ -92,7 +98,7 @@ class HiddenErrors:
             self._record(signs([node.domain]), risks[1], False)
         elif isinstance(node, c.SetComp):
             self._record(signs([*(gen.domain for gen in node.gens), node.cond]), worst, False)
-        elif isinstance(node, c.Choose | c.Fold | c.SeqComp):
+        elif isinstance(node, c.Choose | c.Fold | c.SeqComp):  # fewer elements may fail, and so may more
             self._record(signs(children(node)), worst)
         elif own != TOTAL:
             self._record(signs(children(node)), own)
@@ -104,11 +110,13 @@ class HiddenErrors:
             if skips_if in (None, grows) or name in self._withheld:
                 self.risks[name] = max(risk, self.risks.get(name, TOTAL))
 
-    def _own_risk(self, node: object, present: Present) -> int:
+    def _rate_operator(self, node: object, present: Present) -> int:
         if isinstance(node, c.Call):
             if node.name not in self._of_functions:
                 self._of_functions[node.name] = PARTIAL  # a call that it reaches itself may recur too deeply
                 body = next(function.body for function in self._reads.functions if function.name == node.name)
+                # The name is key enough: a function that reads forgeable messages has been inlined, or takes them as an
+                # argument, and the body is judged without anything known at the call.
                 self._of_functions[node.name] = self._visit(body, {}, NOTHING)
             return self._of_functions[node.name]
         if not isinstance(node, c.Expr) or not error_kinds(node) or _is_guarded(node, present):
@@ -137,22 +145,22 @@ def _is_guarded(e: c.Expr, present: Present) -> bool:
     return isinstance(e, c.Op) and e.op == "unwrap" and e.args[0] in present
 
 
-def _implied(cond: c.Expr | None, truth: bool) -> Present:
+def _infer_present(cond: c.Expr | None, truth: bool) -> Present:
     """The options that have a value, and the test of a case that is true, if a condition has this truth value."""
     tested = {cond} if truth and isinstance(cond, c.IsCase) else set[c.Expr]()
     return narrowing.implied(cond, truth) | tested
 
 
-def _parts(node: object, present: Present) -> Iterator[tuple[object, Present]]:
+def _list_parts(node: object, present: Present) -> Iterator[tuple[object, Present]]:
     """Yields the parts of an expression, each with what is known where it is evaluated."""
     if isinstance(node, c.Op) and node.op in ("and", "or", "implies"):
         for operand in node.args:
             yield operand, present
-            present |= _implied(operand, node.op != "or")
+            present |= _infer_present(operand, node.op != "or")
     elif isinstance(node, c.IfExpr):
         yield node.cond, present
-        yield node.then, present | _implied(node.cond, True)
-        yield node.other, present | _implied(node.cond, False)
+        yield node.then, present | _infer_present(node.cond, True)
+        yield node.other, present | _infer_present(node.cond, False)
     else:
         inner = narrowing.under_prime(present) if isinstance(node, c.Prime) else present
         yield from ((part, inner) for part in children(node))

@@ -62,15 +62,17 @@ def lower_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[c.Para
         waiting += d.names
         if d.domain is not None:
             over = domain(d.domain, env)
-            params += [_param(n, element_type(over, d.span), over, env) for n in waiting]
+            params += [_bind_param(n, element_type(over, d.span), over, env) for n in waiting]
             if d.where is not None:
                 cond = boolean(d.where, env)
+                # A guard runs after all parameters are chosen. So it does not protect the domain of a later one: an
+                # error there is reported, also for the values that the guard excludes.
                 guards.append(c.When(cond, span=d.span))
                 env.present |= narrowing.implied(cond)
         elif d.type is not None:
             kind = resolve_type(d.type, env.names)
             over = c.Domain(t.Set(value_type(kind)), kind, span=d.span)
-            params += [_param(n, value_type(kind), over, env) for n in waiting]
+            params += [_bind_param(n, value_type(kind), over, env) for n in waiting]
         else:
             continue
         waiting = []
@@ -81,7 +83,7 @@ def lower_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[c.Para
     return tuple(params), guards
 
 
-def _param(name: s.Name, kind: t.Type, over: c.Expr, env: Env) -> c.Param:
+def _bind_param(name: s.Name, kind: t.Type, over: c.Expr, env: Env) -> c.Param:
     env.bind(name, kind)
     env.present |= narrowing.of_element(name.name, over)
     return c.Param(name.name, kind, over)
@@ -120,14 +122,15 @@ def lower_action(d: s.ActionDecl, role: Role | None, out: Lowered) -> None:
     doc, body = suite_doc(d.body)
     params, guards = lower_params(d.params, env)
     stmts = (*node_guards(role, env, d.span), *guards, *block(body, env))
-    name = _unique(d.name, role, out, d.span)
+    name = _choose_name(d.name, role, out, d.span)
     out.actions.append(
         c.Action(name, first + params, stmts, "action", role.name if role else None, None, d.fair, doc, span=d.span)
     )
 
 
-def _unique(name: str, role: Role | None, out: Lowered, span: Span, numbered: bool = False) -> str:
+def _choose_name(name: str, role: Role | None, out: Lowered, span: Span, numbered: bool = False) -> str:
     """A unique name for an action: see `core.action_names`. An action outside roles has no other name to take."""
+    # A role's action leaves the plain name to a top-level one, also to one that is declared later.
     taken = {a.name for a in out.actions} | (out.names.top_actions if role is not None else set())
     if name not in taken:
         return name
@@ -148,11 +151,11 @@ def lower_handler(d: s.HandlerDecl, role: Role | None, out: Lowered) -> None:
     # The names that a fifo handler makes up show in traces, so they change only if the user's own would capture them.
     if captured := _list_rebound(params, stmts):
         params, stmts = _lower_receipt(d, body, role, out.names, captured)
-    name = _unique(f"on_{d.message.name}", role, out, d.span, numbered=True)
-    made = c.Action(
+    name = _choose_name(f"on_{d.message.name}", role, out, d.span, numbered=True)
+    handler = c.Action(
         name, params, tuple(stmts), "handler", role.name if role else None, d.message.name, d.fair, doc, span=d.span
     )
-    out.actions.append(made)
+    out.actions.append(handler)
 
 
 def _lower_receipt(
@@ -162,7 +165,7 @@ def _lower_receipt(
     env = Env(names, used=set(reserved))
     env.role = role
     message = find_message(d.message.name, env, d.message.span)
-    receive = _fifo_handler if message.network == "fifo" else _pool_handler
+    receive = _receive_from_queue if message.network == "fifo" else _receive_from_pool
     params, stmts = receive(d, role, env)
     return params, [*stmts, *block(body, env)]
 
@@ -182,14 +185,12 @@ def _list_rebound(params: tuple[c.Param, ...], stmts: list[c.Stmt]) -> set[str]:
     return rebound - {"_"}
 
 
-def _bind_self(role: Role, value: c.Expr | None, env: Env, span: Span) -> None:
+def _bind_self(role: Role, env: Env, span: Span) -> None:
     """Bind the role's node (`self`) in the scope of a handler."""
-    local = env.bind(s.Name(role.decl.self_name, span=span), role.sort)
-    env.self_expr = local
-    assert value is None or value.type == role.sort
+    env.self_expr = env.bind(s.Name(role.decl.self_name, span=span), role.sort)
 
 
-def _pool_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
+def _receive_from_pool(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
     message = env.names.messages[d.message.name]
     record = message.record
     span = d.span
@@ -202,7 +203,7 @@ def _pool_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[
     stmts: list[c.Stmt] = []
     if role is not None:
         _check_receiver(message.decl.to, role, d, env)
-        _bind_self(role, None, env, span)
+        _bind_self(role, env, span)
         if message.decl.to is not None:
             stmts.append(c.Let(role.decl.self_name, c.Field(role.sort, msg, "to", span=span), span=span))
         else:
@@ -211,6 +212,8 @@ def _pool_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[
     stmts += node_guards(role, env, span)
     values = tuple((n, c.Field(value_type(k), msg, n, span=span)) for n, k in record.fields)
     stmts += _bind_message(d, message.payload, dict(values), env)
+    # The copy goes before the body runs, which may read the bag or send the same message again. Taking a message that
+    # only counts as sent leaves the bag as it is. A set keeps its messages.
     if message.network == "bag":
         held = pool(message, env, span)
         taken = op("bag.diff", held.type, span, held, c.BagLit(t.Bag(record), (msg,), span=span))
@@ -245,11 +248,12 @@ def _bind_message(
     env.sender = values.get("from")
     out: list[c.Stmt] = [c.Let(n, x, span=d.span) for n, x in lets]
     if conds:
+        # Before the names are bound: a field of a case can be read only once the pattern has matched.
         out.insert(0, c.When(conjunction(conds, d.span), span=d.span))
     return out
 
 
-def _fifo_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
+def _receive_from_queue(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
     """The parameters and statements that receive the message at the head of a channel."""
     message = env.names.messages[d.message.name]
     span = d.span
@@ -257,7 +261,7 @@ def _fifo_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[
     ends = dict(message.record.fields)
     if role is not None:
         _check_receiver(message.decl.to, role, d, env)
-        _bind_self(role, None, env, span)
+        _bind_self(role, env, span)
         to: c.Expr = env.self_expr or env.bind(s.Name("_"), role.sort)
         to_name = role.decl.self_name
     else:
@@ -275,6 +279,7 @@ def _fifo_handler(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[
     head = env.fresh("head")
     stmts.append(c.Let(head, op("seq.first", message.channel, span, queue), span=span))
     msg = c.Local(message.channel, head, span=span)
+    # All types share the queue, so a message of another type at its head blocks this handler.
     stmts.append(c.When(c.IsCase(BOOL, msg, d.message.name, span=span), span=span))
     rest = op("seq.slice", queue.type, span, queue, c.Lit(INT, 1, span=span), length)
     stmts.append(c.Assign(message.var, (c.IndexStep(key),), rest, span=span))
@@ -314,19 +319,19 @@ def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
         env.constant = True
         env.why_constant = "a law"
     doc, body = property_body(d.body, env, d.span)
-    while d.kind == "assume" and params:
-        (name, kind) = params[-1]
-        params = params[:-1]
-        body = c.Quant(BOOL, "all", name, c.Domain(t.Set(value_type(kind)), kind, span=d.span), body, span=d.span)
-    premises = tuple(one.name for one in d.premises)
+    if d.kind == "assume":
+        for name, kind in reversed(params):
+            body = c.Quant(BOOL, "all", name, c.Domain(t.Set(value_type(kind)), kind, span=d.span), body, span=d.span)
+        params = ()
+    premises = tuple(premise.name for premise in d.premises)
     out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))
 
 
 def check_premises(d: s.PropertyDecl, decls: tuple[s.Decl, ...]) -> None:
     """Check that every name in `lemma NAME from A, B` is an invariant, lemma or step property."""
     proved = ("invariant", "lemma", "step")
-    known = [one.name for one in decls if isinstance(one, s.PropertyDecl) and one.kind in proved]
-    for name, span in ((d.name, d.span), *((one.name, one.span) for one in d.premises)):
+    known = [decl.name for decl in decls if isinstance(decl, s.PropertyDecl) and decl.kind in proved]
+    for name, span in ((d.name, d.span), *((premise.name, premise.span) for premise in d.premises)):
         if name not in known:
             raise error("E0509", f"`{name}` is not an invariant, lemma or step property", span, closest(name, known))
 

@@ -18,6 +18,8 @@ from pyspec.lang.typing.written_types import constant_env
 
 BUDGETS = ("crashes", "losses", "duplications", "disconnects", "byzantine")
 DEADLOCK = "deadlock_free"
+#: So that a huge sort does not fill the table of names. A later element is an unknown name, which is refused.
+_MAX_NAMED_ELEMENTS = 64
 _COUNTS = {"states": "states", "symmetric": "symmetric states", "generated": "generated", "depth": "depth"}
 
 
@@ -36,7 +38,7 @@ def element_names(settings: tuple[s.SettingDecl, ...], names: Names) -> dict[str
                     )
                 out[item.name] = sort
         elif isinstance(d.value, s.Literal) and isinstance(d.value.value, int):
-            out |= _numbered_elements(sort, d.value.value)
+            out |= _number_elements(sort, d.value.value)
     return out
 
 
@@ -44,6 +46,7 @@ def settings_of(
     decls: tuple[s.SettingDecl, ...], names: Names, inherited: dict[str, t.Sort]
 ) -> tuple[list[c.Setting], list[c.Expect]]:
     """Type the lines of a model block."""
+    # A sort that this model sets again has new elements, and the base's names would denote none of them.
     resized = {d.name for d in decls}
     kept = {element: sort for element, sort in inherited.items() if sort.name not in resized}
     names.elements = kept | element_names(decls, names)
@@ -52,7 +55,7 @@ def settings_of(
         expects: list[c.Expect] = []
         for d in decls:
             if d.kind in ("count", "violated"):
-                expects.append(_expect(d))
+                expects.append(_type_expectation(d))
             else:
                 settings.append(_SETTING[d.kind](d, names))
         return settings, expects
@@ -60,7 +63,7 @@ def settings_of(
         names.elements = {}
 
 
-def _expect(d: s.SettingDecl) -> c.Expect:
+def _type_expectation(d: s.SettingDecl) -> c.Expect:
     if d.kind == "violated":
         if d.words[0] != "violated":
             raise error(
@@ -73,7 +76,7 @@ def _expect(d: s.SettingDecl) -> c.Expect:
     return c.Expect(_COUNTS[d.words[0]], d.number, span=d.span)
 
 
-def _value(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_value(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     kind = names.types.get(d.name)
     if isinstance(kind, t.Sort):
@@ -88,7 +91,7 @@ def _value(d: s.SettingDecl, names: Names) -> c.Setting:
         env = constant_env(names, "a constant")
         return c.Setting("const", d.name, check(d.value, env, _expected_type(const.type), "the constant"), span=d.span)
     if d.name.split(".")[-1] in BUDGETS:
-        return _budget(d, names)
+        return _type_budget(d, names)
     known = [*names.sorts, *(n for n in names.consts if not n.startswith("budget.")), *BUDGETS]
     raise error(
         "E0503",
@@ -102,7 +105,7 @@ def _expected_type(kind: t.Type) -> t.Type:
     return kind if isinstance(kind, t.Map) else value_type(kind)
 
 
-def _budget(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_budget(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     role, _, what = d.name.rpartition(".")
     if what not in BUDGETS or (role and role not in names.roles):
@@ -124,24 +127,24 @@ def _budget(d: s.SettingDecl, names: Names) -> c.Setting:
     return c.Setting("budget", d.name, check(d.value, constant_env(names, "a budget"), INT, "the budget"), span=d.span)
 
 
-def _range(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_range(d: s.SettingDecl, names: Names) -> c.Setting:
     if d.name != "int" or not (isinstance(d.value, s.Binary) and d.value.op == ".."):
         raise error("E0505", "invalid model setting", d.span, "the range of `int` is written `int in 0..100`")
     env = constant_env(names, "the range of int")
     return c.Setting("int", "int", check(d.value.left, env, INT), check(d.value.right, env, INT), span=d.span)
 
 
-def _limit(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_limit(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     return c.Setting("limit", value=boolean(d.value, Env(names), "a limit"), span=d.span)
 
 
-def _view(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_view(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     return c.Setting("view", value=infer(d.value, Env(names)), span=d.span)
 
 
-def _capacity(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_capacity(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     fields = [f for r in names.roles.values() for f in r.fields]
     pools = [v for v in names.vars if v.startswith("network.")]
@@ -152,20 +155,20 @@ def _capacity(d: s.SettingDecl, names: Names) -> c.Setting:
     return c.Setting("capacity", d.name, value, span=d.span)
 
 
-def _symmetry(d: s.SettingDecl, names: Names) -> c.Setting:
+def _type_symmetry(d: s.SettingDecl, names: Names) -> c.Setting:
     if d.words[0] not in ("on", "off"):
         raise error("E0505", "symmetry must be `on` or `off`", d.span)
     return c.Setting("symmetry", on=d.words[0] == "on", span=d.span)
 
 
 _SETTING: dict[str, Callable[[s.SettingDecl, Names], c.Setting]] = {
-    "=": _value,
-    "<=": _budget,
-    "in": _range,
-    "limit": _limit,
-    "view": _view,
-    "capacity": _capacity,
-    "symmetry": _symmetry,
+    "=": _type_value,
+    "<=": _type_budget,
+    "in": _type_range,
+    "limit": _type_limit,
+    "view": _type_view,
+    "capacity": _type_capacity,
+    "symmetry": _type_symmetry,
 }
 
 
@@ -176,15 +179,16 @@ def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[s
         if d.base.name not in before:
             raise error("E0507", f"unknown model `{d.base.name}`", d.base.span, closest(d.base.name, before))
         base = before[d.base.name]
-    settings, expects = settings_of(d.settings, names, _inherited_elements(base, names))
-    expects = [replace(x, name=_property(x.name, x.span, properties)) if x.name else x for x in expects]
-    _twice(settings)
+    settings, expects = settings_of(d.settings, names, _inherit_elements(base, names))
+    expects = [replace(x, name=_resolve_property(x.name, x.span, properties)) if x.name else x for x in expects]
+    _refuse_repeated(settings)
+    # Limits add up, and every other setting replaces the base's.
     replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
     kept = [x for x in base.settings if (x.kind, x.name) not in replaced]
     return c.Model(d.name, (*kept, *settings), _inherit_expects(base, settings, expects), d.doc, span=d.span)
 
 
-def _inherited_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:
+def _inherit_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:
     """The names that a model gives to the elements of sorts: those it lists, or the default ones."""
     elements: dict[str, t.Sort] = {}
     for setting in base.settings:
@@ -194,12 +198,12 @@ def _inherited_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:
         if setting.elements is not None:
             elements |= dict.fromkeys(setting.elements, sort)
         elif isinstance(setting.value, c.Lit) and isinstance(setting.value.value, int):
-            elements |= _numbered_elements(sort, setting.value.value)
+            elements |= _number_elements(sort, setting.value.value)
     return elements
 
 
-def _numbered_elements(sort: t.Sort, size: int) -> dict[str, t.Sort]:
-    return {f"{sort.name}{i + 1}": sort for i in range(min(size, 64))}
+def _number_elements(sort: t.Sort, size: int) -> dict[str, t.Sort]:
+    return {f"{sort.name}{i + 1}": sort for i in range(min(size, _MAX_NAMED_ELEMENTS))}
 
 
 def _inherit_expects(base: c.Model, settings: list[c.Setting], own: list[c.Expect]) -> tuple[c.Expect, ...]:
@@ -213,7 +217,7 @@ def _inherit_expects(base: c.Model, settings: list[c.Setting], own: list[c.Expec
     return tuple(expect for expect in base.expects if expect.kind == "violated" or not settings)
 
 
-def _property(name: str, span: Span, properties: list[str]) -> str:
+def _resolve_property(name: str, span: Span, properties: list[str]) -> str:
     """Resolve the name of a property that is expected to fail. `deadlock` stands for `deadlock free`."""
     if name == "deadlock" and DEADLOCK in properties:
         return DEADLOCK
@@ -223,7 +227,7 @@ def _property(name: str, span: Span, properties: list[str]) -> str:
     return name
 
 
-def _twice(settings: list[c.Setting]) -> None:
+def _refuse_repeated(settings: list[c.Setting]) -> None:
     seen: set[tuple[str, str]] = set()
     for x in settings:
         if x.kind != "limit" and (x.kind, x.name) in seen:
@@ -233,11 +237,11 @@ def _twice(settings: list[c.Setting]) -> None:
 
 def flaw_of(d: s.FlawDecl, names: Names, properties: list[str], models: dict[str, c.Model]) -> c.Flaw:
     """Build a flaw, with the properties it violates and the model and settings that expose it."""
-    violated = tuple(_property(name.name, name.span, properties) for name in d.violates)
+    violated = tuple(_resolve_property(name.name, name.span, properties) for name in d.violates)
     if d.model is not None and d.model.name not in models:
         raise error("E0507", f"unknown model `{d.model.name}`", d.model.span, closest(d.model.name, models))
     model = d.model.name if d.model else None
     base = models[model] if model else c.find_default_model(models.values()) or c.Model("", ())
-    settings, _ = settings_of(d.settings, names, _inherited_elements(base, names))
-    _twice(settings)
+    settings, _ = settings_of(d.settings, names, _inherit_elements(base, names))
+    _refuse_repeated(settings)
     return c.Flaw(d.name, violated, d.doc, model, tuple(settings), span=d.span)

@@ -59,9 +59,13 @@ def lower_byzantine(
         return fairness
     by_steps = choose_forged_by_steps(out, tuple(observers))
     silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
-    out.properties[:] = [silence.worst_case(p) for p in out.properties]
+    # Properties first: the unaided steps are those of the actions without `forge_M` and `stay_silent`. The placeholders
+    # go last, since every step before needs to see them.
+    out.properties[:] = [silence.assume_worst_case(p) for p in out.properties]
+    # Only liveness reads fairness. A `refines` adds none later: with a Byzantine role, `temporal_obligations.py`
+    # refuses the assumptions that would become liveness properties.
     if any(p.kind in PROGRESS and p.kind != "terminal" for p in out.properties):
-        fairness = tuple(silence.conditional(one, number) for number, one in enumerate(fairness))
+        fairness = tuple(silence.add_condition(condition, number) for number, condition in enumerate(fairness))
     silence.ignore_forging(by_steps)
     forging = [forge_action(message, out) for message in by_steps]
     deadlock = next((p for p in out.properties if p.kind == "deadlock_free"), None)
@@ -75,16 +79,18 @@ def lower_byzantine(
 
 def with_silence_in_views(models: tuple[c.Model, ...], out: Lowered) -> tuple[c.Model, ...]:
     """Extend each model's view so that it distinguishes the states before and after `stay_silent`."""
+    # `stay_silent` changes only this variable. A view without it would merge the deadlock with the state before, which
+    # has a step.
     if not any(var.name == SILENT for var in out.vars):
         return models
 
-    def seen(one: c.Setting) -> c.Setting:
-        if one.kind != "view" or one.value is None:
-            return one
-        parts = (one.value, c.StateVar(BOOL, SILENT, span=one.span))
-        return replace(one, value=c.TupleExpr(t.Tuple((one.value.type, BOOL)), parts, span=one.value.span))
+    def extend_view(setting: c.Setting) -> c.Setting:
+        if setting.kind != "view" or setting.value is None:
+            return setting
+        parts = (setting.value, c.StateVar(BOOL, SILENT, span=setting.span))
+        return replace(setting, value=c.TupleExpr(t.Tuple((setting.value.type, BOOL)), parts, span=setting.value.span))
 
-    return tuple(replace(model, settings=tuple(map(seen, model.settings))) for model in models)
+    return tuple(replace(model, settings=tuple(map(extend_view, model.settings))) for model in models)
 
 
 class _Silence:
@@ -104,57 +110,60 @@ class _Silence:
 
     # ---------------------------------------------------------------------------------------------- properties
 
-    def worst_case(self, prop: c.Property) -> c.Property:
+    def assume_worst_case(self, prop: c.Property) -> c.Property:
         """Rewrite a property to ignore the forged messages that would help satisfy it.
 
         In a safety property `network` keeps its meaning; only reads through `enabled` are changed.
         """
+        # A premise is hardest when it is true, so it loses the messages that make it false; a claim, those that make it
+        # true. `forging_choice.py` has set aside the types that would have to go from one part and stay in another.
         if prop.kind == "leads_to" and prop.second is not None:
-            return replace(prop, body=self._withheld(prop.body, False), second=self._withheld(prop.second, True))
+            return replace(prop, body=self._withhold(prop.body, False), second=self._withhold(prop.second, True))
         if prop.kind == "temporal":
-            body = self._unaided_fairness(rewrite_conjuncts(prop.body, self._worst_conjunct))
-            assumed = prop.second and self._unaided_fairness(self._withheld(prop.second, False))
-            return replace(prop, body=body, second=assumed, counted_as_sent=self._relied_on(body))
+            body = self._condition_fairness(rewrite_conjuncts(prop.body, self._withhold_in_conjunct))
+            assumed = prop.second and self._condition_fairness(self._withhold(prop.second, False))
+            return replace(prop, body=body, second=assumed, counted_as_sent=self._list_relied_on(body))
         if prop.kind in PROGRESS:
-            return replace(prop, body=self._withheld(prop.body, True))
+            return replace(prop, body=self._withhold(prop.body, True))
         if prop.kind in (*SAFETY, "initially"):
-            body = self._without_aid_in_enabled(prop.body)
-            return replace(prop, body=body, counted_as_sent=self._relied_on(body))
+            body = self._withhold_in_enabled(prop.body)
+            return replace(prop, body=body, counted_as_sent=self._list_relied_on(body))
         return prop
 
     def ignore_forging(self, by_steps: list[Message]) -> None:
         """Make `forge_M` stuttering to the step predicates that cannot see it, as it is where M counts as sent."""
-        messages = {placeholder(m): m for m in by_steps if m.network != "fifo" and self._sent_only_by_correct(m)}
+        messages = {placeholder(m): m for m in by_steps if m.network != "fifo" and self._is_sent_only_by_correct(m)}
         if not messages:
             return
         reads = ForgedReads(self.out, messages)
 
-        def unseen(step: c.Expr) -> list[c.Expr]:
+        # A predicate that does read them keeps its meaning for the step. Hence the test is per predicate and type.
+        def list_unseen(step: c.Expr) -> list[c.Expr]:
             seen = {name for name, _ in reads.signs(step)}
             return [is_forge_step(message, self.out) for name, message in messages.items() if name not in seen]
 
-        self.out.properties[:] = [_as_stuttering(prop, unseen) for prop in self.out.properties]
+        self.out.properties[:] = [_treat_as_stuttering(prop, list_unseen) for prop in self.out.properties]
 
-    def _sent_only_by_correct(self, message: Message) -> bool:
+    def _is_sent_only_by_correct(self, message: Message) -> bool:
         """Whether no action sends in the name of a Byzantine node. Such a step could not be told from forging."""
         for action in self.out.actions:
             stores = (
                 node for node in descendants(action.body) if isinstance(node, c.Assign) and node.var == message.var
             )
-            for sender in filter(None, map(_sender, stores)):
-                if not self._own(sender, action) or self._by_correct_node(action):
+            for sender in filter(None, map(_find_sender, stores)):
+                if not self._is_own_node(sender, action) or self._require_correct_actor(action):
                     return False
         return True
 
-    def _worst_conjunct(self, formula: c.Expr) -> c.Expr:
+    def _withhold_in_conjunct(self, formula: c.Expr) -> c.Expr:
         if is_invariance(formula, self.polarity):
-            return self._without_aid_in_enabled(formula)
-        return self._withheld(formula, True)
+            return self._withhold_in_enabled(formula)
+        return self._withhold(formula, True)
 
-    def _without_aid_in_enabled(self, formula: c.Expr) -> c.Expr:
-        return self._withheld(formula, True, self.polarity.through(formula, PREFIX))
+    def _withhold_in_enabled(self, formula: c.Expr) -> c.Expr:
+        return self._withhold(formula, True, self.polarity.through(formula, PREFIX))
 
-    def _relied_on(self, formula: c.Expr) -> tuple[str, ...]:
+    def _list_relied_on(self, formula: c.Expr) -> tuple[str, ...]:
         """The message types whose forged messages count as sent in a formula, and may make it true or defined."""
         # A new analysis, since rewriting may have added copies of recursive functions.
         reads = ForgedReads(self.out, self.messages)
@@ -164,81 +173,91 @@ class _Silence:
         helping |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
         return tuple(message.record.name for name, message in self.messages.items() if name in helping)
 
-    def _withheld(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
+    def _withhold(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:
         signs = self.polarity.of(formula)
+        # A type with both signs has no worst case, and is left as it is.
         names = {name for name, sign in signs if sign == grows and (name, not grows) not in signs}
-        return self._without(formula, {name: self.nobody[name] for name in names if among is None or name in among})
+        return self._substitute(formula, {name: self.nobody[name] for name in names if among is None or name in among})
 
-    def _without(self, e: c.Expr, values: dict[str, c.Expr]) -> c.Expr:
+    def _substitute(self, e: c.Expr, values: dict[str, c.Expr]) -> c.Expr:
         return filled(self.unfolder.expr(e, values), {}) if values else e
 
     # ------------------------------------------------------------------------------------------- unaided steps
 
-    def _unaided(self, action: c.Action) -> c.Action:
+    def _restrict_to_unaided(self, action: c.Action) -> c.Action:
         """Restrict an action to its unaided steps."""
-        params = tuple(replace(p, domain=self._without(p.domain, self.nobody)) for p in action.params)
-        return replace(action, params=params, body=(*self._by_correct_node(action), *self._block(action.body, action)))
+        params = tuple(replace(p, domain=self._substitute(p.domain, self.nobody)) for p in action.params)
+        body = (*self._require_correct_actor(action), *self._restrict_block(action.body, action))
+        return replace(action, params=params, body=body)
 
-    def _node(self, action: c.Action) -> c.Expr | None:
+    def _find_node(self, action: c.Action) -> c.Expr | None:
         role = self.out.names.roles.get(action.role or "")
         return None if role is None else parameters(action, self.out.names)[role.decl.self_name]
 
-    def _correct(self, node: c.Expr, span: Span) -> c.Block:
+    def _require_correct(self, node: c.Expr, span: Span) -> c.Block:
         faulty = byzantine_nodes(node.type, self.out.names, span)
         return () if faulty is None else (c.When(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty))),)
 
-    def _by_correct_node(self, action: c.Action) -> c.Block:
+    def _require_correct_actor(self, action: c.Action) -> c.Block:
         """A guard that the node is correct.
 
         It is needed because a node that is Byzantine in one role has other roles too.
         """
-        node = self._node(action)
+        node = self._find_node(action)
         roles = self.out.names.roles.values()
         if node is None or not any(r.decl.byzantine and r.sort == node.type and r.name != action.role for r in roles):
             return ()
-        return self._correct(node, action.span)
+        return self._require_correct(node, action.span)
 
-    def _block(self, block: c.Block, action: c.Action) -> c.Block:
-        found: list[c.Stmt] = []
+    def _restrict_block(self, block: c.Block, action: c.Action) -> c.Block:
+        restricted: list[c.Stmt] = []
         for stmt in block:
             if isinstance(stmt, c.If):
-                stmt = replace(stmt, then=self._block(stmt.then, action), other=self._block(stmt.other, action))
+                then = self._restrict_block(stmt.then, action)
+                stmt = replace(stmt, then=then, other=self._restrict_block(stmt.other, action))
             elif isinstance(stmt, c.Either):
-                stmt = replace(stmt, branches=tuple(self._block(branch, action) for branch in stmt.branches))
+                stmt = replace(stmt, branches=tuple(self._restrict_block(branch, action) for branch in stmt.branches))
             elif isinstance(stmt, c.For):
-                stmt = replace(stmt, body=self._block(stmt.body, action))
+                stmt = replace(stmt, body=self._restrict_block(stmt.body, action))
             elif isinstance(stmt, c.When | c.Any | c.Let):
+                # Only these can read a message that counts as sent and disable a step. A type that the condition of an
+                # `if`, the domain of a loop or an assignment reads is forged by steps.
                 parts = {k: v for k in ("cond", "domain", "value") if (v := getattr(stmt, k, None)) is not None}
-                stmt = replace(stmt, **{k: self._without(v, self.nobody) for k, v in parts.items()})  # type: ignore[arg-type]
-            elif isinstance(stmt, c.Assign) and (sender := _sender(stmt)) is not None and not self._own(sender, action):
-                found += self._correct(sender, stmt.span)
-            found.append(stmt)
-        return tuple(found)
+                stmt = replace(stmt, **{k: self._substitute(v, self.nobody) for k, v in parts.items()})  # type: ignore[arg-type]
+            elif isinstance(stmt, c.Assign):
+                sender = _find_sender(stmt)
+                if sender is not None and not self._is_own_node(sender, action):
+                    restricted += self._require_correct(sender, stmt.span)
+            restricted.append(stmt)
+        return tuple(restricted)
 
-    def _own(self, sender: c.Expr, action: c.Action) -> bool:
+    def _is_own_node(self, sender: c.Expr, action: c.Action) -> bool:
         role = self.out.names.roles.get(action.role or "")
         return role is not None and sender == c.Local(role.sort, role.decl.self_name)
 
     # ------------------------------------------------------------------------------------------------ fairness
 
-    def conditional(self, one: Fairness, number: int) -> Fairness:
+    def add_condition(self, fairness: Fairness, number: int) -> Fairness:
         """Add a condition to a fairness constraint: for its values, some unaided step changes the state."""
-        unaided = [self._unaided(self.actions[m.action]) for m in one.members]
+        unaided = [self._restrict_to_unaided(self.actions[m.action]) for m in fairness.members]
+        # Every step is unaided, so the condition would only repeat that the action is enabled.
         if all(action == self.actions[action.name] for action in unaided):
-            return one
-        given = tuple(c.Local(v.type, self.unfolder.fresh("value"), span=one.span) for v in one.members[0].values)
-        body = _some([self._steps_with(a, m, given) for a, m in zip(unaided, one.members, strict=True)], one.span)
+            return fairness
+        span = fairness.span
+        given = tuple(c.Local(v.type, self.unfolder.fresh("value"), span=span) for v in fairness.members[0].values)
+        steps = [self._has_step_with(a, m, given) for a, m in zip(unaided, fairness.members, strict=True)]
+        body = _disjoin(steps, span)
         name = f"unaided fairness{number + 1}({', '.join(x.name for x in given)})"
-        self.out.functions.append(c.Function(name, tuple((x.name, x.type) for x in given), BOOL, body, span=one.span))
-        return replace(one, condition=name)
+        self.out.functions.append(c.Function(name, tuple((x.name, x.type) for x in given), BOOL, body, span=span))
+        return replace(fairness, condition=name)
 
-    def _unaided_fairness(self, e: c.Expr) -> c.Expr:
+    def _condition_fairness(self, e: c.Expr) -> c.Expr:
         """Give each `weakly_fair` and `strongly_fair` without `enabled =` the condition of an unaided step."""
         if isinstance(e, c.Op) and e.op in FAIRNESS:
             return e if e.args[1:] else replace(e, args=(e.args[0], self._can_take(e.args[0])))
         if isinstance(e, c.Op) and is_temporal(e):
-            return replace(e, args=tuple(map(self._unaided_fairness, e.args)))
-        return replace(e, body=self._unaided_fairness(e.body)) if isinstance(e, c.Quant) else e
+            return replace(e, args=tuple(map(self._condition_fairness, e.args)))
+        return replace(e, body=self._condition_fairness(e.body)) if isinstance(e, c.Quant) else e
 
     def _can_take(self, step: c.Expr) -> c.Expr:
         """Whether some unaided step satisfies a disjunction of `taken(...)`."""
@@ -253,26 +272,27 @@ class _Silence:
         sig = self.out.names.functions[step.op]
         name = f"unaided {step.op.partition(' ')[2]}"
         if all(function.name != name for function in self.out.functions):
-            action = self._unaided(self.actions[sig.name])
+            action = self._restrict_to_unaided(self.actions[sig.name])
             changes = partial(self.completion.changes, span=step.span)
             params, body = over_arguments(sig, action, self.out.names, changes)
             self.out.functions.append(c.Function(name, params, BOOL, body, span=step.span))
         return c.Call(BOOL, name, step.args, span=step.span)
 
-    def _steps_with(self, action: c.Action, member: Member, given: tuple[c.Local, ...]) -> c.Expr:
+    def _has_step_with(self, action: c.Action, member: Member, given: tuple[c.Local, ...]) -> c.Expr:
         """Whether the action changes the state by a step in which the member has these values."""
         span = action.span
         wanted = dict(zip(member.values, given, strict=True))
+        # A value is a parameter, which is bound below, or the receiver of a handler's message, which is tested.
         tests = (c.When(op("eq", BOOL, span, *pair)) for pair in wanted.items() if not isinstance(pair[0], c.Local))
-        found = self.completion.changes((*tests, *action.body), span)
+        has_step = self.completion.changes((*tests, *action.body), span)
         for p in reversed(action.params):
             value = wanted.get(c.Local(p.type, p.name))
             if value is None:
-                found = c.Quant(BOOL, "exists", p.name, p.domain, found, span=span)
+                has_step = c.Quant(BOOL, "exists", p.name, p.domain, has_step, span=span)
             else:
-                found = op("and", BOOL, span, op("set.in", BOOL, span, value, p.domain), found)
-                found = c.LetExpr(BOOL, p.name, value, found, span=span)
-        return found
+                has_step = op("and", BOOL, span, op("set.in", BOOL, span, value, p.domain), has_step)
+                has_step = c.LetExpr(BOOL, p.name, value, has_step, span=span)
+        return has_step
 
     # ------------------------------------------------------------------------------------------------ deadlock
 
@@ -283,23 +303,27 @@ class _Silence:
         """
         out = self.out
         silent = c.StateVar(BOOL, SILENT, span=span)
-        unaided = [self._unaided(action) for action in out.actions]
+        unaided = [self._restrict_to_unaided(action) for action in out.actions]
         aided = {a.name for a in unaided if a != self.actions[a.name]} | {a.name for a in forging}
+        # No step needs a Byzantine node, so its silence disables nothing.
         if not aided:
             return
+        # A terminal state may be stuck, so silence there would be no failure.
         ends = [p.body for p in out.properties if p.kind == "terminal"]
-        going = _some([*map(self._has_step, unaided), *ends], span)
+        going = _disjoin([*map(self._has_step, unaided), *ends], span)
         out.functions.append(c.Function("unaided progress()", (), BOOL, going, span=span))
         stuck = op("not", BOOL, span, c.Call(BOOL, "unaided progress()", (), span=span))
-        guards = (op("not", BOOL, span, silent), self._any_byzantine(span), stuck)
+        guards = (op("not", BOOL, span, silent), self._has_byzantine_node(span), stuck)
         body = (*(c.When(x, span=span) for x in guards), c.Assign(SILENT, (), TRUE, span=span))
+        # Only aided actions need the guard: `stay_silent` is taken where no unaided step exists, and changes nothing
+        # that one reads. An action with steps of both kinds has only aided ones there.
         out.actions[:] = [
             replace(a, body=(replace(body[0], span=a.span), *a.body)) if a.name in aided else a
             for a in (*out.actions, *forging)
         ]
         out.actions.append(c.Action(fault_name("stay_silent", out), (), body, "fault", span=span))
         out.vars.append(c.Var(SILENT, BOOL, FALSE, span=span))
-        out.properties[:] = [_unless_silent(p, silent) for p in out.properties]
+        out.properties[:] = [_exempt_silence(p, silent) for p in out.properties]
 
     def _has_step(self, action: c.Action) -> c.Expr:
         def exists(body: c.Expr, p: c.Param) -> c.Expr:
@@ -307,34 +331,36 @@ class _Silence:
 
         return reduce(exists, reversed(action.params), self.completion.completes(action.body))
 
-    def _any_byzantine(self, span: Span) -> c.Expr:
+    def _has_byzantine_node(self, span: Span) -> c.Expr:
         faulty = (c.StateVar(v.type, v.name, span=span) for v in self.out.vars if v.kind == "byzantine")
-        return _some([op("ne", BOOL, span, x, c.SetLit(x.type, (), span=span)) for x in faulty], span)
+        return _disjoin([op("ne", BOOL, span, x, c.SetLit(x.type, (), span=span)) for x in faulty], span)
 
 
-def _some(conditions: list[c.Expr], span: Span) -> c.Expr:
+def _disjoin(conditions: list[c.Expr], span: Span) -> c.Expr:
     return FALSE if not conditions else conditions[0] if len(conditions) == 1 else op("or", BOOL, span, *conditions)
 
 
-def _unless_silent(prop: c.Property, silent: c.Expr) -> c.Property:
+def _exempt_silence(prop: c.Property, silent: c.Expr) -> c.Property:
     """Exempt the step `stay_silent` from a property: it is no step of the protocol, and counts as stuttering.
 
     No step follows it, so it is the only one after which `silent` is true. `eventually always` ignores a single step.
     """
     if prop.kind == "eventually_always_steps":
         return prop
-    return _as_stuttering(prop, lambda step: [c.Prime(BOOL, silent, span=step.span)])
+    return _treat_as_stuttering(prop, lambda step: [c.Prime(BOOL, silent, span=step.span)])
 
 
-def _as_stuttering(prop: c.Property, ignored: Callable[[c.Expr], list[c.Expr]]) -> c.Property:
+def _treat_as_stuttering(prop: c.Property, ignored: Callable[[c.Expr], list[c.Expr]]) -> c.Property:
     """Treat some steps as stuttering in a property. `ignored` gives their tests for each of its step predicates."""
 
     def exempt(step: c.Expr) -> c.Expr:
-        return _some([*ignored(step), step], step.span)
+        return _disjoin([*ignored(step), step], step.span)
 
     def exclude(step: c.Expr) -> c.Expr:
         tests = ignored(step)
-        return op("and", BOOL, step.span, op("not", BOOL, step.span, _some(tests, step.span)), step) if tests else step
+        if not tests:
+            return step
+        return op("and", BOOL, step.span, op("not", BOOL, step.span, _disjoin(tests, step.span)), step)
 
     def rewrite(formula: c.Expr) -> c.Expr:
         if not is_temporal(formula):
@@ -352,9 +378,10 @@ def _as_stuttering(prop: c.Property, ignored: Callable[[c.Expr], list[c.Expr]]) 
     return replace(prop, body=exempt(prop.body)) if prop.kind in ("step", "eventually_always_steps") else prop
 
 
-def _sender(stmt: c.Assign) -> c.Expr | None:
+def _find_sender(stmt: c.Assign) -> c.Expr | None:
     """The sender of the message, if this statement sends one that has a sender."""
     value = stmt.value
+    # The shapes are those that `messaging.store` and `messaging.send` build.
     if not stmt.var.startswith("network.") or not isinstance(value, c.Op):
         return None
     if value.op == "seq.concat":
