@@ -42,8 +42,8 @@ def fault_name(name: str, out: Lowered) -> str:
 def forge_action(message: Message, out: Lowered) -> c.Action:
     """Build `forge_M`, in which a Byzantine node sends any message of this type.
 
-    The forged messages in flight are limited to as many as one step can observe. The next can be sent once one has been
-    received.
+    The forged messages in flight are limited to as many as can be told apart: one, or two. The next can be sent once
+    one has been received.
     """
     span = message.decl.span
     record = message.record
@@ -53,11 +53,14 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     parts = {name: c.Field(value_type(kind), msg, name, span=span) for name, kind in record.fields}
     if message.network == "fifo":
         queue, _ = channel_at(message, parts["from"], parts["to"], span)
-        free = op("eq", BOOL, span, op("seq.len", INT, span, queue), c.Lit(INT, 0, span=span))
+        length = op("seq.len", INT, span, queue)
+        free = op("eq", BOOL, span, length, c.Lit(INT, 0, span=span))
+        if _can_see_second_copy(message, out):
+            free = op("lt", BOOL, span, length, c.Lit(INT, 2, span=span))
     else:
         pool = c.StateVar(value_type(out.names.vars[message.var].type), message.var, span=span)
         free = op("not", BOOL, span, op(f"{message.network}.in", BOOL, span, msg, pool))
-        if message.network == "bag" and _read_by_handler(message, out):
+        if message.network == "bag" and _can_see_second_copy(message, out):
             free = op("lt", BOOL, span, op("bag.count", INT, span, pool, msg), c.Lit(INT, 2, span=span))
     payload = tuple(parts[name] for name, _ in message.payload)
     body = (c.When(free, span=span), store(message, payload, parts["from"], parts.get("to"), span))
@@ -75,16 +78,27 @@ def is_forge_step(message: Message, out: Lowered) -> c.Expr:
     added = op(f"{message.network}.diff", before.type, span, c.Prime(before.type, before, span=span), before)
     if message.network == "bag":
         added = op("bag.support", t.Set(record), span, added)
+    # No user can write this name, so the test may stand inside any formula.
     msg = c.Local(record, "msg..0", span=span)
     is_forged = op("set.in", BOOL, span, c.Field(message.sender, msg, "from", span=span), senders)
     return c.Quant(BOOL, "exists", msg.name, added, is_forged, span=span)
 
 
-def _read_by_handler(message: Message, out: Lowered) -> bool:
-    """Whether a handler that has taken a message of this type can see a second copy of it."""
+def _can_see_second_copy(message: Message, out: Lowered) -> bool:
+    """Whether it can matter that a forged message is still in flight just after a handler has taken one.
+
+    A claim about one state cannot tell, since the next message can be forged before that state is looked at. A step
+    takes at most one message, so with two the network need never be without one, and a third shows nothing new.
+    """
+    handlers = [a for a in out.actions if a.kind == "handler" and a.message == message.record.name]
+    claims = [p for p in out.properties if p.kind in ("step", *c.LIVENESS)]
     functions = {function.name: function for function in out.functions}
-    handlers = (a for a in out.actions if a.kind == "handler" and a.message == message.record.name)
-    return any(placeholder(message) in variables_read(handler.body, functions) for handler in handlers)
+    if message.network == "fifo":  # only `enabled` reads such a queue, and any type of message may be at its head
+        return message.var in variables_read(tuple(claims), functions)
+    readers: list[object] = [*claims, *(handler.body for handler in handlers)]
+    if any(p.kind in c.LIVENESS for p in claims):  # fairness may force an action that is enabled only in the gap
+        readers += [a for a in out.actions if a not in handlers]
+    return bool(handlers) and placeholder(message) in variables_read(tuple(readers), functions)
 
 
 def nobody(messages: Iterable[Message]) -> dict[str, c.Expr]:
@@ -108,25 +122,34 @@ def resolve(out: Lowered, by_steps: list[Message]) -> None:
 
 def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
     """Substitute the placeholders in a node, and drop reads of forged messages whose set of senders is empty."""
-    found: Any = node
+    rebuilt: Any = node
     if isinstance(node, tuple):
-        found = tuple(filled(item, values) for item in node)
+        rebuilt = tuple(filled(item, values) for item in node)
     elif isinstance(node, c.StateVar) and node.name in values:
-        found = replace(values[node.name], span=node.span)
+        rebuilt = replace(values[node.name], span=node.span)
     elif isinstance(node, _NODES):
-        found = replace(node, **{f.name: filled(getattr(node, f.name), values) for f in fields(node)})
-        if isinstance(found, c.Op) and len(found.args) == 2 and _adds_nothing(found):
-            found = found.args[0]
-    result: Node = found
+        rebuilt = replace(node, **{f.name: filled(getattr(node, f.name), values) for f in fields(node)})
+        if isinstance(rebuilt, c.Op) and len(rebuilt.args) == 2 and _adds_nothing(rebuilt):
+            rebuilt = rebuilt.args[0]
+    result: Node = rebuilt
     return result
 
 
 def _adds_nothing(e: c.Op) -> bool:
     """Whether this is `sent or sender in {}`, or `sent | {... for sender in {}}`."""
-    last = e.args[1]
+    first, last = e.args
+    # Each drops only what cannot fail: a field of a message that is evaluated anyway, or a comprehension whose
+    # outermost domain is empty.
     senders = None
-    if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in":
+    if e.op == "or" and isinstance(last, c.Op) and last.op == "set.in" and _is_sender_of_read(last.args[0], first):
         senders = last.args[1]
     elif e.op == "set.union" and isinstance(last, c.SetComp):
         senders = last.gens[0].domain
     return isinstance(senders, c.SetLit) and not senders.items
+
+
+def _is_sender_of_read(sender: c.Expr, read: c.Expr) -> bool:
+    """Whether `sender` is a field of the message that `read` looks for. Then it cannot fail unless `read` does."""
+    if not isinstance(read, c.Op) or read.op not in ("set.in", "bag.in"):
+        return False
+    return isinstance(sender, c.Field) and sender.item == read.args[0]
