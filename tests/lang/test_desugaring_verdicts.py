@@ -121,3 +121,21 @@ strongly fair action rest:
 )
 def test_a_byzantine_node_can_keep_sending_faster_than_its_messages_are_taken(network: str, claim: str) -> None:
     assert _check(f"{FLOOD.replace('NETWORK', network)}{claim}\n") == "violated"
+
+
+#: Statements that keep `s` at 7, in which the language binds names of its own around or inside the user's NAME.
+BINDING = [
+    "for NAME in b:\n        s = NAME",
+    "for x in b:\n        let NAME = x\n        s = NAME",
+    "s = sum(NAME for NAME in b)",
+    "match A(1, 7):\n        case A(NAME, y):\n            s = y\n        case B:\n            s = 7",
+    "for (x, y) in {(1, 7)}:\n        let NAME = 0\n        s = y + NAME",
+]
+
+
+@pytest.mark.parametrize("statement", BINDING)
+@pytest.mark.parametrize("name", ["copy", "bag", "matched", "total", "before", "x_y"])
+def test_a_generated_name_and_one_of_the_user_do_not_capture_each_other(statement: str, name: str) -> None:
+    head = "protocol p\nunion U: A(u: 0..9, v: 0..9) | B\nvar b: bag[0..9] = bag(7)\nvar s: 0..9 = 7\n"
+    action = f"action a:\n    {statement.replace('NAME', name)}\n"
+    assert _check(f"{head}{action}invariant i: s == 7\nmodel ci: capacity b = 2\n") == "holds"

@@ -41,7 +41,7 @@ def _body(stmts: s.Suite, of_element: narrowing.Present, env: Env) -> c.Block:
     body = block(stmts, env.knowing(of_element).child())
     lasting = env.present & narrowing.after(body, env.present, env.names.vars)
     if lasting != env.present:
-        block(stmts, replace(env.child(), present=lasting | of_element, used=set(env.used)))
+        block(stmts, replace(env.child(), present=lasting | of_element, used=set(env.used), written=set(env.written)))
     return body
 
 

@@ -183,17 +183,18 @@ class Env:
     step: bool = False  # primes are allowed
     constant: bool = False  # state variables are not allowed
     why_constant: str = ""
-    used: set[str] = field(default_factory=set)
+    used: set[str] = field(default_factory=set)  # the names that `fresh` gave out anywhere in this body
     inlining: frozenset[str] = frozenset()
     renaming: bool = False  # inside an inlined procedure: local names get fresh names
     present: frozenset[c.Expr] = frozenset()  # options that are known not to be none: see narrowing.py
     narrowing: bool = False  # those are typed as their values
+    written: set[str] = field(default_factory=set)  # the names that the user bound anywhere in this body
 
     def child(self) -> Env:
         """A copy of this scope that can be extended."""
         return Env(
             self.names, dict(self.locals), self.role, self.self_expr, self.sender, self.step, self.constant,
-            self.why_constant, self.used, self.inlining, self.renaming, self.present, self.narrowing,
+            self.why_constant, self.used, self.inlining, self.renaming, self.present, self.narrowing, self.written,
         )  # fmt: skip
 
     def knowing(self, present: frozenset[c.Expr]) -> Env:
@@ -208,6 +209,7 @@ class Env:
         if name.name != "_":
             self.refuse_hiding(name)
         shown = self.fresh(name.name) if self.renaming else name.name
+        self.written.add(shown)  # a binder that is generated later may come to stand inside this one's scope
         local = c.Local(type_, shown, span=name.span)
         self.locals[name.name] = (type_, local)
         return local
@@ -228,7 +230,7 @@ class Env:
     def fresh(self, name: str) -> str:
         """An unused local name based on `name`."""
         candidate, number = name, 1
-        while candidate in self.locals or candidate in self.used or candidate in self.names.places:
+        while any(candidate in names for names in (self.locals, self.used, self.written, self.names.places)):
             number += 1
             candidate = f"{name}_{number}"
         self.used.add(candidate)
