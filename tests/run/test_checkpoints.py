@@ -14,7 +14,7 @@ invariant early: x != 1
 invariant never: x != 99
 """
 
-pytestmark = pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
+pytestmark = [pytest.mark.compiler, pytest.mark.skipif(not engine.available(), reason="there is no C compiler")]
 
 
 def test_a_property_with_a_budget_does_not_collide_with_the_saved_search(tmp_path):
