@@ -1,6 +1,7 @@
 """Arguments and methods of adapters: what they mean, and the errors for wrong ones."""
 
 import asyncio
+import inspect
 import os
 from dataclasses import dataclass
 from types import SimpleNamespace
@@ -73,7 +74,8 @@ async def waits(self, node): ...
 )
 def test_a_wrong_method_is_reported_in_the_users_file(members, code, message):
     found = error_of(adapter(members=members))
-    assert (found.code, found.span.file) == (code, __file__)
+    file = inspect.getfile(Latch) if None in members.values() else __file__  # a missing method points to the class
+    assert (found.code, found.span.file) == (code, file)
     assert message in found.message
 
 
