@@ -45,6 +45,7 @@ class Code:
     opposite: Code | None = None  # a simpler negation
     comment: Sequence[str] = ()
     is_type: bool = False  # whether it names a type, as the set of all its values
+    can_fail: bool = False  # whether it stands for a term that may have no value, so that it must not be dropped
 
     @property
     def text(self) -> str:
@@ -143,7 +144,7 @@ def negated(operand: Code) -> Code:
     if operand.text in ("true", "false"):
         return truth(operand.text == "false")
     found = operand.opposite or Code(group("not ", operand.at(Level.COMPARE)), BOOL, Level.NOT)
-    return replace(found, opposite=replace(operand, comment=()))
+    return replace(found, opposite=replace(operand, comment=()), can_fail=operand.can_fail)
 
 
 def has_call(operand: Code) -> bool:
@@ -160,7 +161,7 @@ def _junction(word: str, level: Level, operands: Iterable[Code]) -> Code:
         if operand.text not in (neutral.text, *texts):
             kept.append(operand)
         if operand.text == negated(neutral).text or (operand.opposite and operand.opposite.text in texts):
-            if not any(map(has_call, kept)):
+            if not any(earlier.can_fail or has_call(earlier) for earlier in kept):
                 return negated(neutral)
             break
     if len(kept) < 2:

@@ -62,7 +62,9 @@ class Conversions(Types):
 
     def exact(self, value: Code) -> Code:
         """The value in a form that has its type without a context."""
-        return value if value.exact else self.helper("typed", {"value": value}, lambda same: same)
+        if value.exact:
+            return value
+        return replace(self.helper("typed", {"value": value}, lambda same: same), can_fail=value.can_fail)
 
     def undefined(self, rep: Rep) -> Code:
         """An expression whose evaluation is an error."""

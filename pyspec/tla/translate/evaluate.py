@@ -135,7 +135,10 @@ class Evaluator:
         if self.steps < 0:
             raise _Unknown
         if term.kind in _STRICT:
-            found = _STRICT[term.kind](*(self.evaluate(arg, known) for arg in term.args))
+            operands = [self.evaluate(arg, known) for arg in term.args]
+            if term.kind == "apply" and isinstance(term.value, int) and term.value != len(operands[0]):
+                raise _Unknown  # the tuple does not fit its pattern
+            found = _STRICT[term.kind](*operands)
             self.steps -= len(found) // 4 if isinstance(found, frozenset | Table) and term.kind != "apply" else 0
             return found
         return _RULES[term.kind](self, term, known)

@@ -125,7 +125,11 @@ def _apply(w: Writer, term: Term, want: Rep) -> Code:
     if name:
         return w.field(w.operand(function, "record"), name)
     found = w.operand(function, "function")
-    return w.lookup(found, key_for(w, found.rep, key))
+    item = w.lookup(found, key_for(w, found.rep, key))
+    if not isinstance(term.value, int) or (found.rep.kind == "tuple" and len(found.rep.parts) == term.value):
+        return item
+    size = length(found if found.rep.kind == "seq" else w.domain_of(found))  # a pattern needs a tuple of its own size
+    return c.conditional(c.compared(size, "==", c.number(term.value)), item, w.undefined(item.rep))
 
 
 def has_key(w: Writer, value: Code, key: Term) -> Code:

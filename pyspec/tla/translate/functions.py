@@ -252,5 +252,5 @@ class Functions(Conversions):
                 return c.image(self.lookup(whole, index), [(index.text, c.interval(first, last))], kind="seq")
 
         if items.rep.item == NOTHING:
-            return items
+            return c.conditional(c.compared(low, ">", high), items, self.undefined(items.rep))
         return self.helper("subsequence", {"items": items, "low": low, "high": high}, sliced)

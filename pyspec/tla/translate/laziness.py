@@ -141,7 +141,7 @@ class Laziness:
         return True
 
     def _operation_is_defined(self, term: Term, tags: Tags) -> bool:
-        if term.kind in _ALWAYS_DEFINED:
+        if term.kind in _ALWAYS_DEFINED or (term.kind == "apply" and term.value == "present"):
             return True
         types = self.reps.types
         checked = {"in": term.args[1:], "append": term.args[:1], "except": term.args[:1], "apply": term.args[:1]}

@@ -68,10 +68,21 @@ def _quantifier(w: Writer, term: Term, want: Rep) -> Code:
         nested.append(inner)
     if term.temporal and any(one.args[0].reads_state() for one in nested):
         raise Unsupported("a temporal formula is quantified over a set that changes", term.span)
+    with w.scope():
+        code = _quantify(w, nested)
+    inner_sets = [w.emitted.get(one.args[0]) for one in nested[1:]]
+    if code.text in ("true", "false") and any(over and over.can_fail for over in inner_sets):
+        return _quantify(w, [term])  # the inner quantifier then evaluates its own set
+    return code
+
+
+def _quantify(w: Writer, nested: Sequence[Term]) -> Code:
+    """Quantifiers of one kind, each the body of the one before, as one."""
+    is_universal = nested[0].kind == "forall"
     binders = w.binders([one.symbols[0] for one in nested], [one.args[0] for one in nested], patterns=True)
     if binders is None:
-        return c.truth(term.kind == "forall")
-    return c.quantified("all" if term.kind == "forall" else "exists", binders, w.condition(inner))
+        return c.truth(is_universal)
+    return c.quantified("all" if is_universal else "exists", binders, w.condition(nested[-1].args[1]))
 
 
 def _extreme(term: Term) -> str | None:

@@ -128,7 +128,8 @@ def _is(item: Term, what: object, *more: Term) -> Term:
 
 
 def _part(item: Term, key: int | str, of: Term) -> Term:
-    return _member(operation("apply", item, literal(key, of.span)), of)
+    """The test of a field or position, which stands behind the test that the item has it."""
+    return _member(operation("apply", item, literal(key, of.span), value="present"), of)
 
 
 def _call(item: Term, of: Term) -> Term:

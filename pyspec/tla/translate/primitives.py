@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pyspec.base.source import Span
-from pyspec.tla.translate.terms import Term, atom_of, literal, operation, walk
+from pyspec.tla.translate.membership import is_large
+from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, literal, operation, walk
 
 #: operator -> the kind of its term, and its number of arguments
 _DIRECT = {
@@ -73,7 +74,8 @@ def _assertion(condition: Term, text: Term) -> Term:
 def _is_finite(of: Term) -> Term:
     if any(part.kind in ("infinite", "sequences") for part in walk([of])):
         return Term("unsupported", of.span, value="IsFiniteSet of a set that may be infinite")
-    return literal(True, of.span)
+    finite = literal(True, of.span)
+    return finite if of.is_constant() or is_large(of) else binder("forall", Symbol("x"), of, finite)  # evaluates it
 
 
 _DERIVED: dict[tuple[str, int], Callable[..., Term]] = {

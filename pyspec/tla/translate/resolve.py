@@ -342,7 +342,8 @@ class Resolver:
         if not bound.unpacks:
             scope.names[bound.names[0]] = Local(symbol, primed=self.mode.primed)
             return []
-        parts = [(Symbol(name), _component(symbol, index, bound.over.span)) for index, name in enumerate(bound.names)]
+        span, size = bound.over.span, len(bound.names)
+        parts = [(Symbol(name), _component(symbol, index, span, size)) for index, name in enumerate(bound.names)]
         scope.names |= {part.name: Local(part) for part, _ in parts}
         return parts
 
@@ -474,8 +475,9 @@ def _selected(node: Node, selectors: Sequence[Node]) -> Node | None:
     return node
 
 
-def _component(symbol: Symbol, index: int, span: Span) -> Term:
-    return t.operation("apply", t.name_of(symbol, span), t.literal(index + 1, span))
+def _component(symbol: Symbol, index: int, span: Span, size: int | None = None) -> Term:
+    """An item of a tuple. A pattern gives the `size` that the tuple must have."""
+    return t.operation("apply", t.name_of(symbol, span), t.literal(index + 1, span), value=size)
 
 
 def _lets(definitions: Sequence[tuple[Symbol, Term]], body: Term) -> Term:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from pyspec.tla.translate import code as c
-from pyspec.tla.translate.code import FALSE, Code, Dead
+from pyspec.tla.translate.code import FALSE, TRUE, Code, Dead
 from pyspec.tla.translate.conversions import covers
 from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
 from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, flat, group, indent
@@ -115,6 +115,11 @@ def _when(w: Writer, statement: Statement) -> list[Doc]:
     return [group("when ", condition.hanging())]
 
 
+def _evaluate(w: Writer, operands: Sequence[Code]) -> list[Doc]:
+    """Lines for the operands of a statement that has no effect. They are still errors where they have no value."""
+    return [group("when ", w.after(operand, TRUE).doc) for operand in operands if operand.can_fail]
+
+
 def _assertion(condition: Code, message: str) -> Doc:
     plain = "".join(char if char.isascii() and char.isprintable() else "?" for char in message)
     text = plain.replace("\\", "/").replace('"', "'")
@@ -135,7 +140,7 @@ def _any(w: Writer, statement: Statement) -> list[Doc]:
     symbol = Symbol(f"new_{variable.name}") if variable else statement.symbol
     binders = w.binders([symbol], [statement.term])
     if binders is None:
-        return ["when false"]
+        return [*_evaluate(w, [w.emit(statement.term)]), "when false"]
     lines: list[Doc] = [group("any ", indent(c.head(binders)))]
     if variable:
         lines.append(_store(w.variables[variable], "=", w.convert(w.read(symbol), w.rep(variable))))
@@ -173,6 +178,9 @@ def _if(w: Writer, statement: Statement, word: str = "if") -> list[Doc]:
     if not then:
         condition, then, other = c.negated(condition), other, then
     lines: list[Doc] = [block(group(f"{word} ", condition.as_head()), then)] if then else []
+    if not lines and word == "elif" and condition.can_fail:
+        return [block("else", _evaluate(w, [condition]))]
+    lines = lines or _evaluate(w, [condition])
     return lines + ([block("else", other)] if other else [])
 
 
@@ -184,7 +192,7 @@ def _perform(w: Writer, statement: Statement) -> list[Doc]:
         lines = body(w, statement.blocks[0])
     w.frame.assigned |= frame.assigned
     if not lines:
-        return []
+        return _evaluate(w, args)
     head = bracketed(f"procedure {SELF}(", [f"{one.text}: {w.type(one.rep, one.text)}" for one in parameters], ")")
     name = w.declare(
         Declaration("functions", function.name, block(head, lines), function.name, function.span, function.comment)
@@ -241,7 +249,7 @@ def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]
         w.frame.assigned.add(variable)  # the place is used again after a part of it has changed
     inside = has_key(w, place, key)
     if inside.text == "false":
-        return []
+        return _evaluate(w, [w.emit(key)]) if w.can_fail(key) else []
     name = field_of(place.rep, key)
     whole = w.only(place, "record" if name else "function")
     if place.rep.kind == "mixed" or whole.rep.kind in ("pairs", "tuple"):

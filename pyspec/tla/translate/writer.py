@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead, Level
+from pyspec.tla.translate.conversions import covers
+from pyspec.tla.translate.dropped import find_dropped, forget_operands
 from pyspec.tla.translate.layout import group
 from pyspec.tla.translate.laziness import Laziness
 from pyspec.tla.translate.membership import is_large
@@ -15,12 +18,11 @@ from pyspec.tla.translate.output import SELF, Declaration, Frame
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import BOOL, NOTHING, Rep, set_of
 from pyspec.tla.translate.result import Bounds
-from pyspec.tla.translate.terms import Function, Parameter, Symbol, Term, atom_of, is_cheap, meaning, walk
+from pyspec.tla.translate.terms import Function, Parameter, Symbol, Term, atom_of, is_cheap, meaning
 from pyspec.tla.translate.values import Table, Value
 
 #: Generates a term. The result may have another representation than the wanted one, and is then converted.
 Rule = Callable[["Writer", Term, Rep], Code]
-_TESTS = frozenset({"eq", "in", "is", "subset", "has domain", "forall", "exists"})
 MOST_CONSTANT = 5_000  # elements of a set that is declared as a constant
 
 
@@ -36,6 +38,8 @@ class Writer(Ordering):
         #: the recursive functions that are being generated: their names, and what they take besides their parameters
         self.recursions: dict[Function, tuple[str, list[Symbol]]] = {}
         self.plain_calls: dict[Function, Code] = {}
+        self.emitted: dict[Term, Code] = {}  # the latest code of each term
+        self.error_count = 0  # of the expressions generated so far that are always an error
         self.for_proofs = False
         self.quorum_sorts: dict[str, str] = {}  # for each open constant whose configured value is a quorum system
 
@@ -52,24 +56,59 @@ class Writer(Ordering):
         with self.scope():
             lets = self.evaluate_pending(term)
             found = self._emit(term, want)
-        return replace(c.with_names(lets, found), comment=term.comment) if lets else found
+        if lets:
+            found = replace(self._with_names(lets, found), comment=term.comment)
+            self.emitted[term] = found
+        return found
 
     def _emit(self, term: Term, want: Rep) -> Code:
+        errors = self.error_count
+        forget_operands(term, self.emitted)
         try:
-            found = self.convert(self.rules[term.kind](self, term, want), want)
+            own = self._keep_operands(term, self.rules[term.kind](self, term, want))
+            found = self.convert(own, want)
+            can_fail = self.error_count > errors or not covers(want, own.rep) or self.can_fail(term)
+            if can_fail and found is not own and _computes(own) and own.text not in found.text:
+                found = self.after(own, found)
         except Dead:
             found = self.undefined(want)
-        if term.kind in _TESTS and found.text in ("true", "false"):
-            # The types decide the test, but an Assert in an operand must still be checked.
-            for arg in term.args[:1] if term.symbols else term.args:
-                if self._may_assert(arg):
-                    found = self.helper("after", {"checked": self.emit(arg), "result": found}, lambda _, result: result)
+            can_fail = True
+        can_fail = can_fail and not term.temporal and _computes(found)
+        if can_fail != found.can_fail:
+            found = replace(found, can_fail=can_fail)
+        self.emitted[term] = found
         return replace(found, comment=term.comment) if term.comment else found
 
-    def _may_assert(self, term: Term) -> bool:
-        pending = self.frame.pending
-        values = [pending[one] for one in self.laziness.through(term.free, pending, certain=False) if one in pending]
-        return any(part.kind == "undefined" for part in walk([term, *values]))
+    def _keep_operands(self, term: Term, code: Code) -> Code:
+        """The code of a term, after the operands that it leaves out and that can fail."""
+        if code in self.frame.entries.values() or (term.temporal and _computes(code)):
+            return code
+        dropped = [
+            self.emitted.get(operand) or self.emit(operand)
+            for operand in list(find_dropped(term, code, self.emitted))
+            if operand in self.emitted or self.can_fail(operand)
+        ]
+        for checked in reversed({operand.text: operand for operand in dropped if operand.can_fail}.values()):
+            code = self.after(checked, code)
+        return code
+
+    def after(self, checked: Code, result: Code) -> Code:
+        """`result`, or an error if `checked` has no value."""
+        return self.helper("after", {"checked": checked, "result": result}, lambda _, value: value)
+
+    def _with_names(self, lets: Sequence[tuple[str, Code]], body: Code) -> Code:
+        """The body under its LETs. One that can fail is certain to be read, even if the code has no use for it."""
+        for name, value in reversed(lets):
+            can_fail = value.can_fail or body.can_fail
+            named = c.with_names([(name, value)], body)
+            body = self.after(value, body) if value.can_fail and named is body else named
+            body = replace(body, can_fail=True) if can_fail else body
+        return body
+
+    def undefined(self, rep: Rep) -> Code:
+        """An expression whose evaluation is an error. The terms around it can fail, whatever their operators are."""
+        self.error_count += 1
+        return super().undefined(rep)
 
     def condition(self, term: Term) -> Code:
         """The code of a Boolean term."""
@@ -104,11 +143,12 @@ class Writer(Ordering):
         return [
             one
             for one in candidates
-            if one in read or ((loops or is_cheap(pending[one])) and self._cannot_fail(pending[one]))
+            if one in read or ((loops or is_cheap(pending[one])) and not self.can_fail(pending[one]))
         ]
 
-    def _cannot_fail(self, term: Term) -> bool:
-        return self.laziness.cannot_fail(term, self.frame.pending, self.frame.tags)
+    def can_fail(self, term: Term) -> bool:
+        """Whether a term may have no value here."""
+        return not self.laziness.cannot_fail(term, self.frame.pending, self.frame.tags)
 
     def assuming(self, condition: Term, term: Term, want: Rep) -> Code:
         """The code of a term that is evaluated only where a condition holds."""
@@ -142,7 +182,7 @@ class Writer(Ordering):
         body = term.args[1]
         ready = [] if term.temporal else self.ready(term.symbols, self.laziness.evaluates(body))
         lets = self.evaluate(ready)
-        return c.with_names(lets, self.emit(body, want))
+        return self._with_names(lets, self.emit(body, want))
 
     def name(self, term: Term, want: Rep) -> Code:
         """The use of a symbol."""
@@ -175,7 +215,7 @@ class Writer(Ordering):
         frame = Frame(pending=dict(outer.pending), tags=outer.tags)
         passed: dict[Symbol, Code] = {}
         for parameter, arg in zip(function.parameters, term.args):
-            if function.recursive or parameter in certain or self._cannot_fail(arg):
+            if function.recursive or parameter in certain or not self.can_fail(arg):
                 passed[parameter] = self.emit(arg, self.rep(parameter))
                 frame.pending.pop(parameter, None)
             else:
@@ -314,6 +354,11 @@ class Writer(Ordering):
             self.frame.tags = self.laziness.element(symbol, over, self.frame.tags)
             found.append((self.bind(symbol, elements.rep.item), elements))
         return found
+
+
+def _computes(code: Code) -> bool:
+    """Whether code is more than a name, a literal or a type."""
+    return not code.is_type and not re.fullmatch(r"\w+'?|\{\}|\[\]", code.text)
 
 
 def _is_simple(value: Term) -> bool:

@@ -237,3 +237,13 @@ def test_a_variable_may_start_as_any_function_to_sets(command: Command, values: 
     body = f"CONSTANTS Node, Key\nVARIABLE f\nInit == f \\in [Node -> {values}]\nNext == UNCHANGED f\nInv == {claim}"
     model(body, "Node = {n1} Key = {k1, k2}")
     assert [one["verdict"] for one in command(f"{PROVE} --json").json["properties"]] == [verdict]
+
+
+@pytest.mark.parametrize("claim", [r"x.done \in BOOLEAN", "x.done # Nil", r"x.done \/ TRUE"])
+@pytest.mark.parametrize(("record", "code"), [("[done |-> TRUE]", 0), ("[other |-> 1]", 1)])
+def test_a_field_must_exist_though_its_type_decides_the_claim(
+    command: Command, claim: str, record: str, code: int
+) -> None:
+    body = f"CONSTANT Nil\nVARIABLE x\nInit == x = [done |-> FALSE]\nNext == x' = {record}\nInv == {claim}"
+    model(body, "Nil = Nil")
+    assert command(PROVE).code == code
