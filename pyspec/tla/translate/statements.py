@@ -31,11 +31,17 @@ def _writes(statement: Statement) -> set[Symbol]:
     return {symbol.variable for symbol in found if symbol and symbol.variable}
 
 
+def _list_terms(statement: Statement) -> Sequence[Term]:
+    """The terms of a statement itself, without those of its blocks."""
+    if statement.kind in ("either", "note") or _keeps(statement):
+        return ()
+    return statement.term.args if statement.kind == "perform" else [statement.term]
+
+
 def _reads(statement: Statement) -> set[Symbol]:
     found: set[Symbol] = set()
     for one in statement.within():
-        terms = one.term.args if one.kind == "perform" else () if one.kind in ("either", "note") else [one.term]
-        todo = [] if _keeps(one) else [symbol for term in terms for symbol in term.free]
+        todo = [symbol for term in _list_terms(one) for symbol in term.free]
         while todo:
             if (symbol := todo.pop()) not in found:
                 found.add(symbol)
@@ -43,10 +49,21 @@ def _reads(statement: Statement) -> set[Symbol]:
     return found
 
 
-def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
-    """The statements with assignments moved behind those that read the old values, so that few must be copied."""
+def _scheduled(w: Writer, statements: Sequence[Statement]) -> list[Statement]:
+    """The statements with assignments moved behind those that read the old values, so that few must be copied.
+
+    An assignment that can fail is not moved behind a guard, which would hide the error.
+    """
     out: list[Statement] = []
     delayed: list[tuple[Statement, set[Symbol], set[Symbol]]] = []
+
+    lets = {one.symbol: one.term for one in statements if one.symbol and one.kind == "let"}
+    pending = w.frame.pending | lets
+    tags = w.frame.tags
+
+    def can_fail(statement: Statement) -> bool:
+        terms = (term for inner in statement.within() for term in _list_terms(inner))
+        return not all(w.laziness.cannot_fail(term, pending, tags) for term in terms)
 
     def flush() -> None:
         while delayed:
@@ -68,6 +85,10 @@ def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
         primed = {symbol.variable for symbol in reads}
         if any(written & primed or (stays and read & writes) for _, read, written in delayed):
             flush()
+        if may_stop(statement) and any(can_fail(earlier) for earlier, _, _ in delayed):
+            flush()
+        if statement.kind == "when":
+            tags = w.laziness.narrowed(statement.term, tags)
         if stays:
             out.append(statement)
         else:
@@ -84,9 +105,9 @@ def body(w: Writer, statements: Sequence[Statement], after: Callable[[], list[Do
 
 def _block(w: Writer, statements: Sequence[Statement], condition: Term | None = None) -> list[Doc]:
     lines: list[Doc] = []
-    ordered = _scheduled(statements)
     with w.scope():
         w.frame.tags = w.laziness.narrowed(condition, w.frame.tags) if condition else w.frame.tags
+        ordered = _scheduled(w, statements)
         for index, statement in enumerate(ordered):
             new: list[Doc] = []
             if statement.kind != "let":

@@ -73,6 +73,8 @@ FORMULAS = [
     r"n = 0 => Cardinality(n) \in Int",
 ]
 ACTIONS = [
+    r"n' = Head(q) /\ q # <<>> /\ UNCHANGED <<r, q, f, maybe>>",
+    r"LET v == r.i IN n' = v /\ n = 1 /\ UNCHANGED <<r, q, f, maybe>>",
     r"Head(q) \in Int /\ Same",
     r"Head(q) # Nil /\ Same",
     r"Head(q) = 1 /\ FALSE /\ Same",
