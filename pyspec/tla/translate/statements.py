@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from pyspec.tla.translate import code as c
-from pyspec.tla.translate.code import FALSE, Code, Dead
+from pyspec.tla.translate.code import FALSE, TRUE, Code, Dead
 from pyspec.tla.translate.conversions import covers
 from pyspec.tla.translate.function_rules import changed, field_of, has_key, key_for
 from pyspec.tla.translate.layout import Comment, Doc, block, bracketed, flat, group, indent
@@ -31,11 +31,17 @@ def _writes(statement: Statement) -> set[Symbol]:
     return {symbol.variable for symbol in found if symbol and symbol.variable}
 
 
+def _list_terms(statement: Statement) -> Sequence[Term]:
+    """The terms of a statement itself, without those of its blocks."""
+    if statement.kind in ("either", "note") or _keeps(statement):
+        return ()
+    return statement.term.args if statement.kind == "perform" else [statement.term]
+
+
 def _reads(statement: Statement) -> set[Symbol]:
     found: set[Symbol] = set()
     for one in statement.within():
-        terms = one.term.args if one.kind == "perform" else () if one.kind in ("either", "note") else [one.term]
-        todo = [] if _keeps(one) else [symbol for term in terms for symbol in term.free]
+        todo = [symbol for term in _list_terms(one) for symbol in term.free]
         while todo:
             if (symbol := todo.pop()) not in found:
                 found.add(symbol)
@@ -43,10 +49,21 @@ def _reads(statement: Statement) -> set[Symbol]:
     return found
 
 
-def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
-    """The statements with assignments moved behind those that read the old values, so that few must be copied."""
+def _scheduled(w: Writer, statements: Sequence[Statement]) -> list[Statement]:
+    """The statements with assignments moved behind those that read the old values, so that few must be copied.
+
+    An assignment that can fail is not moved behind a guard, which would hide the error.
+    """
     out: list[Statement] = []
     delayed: list[tuple[Statement, set[Symbol], set[Symbol]]] = []
+
+    lets = {one.symbol: one.term for one in statements if one.symbol and one.kind == "let"}
+    pending = w.frame.pending | lets
+    tags = w.frame.tags
+
+    def can_fail(statement: Statement) -> bool:
+        terms = (term for inner in statement.within() for term in _list_terms(inner))
+        return not all(w.laziness.cannot_fail(term, pending, tags) for term in terms)
 
     def flush() -> None:
         while delayed:
@@ -68,6 +85,10 @@ def _scheduled(statements: Sequence[Statement]) -> list[Statement]:
         primed = {symbol.variable for symbol in reads}
         if any(written & primed or (stays and read & writes) for _, read, written in delayed):
             flush()
+        if may_stop(statement) and any(can_fail(earlier) for earlier, _, _ in delayed):
+            flush()
+        if statement.kind == "when":
+            tags = w.laziness.narrowed(statement.term, tags)
         if stays:
             out.append(statement)
         else:
@@ -84,9 +105,9 @@ def body(w: Writer, statements: Sequence[Statement], after: Callable[[], list[Do
 
 def _block(w: Writer, statements: Sequence[Statement], condition: Term | None = None) -> list[Doc]:
     lines: list[Doc] = []
-    ordered = _scheduled(statements)
     with w.scope():
         w.frame.tags = w.laziness.narrowed(condition, w.frame.tags) if condition else w.frame.tags
+        ordered = _scheduled(w, statements)
         for index, statement in enumerate(ordered):
             new: list[Doc] = []
             if statement.kind != "let":
@@ -115,6 +136,11 @@ def _when(w: Writer, statement: Statement) -> list[Doc]:
     return [group("when ", condition.hanging())]
 
 
+def _evaluate(w: Writer, operands: Sequence[Code]) -> list[Doc]:
+    """Lines for the operands of a statement that has no effect. They are still errors where they have no value."""
+    return [group("when ", w.after(operand, TRUE).doc) for operand in operands if operand.can_fail]
+
+
 def _assertion(condition: Code, message: str) -> Doc:
     plain = "".join(char if char.isascii() and char.isprintable() else "?" for char in message)
     text = plain.replace("\\", "/").replace('"', "'")
@@ -135,7 +161,7 @@ def _any(w: Writer, statement: Statement) -> list[Doc]:
     symbol = Symbol(f"new_{variable.name}") if variable else statement.symbol
     binders = w.binders([symbol], [statement.term])
     if binders is None:
-        return ["when false"]
+        return [*_evaluate(w, [w.emit(statement.term)]), "when false"]
     lines: list[Doc] = [group("any ", indent(c.head(binders)))]
     if variable:
         lines.append(_store(w.variables[variable], "=", w.convert(w.read(symbol), w.rep(variable))))
@@ -173,6 +199,9 @@ def _if(w: Writer, statement: Statement, word: str = "if") -> list[Doc]:
     if not then:
         condition, then, other = c.negated(condition), other, then
     lines: list[Doc] = [block(group(f"{word} ", condition.as_head()), then)] if then else []
+    if not lines and word == "elif" and condition.can_fail:
+        return [block("else", _evaluate(w, [condition]))]
+    lines = lines or _evaluate(w, [condition])
     return lines + ([block("else", other)] if other else [])
 
 
@@ -184,7 +213,7 @@ def _perform(w: Writer, statement: Statement) -> list[Doc]:
         lines = body(w, statement.blocks[0])
     w.frame.assigned |= frame.assigned
     if not lines:
-        return []
+        return _evaluate(w, args)
     head = bracketed(f"procedure {SELF}(", [f"{one.text}: {w.type(one.rep, one.text)}" for one in parameters], ")")
     name = w.declare(
         Declaration("functions", function.name, block(head, lines), function.name, function.span, function.comment)
@@ -241,7 +270,7 @@ def _change(w: Writer, place: Code, change: Term, variable: Symbol) -> list[Doc]
         w.frame.assigned.add(variable)  # the place is used again after a part of it has changed
     inside = has_key(w, place, key)
     if inside.text == "false":
-        return []
+        return _evaluate(w, [w.emit(key)]) if w.can_fail(key) else []
     name = field_of(place.rep, key)
     whole = w.only(place, "record" if name else "function")
     if place.rep.kind == "mixed" or whole.rep.kind in ("pairs", "tuple"):
