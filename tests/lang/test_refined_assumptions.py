@@ -260,3 +260,23 @@ def test_sets_cannot_stand_for_an_ordered_sort(tmp_path: Path, claim: str) -> No
     abstract = f"ordered sort Rank\n{flag}action tie(a, b: Rank): tied = not (a <= b or b <= a)"
     with pytest.raises(SpecError, match="only partially ordered"):
         load_spec(write(tmp_path, abstract, f"{flag}action tie: tied = true\n{claim}"))
+
+
+SHARED_LIMIT = "const K: 0..3 = 0\nvar x: bool = false\naction test: x = K == 0\n"
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("unshared", ["ghost var witness: 0..3 in 1..K", "const LEAST: 1..K = 1"])
+def test_what_only_the_abstract_protocol_has_must_have_a_value(tmp_path: Path, unshared: str) -> None:
+    """Without one it has no behaviour, and its proof says nothing about K = 0."""
+    abstract = SHARED_LIMIT + unshared
+    assert not prove(write(tmp_path, abstract, f"{SHARED_LIMIT}refines high"), search=False).ok
+    assert prove(write(tmp_path, abstract, f"{SHARED_LIMIT}assume some: K > 0\nrefines high"), search=False).ok
+
+
+def test_an_unmapped_ghost_field_must_have_an_initial_value(tmp_path: Path) -> None:
+    common = f"{SHARED_LIMIT}role R:\n    on: bool = false\n"
+    abstract = f"{common}    ghost witness: 0..3 in 1..K"
+    assert "has an initial value" in reason(write(tmp_path, abstract, f"{common}refines high\nmodel ci: R = 1"))
+    path = write(tmp_path, abstract, f"{common}refines high\nmodel ci: R = 1  K = 1")
+    assert verdicts(path) == {"refines_high": "holds"}

@@ -17,6 +17,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, show, value_type
+from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.completes import FALSE, TRUE
 from pyspec.lang.desugar.conformance import are_equal, conj, fits, has_value
 from pyspec.lang.desugar.lower import Lowered, op
@@ -37,6 +38,7 @@ def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
     for var in below.vars:
         if var.kind != "budget" and not isinstance(var.type, t.Sort):
             obligations.append((f"the type of {abstract.own_name(var.name)} has a value", has_value(var.type, span)))
+    obligations += _list_unshared_choices(abstract, below)
     obligations += _list_quorum_promises(abstract, below)
     for prop in below.properties:
         if prop.kind == "assume":
@@ -103,6 +105,23 @@ def _check_replaced(replaced: Replaced, names: Names, span: Span) -> Obligation:
         hint = "only a sort stands for any type; give the two types the same definition, or different names"
         raise error("E0422", message, span, hint)
     return f"{name} has the values that its definition gives it", equal
+
+
+def _list_unshared_choices(abstract: Abstract, below: Lowered) -> Iterator[Obligation]:
+    """That the abstract protocol's own constants and ghosts can get a value, which may depend on shared constants.
+
+    Otherwise it has no behaviour, and all its invariants hold. The mapping shows this for the variables that it
+    gives, but it may leave ghosts out.
+    """
+    span = abstract.decl.span
+    for name, const in below.names.consts.items():
+        if name.startswith(f"{abstract.alias}.") and not isinstance(const.type, t.Sort):
+            yield f"the type of {abstract.own_name(name)} has a value", has_value(const.type, span)
+    functions = {function.name: function for function in below.functions}
+    for var in below.vars:
+        if var.ghost and var.choices is not None and not variables_read(var.choices, functions):
+            some = c.Quant(BOOL, "exists", "initial..", var.choices, TRUE, span=span)
+            yield f"{abstract.own_name(var.name)} has an initial value", some
 
 
 def _type_of_constant(decl: s.ConstDeclaration | s.QuorumDecl, names: Names) -> t.Type:
