@@ -39,7 +39,9 @@ def unescaped_names(monkeypatch):
 
 
 def equals_under_primes(monkeypatch):
-    monkeypatch.setattr(equals, "_with", lambda expr, old, new: rewritten(expr, lambda e: new if e == old else None))
+    monkeypatch.setattr(
+        equals, "_substitute", lambda expr, old, new: rewritten(expr, lambda e: new if e == old else None)
+    )
 
 
 @pytest.mark.parametrize(("plant", "seeds"), [(unescaped_names, range(63, 85)), (equals_under_primes, range(212, 250))])

@@ -38,6 +38,8 @@ class RandomProtocol:
             self._action(name, receives)
         self._fair_together()
         self.liveness = {f"live{i}": (shape, self._local(), self._goal()) for i, shape in enumerate(SHAPES)}
+        goals = " ".join(goal[0] for _, _, goal in self.liveness.values())
+        self.p.reread |= {kind for kind in networks if f"network.{kind}" in goals}
         self.terminal = self._goal()
 
     def text(self) -> str:
@@ -72,8 +74,7 @@ class RandomProtocol:
         self.lines += [f"    {fair}{head}:", *(f"        {line}" for lines, _ in body for line in lines)]
         text = " ".join(line for lines, _ in body for line in lines)
         self.read_by[name] = {kind for kind in self.p.networks if f"{kind}(v = " in text or f"network.{kind}" in text}
-        if receives in self.read_by[name]:
-            self.p.reread.add(receives)
+        self.p.reread |= self.read_by[name]
         self.p.actions.append(Action(name, receives, [meaning for _, meaning in body]))
         if fair:
             self.p.fairness.append(("strongly" in fair, lambda s: (s.node, s.args) if s.action == name else None))

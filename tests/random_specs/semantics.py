@@ -72,7 +72,7 @@ class Protocol:
     byzantine: int
     restart_later: bool
     stable: bool
-    reread: set[str] = field(default_factory=set)  # message types that their handler looks for in the network
+    reread: set[str] = field(default_factory=set)  # types that an action or a liveness goal looks for in the network
     actions: list[Action] = field(default_factory=list)
     fairness: list[Fairness] = field(default_factory=list)
 
