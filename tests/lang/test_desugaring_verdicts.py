@@ -139,3 +139,21 @@ def test_a_generated_name_and_one_of_the_user_do_not_capture_each_other(statemen
     head = "protocol p\nunion U: A(u: 0..9, v: 0..9) | B\nvar b: bag[0..9] = bag(7)\nvar s: 0..9 = 7\n"
     action = f"action a:\n    {statement.replace('NAME', name)}\n"
     assert _check(f"{head}{action}invariant i: s == 7\nmodel ci: capacity b = 2\n") == "holds"
+
+
+BUSY = """protocol busy
+network bag
+message Noise from Node to Node
+byzantine role Node:
+    done: bool = false
+    action work: done = true
+    on Noise: pass
+liveness finishes: eventually all n in correct(Node): n.done
+"""
+
+
+@pytest.mark.parametrize(
+    ("fairness", "verdict"), [("fair work(n), on_Noise(n)", "violated"), ("fair work(n)", "holds")]
+)
+def test_forged_messages_can_use_up_the_turns_that_a_handler_shares(fairness: str, verdict: str) -> None:
+    assert _check(f"{BUSY}{fairness}\nmodel ci: Node = 2  byzantine = 1\n") == verdict

@@ -18,7 +18,7 @@ def _assigned(run: Run, value: int) -> list[Run]:
 
 
 class RandomProtocol:
-    """`noticed` are the message types whose absence an action or a goal can notice, or in fifo channels."""
+    """`noticed` are the message types whose absence an action, a goal or fairness can notice, or in fifo channels."""
 
     def __init__(self, seed: int, byzantine: bool) -> None:
         self.rng = rng = random.Random(seed)
@@ -158,6 +158,8 @@ class RandomProtocol:
         indent, args, label = rng.choice(forms)
         if rng.random() < 0.7:
             self.lines.append(f"{indent}{'strongly ' * strong}fair {', '.join(name + args for name in names)}")
+            bags = {kind for kind, network in self.p.networks.items() if network.startswith("bag")}
+            self.noticed |= {kind for kind in bags if f"on_{kind}" in names}
             self.p.fairness.append((strong, lambda step: label(step) if step.action in names else None))
 
     # ---------------------------------------------------------------------------------------------- properties

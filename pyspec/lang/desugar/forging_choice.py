@@ -15,6 +15,7 @@ from pyspec.lang.core.polarity import NONE, Polarity, Signs
 from pyspec.lang.core.temporal import is_temporal
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
+from pyspec.lang.desugar.fairness import Fairness
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import PROGRESS, forgeable
 from pyspec.lang.desugar.hidden_errors import PARTIAL, TOTAL, HiddenErrors
@@ -26,7 +27,9 @@ from pyspec.lang.typing.names import Message
 SAFETY = ("invariant", "lemma", "step")
 
 
-def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> list[Message]:
+def choose_forged_by_steps(
+    out: Lowered, fairness: Iterable[Fairness], observers: Iterable[c.Expr] = ()
+) -> list[Message]:
     """The message types for which it matters which forged messages have been sent so far.
 
     `observers` are the limits, views and refinement mappings. Notes in the other types what rests on their reading.
@@ -36,6 +39,8 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
     errors = HiddenErrors(out, messages)
     # The order in a queue matters, so there is no one state in which all messages have been sent.
     chosen = {name for name, message in messages.items() if message.network == "fifo"}
+    distracting = _find_distracting(out, fairness)
+    chosen |= {name for name, sent in messages.items() if sent.network == "bag" and sent.record.name in distracting}
     for action in out.actions:
         # A step that a message can disable or change would be lost if the message were there from the start.
         chosen |= _select_names(choice.polarity.of_action(action), False) | choice.find_asserted(action)
@@ -60,6 +65,24 @@ def choose_forged_by_steps(out: Lowered, observers: Iterable[c.Expr] = ()) -> li
         message.awaited = name not in chosen and name in awaited
         message.assumed_in_bounds = name not in chosen and errors.risks.get(name, TOTAL) != TOTAL
     return [message for name, message in messages.items() if name in chosen]
+
+
+def _find_distracting(out: Lowered, fairness: Iterable[Fairness]) -> set[str | None]:
+    """The message types whose receipt can satisfy a fairness condition in place of a step that a claim needs.
+
+    Taking a forged message from a bag is a step even if the handler changes nothing, and can be repeated for ever.
+    For a message that only counts as sent it would be stuttering, which satisfies no fairness.
+    """
+    claims = [prop for prop in out.properties if prop.kind in c.LIVENESS]
+    if not claims:
+        return set()
+    # A `fair` handler has no text: it is fair to each message, so one receipt stands in for no other.
+    sharing = {member.action for condition in fairness if condition.text for member in condition.members}
+    premises = tuple(prop.second for prop in claims if prop.kind == "temporal" and prop.second)
+    sharing |= {
+        out.names.functions[node.op].name.removeprefix(PREFIX) for node in descendants(premises) if is_taken(node)
+    }
+    return {action.message for action in out.actions if action.kind == "handler" and action.name in sharing}
 
 
 def _list_claims(properties: list[c.Property]) -> list[c.Property]:

@@ -57,7 +57,7 @@ def lower_byzantine(
     """
     if not any(role.decl.byzantine for role in out.names.roles.values()):
         return fairness
-    by_steps = choose_forged_by_steps(out, tuple(observers))
+    by_steps = choose_forged_by_steps(out, fairness, tuple(observers))
     silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
     # Properties first: the unaided steps are those of the actions without `forge_M` and `stay_silent`. The placeholders
     # go last, since every step before needs to see them.
