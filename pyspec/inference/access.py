@@ -69,6 +69,7 @@ class Analysis:
             self._access.reads.add(node.name)
             self._access.foreign.add(node.name)
         elif isinstance(node, core.Op) and node.op == "map.at" and _is_own_cell(node, me):
+            # `_is_own_cell` has tested that the map is a variable.
             self._access.reads.add(node.args[0].name)  # type: ignore[attr-defined]
         else:
             if isinstance(node, core.Call):

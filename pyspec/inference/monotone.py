@@ -22,6 +22,7 @@ def never_decreasing(spec: core.Spec, actions: Iterable[core.Action]) -> set[str
     growing = {name for name, of in values.items() if isinstance(of, ty.Range)}
     for action in actions:
         ranges = [param for param in action.params if isinstance(param.domain, core.Op) and param.domain.op == "range"]
+        # The domains in `ranges` are operators, which the type checker does not remember.
         known = _Known({}, [(param.domain.args[0], core.Local(param.type, param.name)) for param in ranges])  # type: ignore[attr-defined]
         growing -= set(known.decreases(action.body))
     return growing

@@ -223,6 +223,7 @@ class _Silence:
                 # Only these can read a message that counts as sent and disable a step. A type that the condition of an
                 # `if`, the domain of a loop or an assignment reads is forged by steps.
                 parts = {k: v for k in ("cond", "domain", "value") if (v := getattr(stmt, k, None)) is not None}
+                # The type checker cannot tell that `parts` has only fields of this statement.
                 stmt = replace(stmt, **{k: self._substitute(v, self.nobody) for k, v in parts.items()})  # type: ignore[arg-type]
             elif isinstance(stmt, c.Assign):
                 sender = _find_sender(stmt)

@@ -323,6 +323,7 @@ class Renaming:
     def _send(self, x: s.SendStmt, here: Local) -> s.Stmt:
         rest = self._parts(dataclasses.replace(x, message=s.Literal(None)), here)
         message = self._callee(x.message, here)
+        # `_parts` is untyped, and returns a node of the class that it was given.
         return dataclasses.replace(rest, message=message)  # type: ignore[no-any-return]
 
     def _action(self, e: s.Expr, here: Local) -> s.Expr:

@@ -100,7 +100,7 @@ def _keep_unalignable(instance: Instance) -> Instance:
     """
     spec = instance.spec
     actions = tuple(a for a in spec.actions if not all(isinstance(p.domain, _PLAIN) for p in a.params))
-    # A search is told which properties to check, but `terminal` ones always take part: they excuse deadlocks.
+    # A search checks only the selected properties, but `terminal` ones always take part: they excuse deadlocks.
     ends = tuple(p for p in spec.properties if p.kind == "terminal")
     spec = dataclasses.replace(spec, actions=actions, properties=ends, consts=(), refines=())
     return dataclasses.replace(instance, spec=spec, model=core.Model("", ()), flaws=(), constants={})

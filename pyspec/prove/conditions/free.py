@@ -40,6 +40,7 @@ def freed(spec: core.Spec) -> core.Spec:
 
     def read(expr: core.Expr) -> core.Expr | None:
         is_free = isinstance(expr, core.Const) and expr.name in free
+        # `is_free` implies a constant, which the type checker does not remember.
         return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if is_free else None  # type: ignore[attr-defined]
 
     def first(expr: core.Expr) -> core.Expr | None:
