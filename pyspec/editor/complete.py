@@ -41,7 +41,9 @@ STATEMENTS: Final = (
     "any", "assert", "disconnect", "either:", "elif", "else:", "for", "if", "let", "match", "pass", "reply", "return",
     "send", "when",
 )  # fmt: skip
-ITEMS: Final = ("action", "def", "fair action", "ghost", "on", "procedure", "restart later", "stable", "volatile")
+ITEMS: Final = (
+    "action", "def", "fair action", "ghost", "on", "procedure", "restart action", "restart later", "stable", "volatile",
+)  # fmt: skip
 WORDS: Final = ("all", "choose", "exists", "false", "fold", "if", "let", "none", "not", "true")
 TEMPORAL: Final = ("always", "eventually", "leads to", "strongly_fair", "until", "weakly_fair")
 SETTINGS: Final = ("capacity", "expect", "int in", "limit", "symmetry off", "view")

@@ -114,7 +114,10 @@ class Param:
 @tree_node
 class Action:
     """A guarded atomic action. `kind`: "action", "handler" (`message` names what it receives), or "fault"
-    (crash, restart, lose, duplicate, disconnect). `fair`: None, "weak" or "strong"."""
+    (crash, restart, lose, duplicate, disconnect). `fair`: None, "weak" or "strong".
+
+    `restarts` marks a `restart action`. It adds and removes no behaviour, so digests of a model leave it out.
+    """
 
     name: str
     params: tuple[Param, ...]
@@ -124,6 +127,7 @@ class Action:
     message: str | None = None
     fair: str | None = None
     doc: str | None = None
+    restarts: bool = field(default=False, repr=False)
     span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 

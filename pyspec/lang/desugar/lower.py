@@ -123,9 +123,8 @@ def lower_action(d: s.ActionDecl, role: Role | None, out: Lowered) -> None:
     params, guards = lower_params(d.params, env)
     stmts = (*node_guards(role, env, d.span), *guards, *block(body, env))
     name = _choose_name(d.name, role, out, d.span)
-    out.actions.append(
-        c.Action(name, first + params, stmts, "action", role.name if role else None, None, d.fair, doc, span=d.span)
-    )
+    owner = role.name if role else None
+    out.actions.append(c.Action(name, first + params, stmts, "action", owner, None, d.fair, doc, d.restarts, d.span))
 
 
 def _choose_name(name: str, role: Role | None, out: Lowered, span: Span, numbered: bool = False) -> str:

@@ -339,4 +339,5 @@ def action_head(of: c.Action) -> str:
     """`action prepare(r in RM)`, a handler or fault marked as such."""
     params = ", ".join(f"{p.name} in {expr_text(p.domain)}" for p in of.params)
     fair = {None: "", "weak": "fair ", "strong": "strongly fair "}[of.fair]
-    return f"{fair}{of.kind} {of.name}" + (f"({params})" if params else "")
+    restart = "restart " if of.restarts else ""
+    return f"{fair}{restart}{of.kind} {of.name}" + (f"({params})" if params else "")

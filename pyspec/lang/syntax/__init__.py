@@ -213,6 +213,7 @@ class ActionDecl(Decl):
     params: tuple[ParamDecl, ...]
     fair: str | None
     body: Suite
+    restarts: bool = False
 
 
 @tree_node

@@ -385,6 +385,7 @@ DECLARATIONS: dict[str, Rule] = {
     "byzantine_role": _role(True),
     "restart_item": lambda sp, c: s.RestartItem(c[0], span=sp),
     "action": lambda sp, c: s.ActionDecl(c[1].name, c[2] or (), c[0], c[3], span=sp),
+    "restart_action": lambda sp, c: s.ActionDecl(c[0].name, c[1] or (), None, c[2], restarts=True, span=sp),
     "weak": lambda sp, c: "weak",
     "strong": lambda sp, c: "strong",
     "fair_together": lambda sp, c: s.FairDecl(c[0], False, span=sp),

@@ -30,6 +30,7 @@ FOLLOW = {
     "ordered": {"sort"},
     "strongly": {"fair"},
     "fair": {"action", "on"},
+    "restart": {"action"},
     "byzantine": {"role"},
     "ghost": {"var"},
     "init": {"where"},
@@ -234,7 +235,8 @@ def lex(source: Source, first: int = 1) -> Lexed:
 
 
 def _opens(line: Line) -> bool:
-    return line.tokens[-1].kind == ":" and line.tokens[0].text in OPENERS
+    first, last = line.tokens[0], line.tokens[-1]
+    return last.kind == ":" and (first.text in OPENERS or (first.text == "restart" and line.tokens[1].text == "action"))
 
 
 def _continues(line: Line, indent: int, raw: list[Token]) -> bool:
