@@ -60,10 +60,12 @@ def validate(tmp_path, lines, mapping=MAPPING):
 
 def test_the_changes_of_a_random_run_are_accepted(tmp_path):
     program = Program("raft", {"Server": ["n1", "n2", "n3"]}, {"PIECES": True}, {"TERMS": 2, "LENGTH": 4})
-    views = [
-        (node, program.view(after, node)) for node, _, _, _, after in program.steps(1, 120, {"timeout": 0.05}) if node
+    steps = program.steps(1, 120, {"timeout": 0.05})
+    views = [(node, program.view(after, node), action.restarts) for node, action, _, _, after in steps if node]
+    lines = [
+        line(node, v["term"], v["mode"], v["voted_for"], len(v["log"]), v["commit"], "started" if restarted else "step")
+        for node, v, restarted in views
     ]
-    lines = [line(node, v["term"], v["mode"], v["voted_for"], len(v["log"]), v["commit"]) for node, v in views]
     assert max(one["last"] for one in lines) > 0
     result = validate(tmp_path, lines)
     assert (result.verdict, result.events) == ("accepted", len(lines))

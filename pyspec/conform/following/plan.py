@@ -19,7 +19,7 @@ from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import ABSENT, Line, Record, getter
 from pyspec.conform.log.mapping import Rule
 from pyspec.conform.rules.places import aliases
-from pyspec.conform.rules.typed import Alternative, Condition, Post, Put, StepForm, TypedRule
+from pyspec.conform.rules.typed import Alternative, Binding, Condition, Post, Put, StepForm, TypedRule
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import LISTABLE, cardinality
@@ -92,7 +92,9 @@ def selector_of(rule: Rule, where: Check | None, readings: list[Reading]) -> Cal
         code.space[where.python] = where.function
         present = [f"v[{slot}] is not ABSENT" for slot in slots]
         result = " and ".join([*present, f"{where.text('None', '()', 'None')} is True"])
-    selects: Callable[[Record], bool] = code.function(f"selector of rule {rule.number}", f"return {result}")
+    code.space["EvaluationError"] = EvaluationError
+    ending = (f"try: return {result}", "except EvaluationError: return False")
+    selects: Callable[[Record], bool] = code.function(f"selector of rule {rule.number}", *ending)
     return selects
 
 
@@ -125,7 +127,13 @@ class Check:
         self.slot = condition.slot
         self.function = model.function(condition.function.name)
         self._stateful = condition.function.name in model.stateful
-        self.sources = [_source(name, typed, form) for name in condition.locals]
+        # Elsewhere `sent` is an ordinary name, of a field or a parameter.
+        of = dict(condition.function.params).get("sent")
+        means_message = condition.kind == "after" and isinstance(of, ty.Record) and bool(of.message)
+        self.sources = [
+            ("sent", 0, 0) if name == "sent" and means_message else _source(name, typed, form)
+            for name in condition.locals
+        ]
         self.needs_args = any(kind in ("param", "field") for kind, _, _ in self.sources)
         self.about_sent = any(kind == "sent" for kind, _, _ in self.sources)
 
@@ -162,8 +170,6 @@ Source = tuple[str, int, int]
 
 def _source(name: str, typed: TypedRule, form: StepForm | None) -> Source:
     """Where the value of a local name comes from: a slot, a parameter, or a field of one."""
-    if name == "sent":
-        return ("sent", 0, 0)
     if name in typed.names:
         return ("slot", typed.names[name], 0)
     assert form is not None
@@ -355,8 +361,10 @@ class _WayWriter:
         for at, param in enumerate(action.params):
             pad = "    " * indent
             found, tests_ = self._parameter(action, (position, at), param, form, args)
-            lines += [f"{pad}for p{at} in {found}:"]
-            lines += [f"{pad}    {line}" for line in tests_]
+            # A domain that cannot be evaluated has no values, like an action that cannot has no steps.
+            lines += [f"{pad}{line}" for line in _attempt(f"d{at} = {found}", f"d{at} = ()")]
+            lines += [f"{pad}for p{at} in d{at}:"]
+            lines += [f"{pad}    {line}" for line in (*tests_, *_compare_again(f"p{at}", param, form))]
             args.append(f"p{at}")
             indent += 1
         pad = "    " * indent
@@ -398,7 +406,7 @@ class _WayWriter:
         if binding.whole is not None:
             slot = f"v[{binding.whole}]"
             over = f"(({slot},) if {slot} is not ABSENT else {domain})"
-            return over, [f"if {slot} is not ABSENT and not {member}: continue"]
+            return over, _attempt(f"if {slot} is not ABSENT and not {member}: continue", "continue")
         assert isinstance(param.type, ty.Record)
         names = [name for name, _ in param.type.fields]
         pairs = tuple(
@@ -413,6 +421,28 @@ class _WayWriter:
             f"if v[{slot}] is not ABSENT and p{at}._values[{place}] != v[{slot}]: continue" for place, slot in pairs
         ]
         return domain, refuse
+
+
+def _attempt(statement: str, otherwise: str) -> list[str]:
+    """Generates a statement whose evaluation error is noted, and followed by `otherwise`."""
+    return [
+        "try:",
+        f"    {statement}",
+        "except EvaluationError as wrong:",
+        "    problems.append(wrong)",
+        f"    {otherwise}",
+    ]
+
+
+def _compare_again(value: str, param: core.Param, form: StepForm) -> list[str]:
+    """Generates the tests for the slots of a parameter that did not narrow its domain."""
+    binding = form.bindings.get(param.name, Binding())
+    names = [name for name, _ in param.type.fields] if isinstance(param.type, ty.Record) else []
+    lines = []
+    for field, slot in binding.again if binding.whole is None else (*binding.fields, *binding.again):
+        part = value if field is None else f"{value}._values[{names.index(field)}]"
+        lines.append(f"if v[{slot}] is not ABSENT and {part} != v[{slot}]: continue")
+    return lines
 
 
 MessageForm = tuple[str, tuple[str, ...], tuple[tuple[int, int], ...]]

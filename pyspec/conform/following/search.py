@@ -75,6 +75,10 @@ class Search(Explorer):
         self.failed = rejected
         return self._go_back()
 
+    def list_states(self) -> list[State]:
+        """Returns the states after the last event, with those beyond the width."""
+        return [*self.states, *self._aside]
+
     def _take(self, chain: int, moment: Moment, after: list[State]) -> None:
         self.history.append(moment)
         self._aside = []

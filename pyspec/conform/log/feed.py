@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import heapq
 import math
+from array import array
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -20,7 +21,7 @@ Before = Callable[[Line, Line], bool]
 class Feed:
     """Chains of lines, read lazily. A cut is the number of lines taken from each chain.
 
-    `before(a, b)` says whether line a must precede line b.
+    `before(a, b)` says whether line a, or a later line of its chain, must precede line b.
     """
 
     def __init__(self, chains: Iterable[Iterator[Line]], before: Before | None = None) -> None:
@@ -53,7 +54,10 @@ class Feed:
             return heads
         before = self._before
         free = [(c, one) for c, one in heads if not any(before(two, one) for d, two in heads if d != c)]
-        return free or heads
+        if not free:
+            message = f"no order of the lines fits their times: this line and {heads[1][1]} each come after another"
+            raise error("E0833", message, heads[0][1].span)
+        return free
 
     def forget(self, cut: Cut) -> None:
         """Drops the lines before a cut."""
@@ -120,14 +124,34 @@ def merged(chains: list[Iterator[Line]], time: Callable[[Line], float]) -> Itera
         push(chain)
 
 
-def _intervals(form: LogForm) -> Before:
+def _intervals(files: list[str], form: LogForm) -> Before:
     """Intervals [start, end]: one event is before another if it ends before the other starts."""
     if form.order == "time":
         at = _timed(getter(form.time), form.time)
         slack = form.slack
         return lambda one, two: at(one) + slack < at(two) - slack
     start, end = _timed(getter(form.start), form.start), _timed(getter(form.end), form.end)
-    return lambda one, two: end(one) < start(two)
+    early = {file: _find_earlier_ends(lines_of(file, form), end) for file in files}
+    return lambda one, two: early[one.file].get(one.number, end(one)) < start(two)
+
+
+def _find_earlier_ends(lines: Iterable[Line], end: Callable[[Line], float]) -> dict[int, float]:
+    """For each line of a file that ends after a later one, the earliest end of the later lines.
+
+    A file keeps its order, so whatever must follow a later line must follow this one too.
+    """
+    numbers = array("q")
+    ends = array("d")
+    for line in lines:
+        numbers.append(line.number)
+        ends.append(end(line))
+    earlier: dict[int, float] = {}
+    least = math.inf
+    for line_number, own in zip(reversed(numbers), reversed(ends), strict=True):
+        least = min(least, own)
+        if least < own:
+            earlier[line_number] = least
+    return earlier
 
 
 def feed(files: list[str], form: LogForm, chains: list[Iterator[Line]] | None = None) -> Feed:
@@ -136,7 +160,7 @@ def feed(files: list[str], form: LogForm, chains: list[Iterator[Line]] | None = 
     if form.order == "time" and not form.slack:
         return Feed([merged(made, _timed(getter(form.time), form.time))])
     if form.order in ("time", "interval"):
-        return Feed(made, _intervals(form))
+        return Feed(made, _intervals(files, form))
     if form.order == "clock":
         clocks = Clocks(form.clock)
         return Feed([chain for lines in made for chain in clocks.chains(lines)], clocks.before)

@@ -108,23 +108,32 @@ def _first(getters: list[Get]) -> Get:
 def _length(get: Get) -> Get:
     def read(record: Record) -> Any:
         found = get(record)
-        return len(found) if isinstance(found, list | dict | str) else ABSENT
+        if isinstance(found, list | dict | str):
+            return len(found)
+        # A value without a length is not absent. As text it fits no number, so reading it is an error.
+        return ABSENT if found is ABSENT or found is None else f"len({found!r})"
 
     return read
+
+
+_NEGATIONS = {"true": False, "1": False, "false": True, "0": True}
 
 
 def _negated(get: Get) -> Get:
     def read(record: Record) -> Any:
         found = get(record)
-        return found if found is ABSENT else not (found is True or (isinstance(found, str) and found.lower() == "true"))
+        # Any other value is passed on: null is absent, and reading the rest as a Boolean is an error.
+        return _NEGATIONS.get(str(found).lower(), found)
 
     return read
 
 
 def _shifted(get: Get, by: int) -> Get:
     def read(record: Record) -> Any:
-        found = whole(get(record))
-        return ABSENT if found is None else found + by
+        found = get(record)
+        if (number := whole(found)) is not None:
+            return number + by
+        return ABSENT if found is None or found == "" else found  # reading it as a number is an error
 
     return read
 

@@ -13,6 +13,7 @@ from pyspec.base.diagnostics import error
 from pyspec.conform.log.decode import NONE, mentioned
 from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import Record, getter, tester
+from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
@@ -156,6 +157,29 @@ def sized(
     return _Sizer(typed, seen, dict(overrides or {})).run(model, flaws, made or {})
 
 
+def read_renames(text: MappingText, spec: core.Spec) -> dict[str, dict[str, str]]:
+    """Returns [names] as a table of words for each sort or enum. Raises SpecError."""
+    renames: dict[str, dict[str, str]] = {}
+    kinds = {n: k for n, k in spec.types.items() if isinstance(k, ty.Sort | ty.Enum)}
+    for name, table in text.names.items():
+        place = text.place("names", name)
+        if name not in kinds:
+            hint = f"sorts, roles and enums: {', '.join(kinds)}"
+            raise error("E0823", f"[names] has {name}, which is not a sort or enum", place, hint)
+        if isinstance(table, list):
+            table = {str(word): str(word) for word in table}
+        if not isinstance(table, dict):
+            raise error("E0822", f"[names] {name} must be a list of names, or a table of log value = name", place)
+        renames[name] = {word: str(value) for word, value in table.items()}
+        kind = kinds[name]
+        if isinstance(kind, ty.Enum):
+            for word, value in renames[name].items():
+                if value not in (*kind.members, NONE):
+                    hint = f"members: {', '.join(kind.members)}"
+                    raise error("E0823", f"{name} has no member {value}", text.place(word, value), hint)
+    return renames
+
+
 class _Sizer:
     def __init__(self, typed: TypedMapping, seen: Seen, overrides: dict[str, Any]) -> None:
         self.typed, self.text, self.seen = typed, typed.text, seen
@@ -170,7 +194,7 @@ class _Sizer:
     def run(self, model: str | None, flaws: tuple[str, ...], made: Mapping[str, Instance]) -> Sizes:
         block = choose_model(self.spec, model or self.base)
         kept = tuple(one for one in block.settings if one.kind in ("size", "const"))
-        self._names()
+        self.renames = read_renames(self.text, self.spec)
         self._original_names()
         for sort in self.spec.sorts:
             self._sort(sort)
@@ -191,26 +215,6 @@ class _Sizer:
 
     # --------------------------------------------------------------------------------------------- names
 
-    def _names(self) -> None:
-        """[names]: for each sort or enum a table of words, or the list of its elements."""
-        kinds = {n: k for n, k in self.spec.types.items() if isinstance(k, ty.Sort | ty.Enum)}
-        for name, table in self.text.names.items():
-            place = self.text.place("names", name)
-            if name not in kinds:
-                hint = f"sorts, roles and enums: {', '.join(kinds)}"
-                raise error("E0823", f"[names] has {name}, which is not a sort or enum", place, hint)
-            if isinstance(table, list):
-                table = {str(word): str(word) for word in table}
-            if not isinstance(table, dict):
-                raise error("E0822", f"[names] {name} must be a list of names, or a table of log value = name", place)
-            self.renames[name] = {word: str(value) for word, value in table.items()}
-            kind = kinds[name]
-            if isinstance(kind, ty.Enum):
-                for word, value in self.renames[name].items():
-                    if value not in (*kind.members, NONE):
-                        hint = f"members: {', '.join(kind.members)}"
-                        raise error("E0823", f"{name} has no member {value}", self.text.place(word, value), hint)
-
     def _original_names(self) -> None:
         """In a translation, the log may have the original string for a member of an enum."""
         origin = self.spec.origin
@@ -230,7 +234,7 @@ class _Sizer:
         if not listed and not words and size is None:
             return  # no information: keep the model's size
         names = list(listed)
-        for word in () if closed else sorted(words, key=_natural):
+        for word in () if closed else sorted(words, key=natural_order):
             name = self._element(sort, word, names)
             self.renames.setdefault(sort, {})[word] = name
             names.append(name)
@@ -308,7 +312,7 @@ def _override(value: Any) -> Any:
     return tuple(value) if isinstance(value, list) else value
 
 
-def _natural(word: str) -> tuple[object, ...]:
+def natural_order(word: str) -> tuple[object, ...]:
     """`n2` before `n10`."""
     parts = filter(None, re.split(r"(\d{1,100})", word))
     return tuple((0, int(part), "") if part.isdecimal() else (1, 0, part) for part in parts)
@@ -374,6 +378,3 @@ def _within(end: object, const: str) -> bool:
     return isinstance(end, core.Expr) and any(
         isinstance(node, core.Const) and node.name == const for node in expressions(end)
     )
-
-
-# ---------------------------------------------------------------------------------------------------- ghosts

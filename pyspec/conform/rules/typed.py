@@ -47,10 +47,14 @@ class Condition:
 
 @dataclass(frozen=True)
 class Binding:
-    """The slots that give one parameter of a step: its whole value, or some of its fields."""
+    """The slots that give one parameter of a step: its whole value, or some of its fields.
+
+    `again` has further slots for the whole (None) or for a field. The parameter must agree with every slot.
+    """
 
     whole: int | None = None
     fields: tuple[tuple[str, int], ...] = ()
+    again: tuple[tuple[str | None, int], ...] = ()
 
 
 @dataclass(frozen=True)
@@ -226,6 +230,7 @@ class _RuleTyper:
         self.scope: dict[str, ty.Type] = {}
         self.rule_fields: set[str] = set()
         self.unused = {key for key, _ in rule.with_}
+        self.replaced: set[str] = set()
 
     def run(self) -> TypedRule:
         for key, path in (*self.text.fields, *self.rule.fields):
@@ -422,7 +427,7 @@ class _RuleTyper:
         """Binds an action's parameters, and a fifo handler's message fields, to the event's values."""
         message = received(action)
         reads = []
-        for key, path in self.rule.with_ if message is not None else ():
+        for key, path in self._list_arguments(action) if message is not None else ():
             short = strip_action(key, action)
             if message is not None and short in message.names:
                 self.unused.discard(key)
@@ -436,7 +441,8 @@ class _RuleTyper:
         targets = targets_of(action)
         whole: dict[str, int] = {}
         fields: dict[str, dict[str, int]] = {}
-        given = list(self.rule.with_)
+        again: dict[str, list[tuple[str | None, int]]] = {}
+        given = self._list_arguments(action)
         keys = {strip_action(key, action) for key, _ in given}
         if role is not None and action.role == role:
             own = self.typer.known.self_name(role)
@@ -451,14 +457,25 @@ class _RuleTyper:
             self.unused.discard(key)
             name, part, of = targets[short]
             at = self.slot(path, of, of)
-            if part is None:
-                whole[name] = at
-            else:
-                fields.setdefault(name, {})[part] = at
-        names = {*whole, *fields}
-        return {name: Binding(whole.get(name), tuple(fields.get(name, {}).items())) for name in names}
+            first = whole.setdefault(name, at) if part is None else fields.setdefault(name, {}).setdefault(part, at)
+            if first != at:
+                again.setdefault(name, []).append((part, at))
+        return {
+            name: Binding(whole.get(name), tuple(fields.get(name, {}).items()), tuple(again.get(name, ())))
+            for name in {*whole, *fields}
+        }
+
+    def _list_arguments(self, action: core.Action) -> list[tuple[str, Any]]:
+        """Returns the entries of `with`, without each plain key that the action has its own entry for."""
+        own = {short: path for key, path in self.rule.with_ if (short := strip_action(key, action)) != key}
+        replaced = {key for key, path in self.rule.with_ if own.get(key, path) != path}
+        self.replaced |= replaced
+        return [(key, path) for key, path in self.rule.with_ if key not in replaced]
 
     def _unknown_parameter(self, key: str, ways: list[Alternative]) -> None:
+        if key in self.replaced:
+            message = f"`{key}` is for no step: each action with that parameter has its own entry in `with`"
+            raise error("E0839", message, self.text.place("with", key), "remove one of the entries")
         actions = [form.action for way in ways for form in way.steps]
         known = sorted({name for action in actions for name in (*targets_of(action), *read_names(action))})
         close = difflib.get_close_matches(key, known, 1)

@@ -11,7 +11,7 @@ from typing import Any
 from pyspec.conform.following.plan import Check, RulePlan, Slots, WayPlan
 from pyspec.conform.following.search import Event, Search
 from pyspec.conform.log.lines import ABSENT, Line
-from pyspec.conform.rules.typed import StepForm
+from pyspec.conform.rules.typed import Binding, StepForm
 from pyspec.conform.verdict.context import Context
 from pyspec.conform.verdict.misses import Miss as Miss
 from pyspec.conform.verdict.misses import call_text as call_text
@@ -346,19 +346,20 @@ def _choices(
         yield so_far
         return
     binding = form.bindings.get(action.params[at].name)
-    if binding is not None and binding.whole is not None and values[binding.whole] is not ABSENT:
-        member = model.space[model.names.of("member", f"{action.name} {at}")]
-        options: Iterable[Value] = [values[binding.whole]] if member(state, *so_far, values[binding.whole]) else []
-    else:
-        try:
+    options: Iterable[Any]
+    try:
+        if binding is not None and binding.whole is not None and values[binding.whole] is not ABSENT:
+            member = model.space[model.names.of("member", f"{action.name} {at}")]
+            options = [values[binding.whole]] if member(state, *so_far, values[binding.whole]) else []
+        else:
             options = model.domain(action.name, at)(state, *so_far)
-        except EvaluationError:
-            options = []
-        if binding is not None and binding.fields:
-            known = [(field, values[slot]) for field, slot in binding.fields if values[slot] is not ABSENT]
-            options = (one for one in options if all(one[field] == value for field, value in known))  # type: ignore[index]
+    except EvaluationError:
+        options = []
+    slots = () if binding is None else (*binding.fields, *binding.again)
+    known = [(field, values[slot]) for field, slot in slots if values[slot] is not ABSENT]
     for option in options:
-        yield from _choices(session, form, state, values, (*so_far, option))
+        if all((option if field is None else option[field]) == value for field, value in known):
+            yield from _choices(session, form, state, values, (*so_far, option))
 
 
 def _no_arguments(session: Context, form: StepForm, state: State, values: Slots, before: str) -> Iterator[Miss]:
@@ -367,6 +368,9 @@ def _no_arguments(session: Context, form: StepForm, state: State, values: Slots,
         binding = form.bindings.get(param.name)
         if binding is None:
             continue
+        if (clash := _find_clash(binding, param, values)) is not None:
+            yield Miss(f"{before}{form.action.name}", (clash,), 1.0)
+            return
         if binding.whole is not None and values[binding.whole] is not ABSENT:
             said = show(plain(values[binding.whole]), param.type)
             yield Miss(f"{before}{form.action.name}", (f"{param.name} cannot be {said} here",), 2.0)
@@ -375,6 +379,19 @@ def _no_arguments(session: Context, form: StepForm, state: State, values: Slots,
             yield _no_message(session, form, param, state, values, before)
             return
     yield Miss(f"{before}{form.action.name}", ("no arguments are possible",), 4.0)
+
+
+def _find_clash(binding: Binding, param: core.Param, values: Slots) -> str | None:
+    """Describes two different values that a line gives one parameter, or one of its fields."""
+    given: dict[str | None, Any] = {}
+    for field, slot in ((None, binding.whole), *binding.fields, *binding.again):
+        if slot is None or values[slot] is ABSENT:
+            continue
+        first = given[None][field] if field is not None and None in given else given.setdefault(field, values[slot])
+        if first != values[slot]:
+            name = param.name if field is None else f"{param.name}.{field}"
+            return f"the line gives {name} two values: {show(plain(first))} and {show(plain(values[slot]))}"
+    return None
 
 
 def _no_message(session: Context, form: StepForm, param: core.Param, state: State, values: Slots, before: str) -> Miss:

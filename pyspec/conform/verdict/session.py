@@ -51,6 +51,7 @@ from pyspec.inference.assumptions import TraceConstants, check_assumptions
 from pyspec.lang.queries.phrases import Vocabulary, load_vocabulary
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.persistent.machine import FastModel
+from pyspec.model.persistent.operators import State
 from pyspec.model.persistent.steps import SilentSteps
 
 #: The minimum time limit for explaining a rejection.
@@ -469,9 +470,12 @@ class Session:
                 wanted = " or ".join(self.text.end_event)
                 place = last.span if last is not None else Span()
                 raise error("E0829", f"the trace ends early: its last event is {kind}, not {wanted}", place)
+        # One run must satisfy all conditions, so each is asked only of the states that satisfy those before it.
+        states = search.list_states()
         for condition in self.mapping.typed.end:
             check = Check(condition, TypedRule(self.plans[0].typed.rule, (), {}, None, ()), None, self.model)
-            if not any(check.asked(state, [], ()) is True for state in search.states):
+            states = [state for state in states if _holds(check, state)]
+            if not states:
                 message = f"the trace ends early: {condition.text} is false at its end"
                 raise error("E0829", message, search.history[-1].event.line.span)
 
@@ -486,6 +490,13 @@ class _Queue(Iterator[Line]):
         if not self._queue:
             raise StopIteration
         return self._queue.pop(0)
+
+
+def _holds(check: Check, state: State) -> bool:
+    try:
+        return check.asked(state, [], ()) is True
+    except EvaluationError:
+        return False
 
 
 def _too_small(problems: Iterable[EvaluationError]) -> EvaluationError | None:

@@ -5,20 +5,21 @@ from __future__ import annotations
 import dataclasses
 import re
 import time
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.conform.log.feed import feed
-from pyspec.conform.log.lines import ABSENT, Line, LineTally, Record, getter, lines_of
+from pyspec.conform.log.lines import ABSENT, Get, Line, LineTally, Record, getter, lines_of
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.conform.verdict.result import TraceResult
+from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
 from pyspec.lang import core
@@ -47,7 +48,10 @@ def as_states(typed: TypedMapping) -> tuple[MappingText, core.Spec] | None:
         return None
     listed = {form.action.name for form in forms} | set(text.silent)
     spec = typed.known.spec
-    actions = tuple(action for action in spec.actions if action.name in listed)
+    # The mapping itself allows the listed actions at each line, so a `restart action` among them needs no restart.
+    actions = tuple(dataclasses.replace(action, restarts=False) for action in spec.actions if action.name in listed)
+    if any(action.kind == "fault" and action.role is not None for action in actions):
+        return None  # inference takes a crash only at a restart line, and would reject what the mapping allows
     return dataclasses.replace(text, state=text.after), dataclasses.replace(spec, actions=actions, properties=())
 
 
@@ -76,6 +80,9 @@ def validate_states(
     notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
     if rejection is None:
         checker = log.checker
+        # Without `declared` the actions are the specification's own, and not a list that the mapping chose.
+        if declared is None and (names := ", ".join(checker.unmarked_restarts)):
+            notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
         properties = (checker.evaluated, checker.unevaluated)
         shown = events - log.tally.blank.total()
         scope = extent.of_states(declared or spec, *properties, checker.hidden, shown, log.tally, text.log)
@@ -83,6 +90,16 @@ def validate_states(
     else:
         scope = extent.of_rejection(rejection, events)
     return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
+
+
+class _StateEntry(NamedTuple):
+    """An entry `left = path` of `[state]`, which shows the field `name` or its length."""
+
+    left: str
+    name: str
+    is_length: bool
+    get: Get
+    of: ty.Type
 
 
 class _StateLog:
@@ -103,34 +120,27 @@ class _StateLog:
         if not self.lines:
             raise error("E0828", "the trace is empty: there is nothing to validate", text.place("state"))
         self._node, self._kind = getter(text.log.node or ""), getter(text.log.event)
-        self._readers = {left: self._reader(left, path, spec) for left, path in text.state}
+        self._values = StateValues(text, spec)
+        self._entries = [self._entry(left, path, spec) for left, path in text.state]
+        self.unseen = {entry.left for entry in self._entries}  # the entries of [state] whose field no line has
+        self.lacking: set[str] = set()  # those whose field, or a part of it, is missing on a line that has others
         settings = {**dict(text.model), **sizes}
-        model = model or settings.pop("model", None)
-        self.guessed = frozenset({self._role.sort} - settings.keys())
-        self.unseen = set(self._readers)  # the entries of [state] whose field no line has
-        self.lacking: set[str] = set()  # those whose field is missing on a line that has others
-        self.nodes = self._nodes(settings.pop(self._role.sort, None))
-        self.checker = Checker(spec, {self._role.name: self.nodes}, settings, model, flaws)
+        named_model = settings.pop("model", None)
+        own = self._role.sort
+        values = ((e.get(line.record), e.of) for e in self._entries if not e.is_length for line in self.lines)
+        sorts = self._values.choose_sorts([sort for sort in spec.sorts if sort != own], settings, values)
+        unsized = {own, *sorts} - settings.keys()
+        self.guessed = frozenset(sort for sort in unsized if not self._values.is_closed(sort, None))
+        self.nodes = self._values.choose_elements(own, settings.pop(own, None), map(self._word_of, self.lines))
+        self.checker = Checker(spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws)
 
-    def _nodes(self, given: object) -> list[str]:
-        if isinstance(given, list):
-            return [str(one) for one in given]
-        found = list(dict.fromkeys(map(self._node_of, self.lines)))
-        more = range(len(found) + 1, given + 1) if isinstance(given, int) else ()
-        return found + [f"{self._role.sort}{number}" for number in more]
-
-    def _node_of(self, line: Line) -> str:
+    def _word_of(self, line: Line) -> str:
         node = self._node(line.record)
         if node is ABSENT or node is None:
             raise error("E0826", f"this line has no field `{self._text.log.node}` that names its node", line.span)
-        return str(self._renamed(node, self._role.sort))
+        return str(node)
 
-    def _renamed(self, word: object, sort: str) -> object:
-        table = self._text.names.get(sort)
-        return table.get(str(word), word) if isinstance(table, dict) else word
-
-    def _reader(self, left: str, path: Any, spec: core.Spec) -> tuple[str, Callable[[Record], object]]:
-        """Return the variable of an entry of `[state]`, and a function that reads its value from a record."""
+    def _entry(self, left: str, path: Any, spec: core.Spec) -> _StateEntry:
         form = _VARIABLE.fullmatch(left)
         var = next((one for one in spec.vars if form and one.name == f"{self._role.name}.{form['name']}"), None)
         if form is None or var is None or not isinstance(var.type, ty.Map):
@@ -138,52 +148,52 @@ class _StateLog:
             raise error(
                 "E0823", f"`{left}` is not a field of {self._role.name}, or len() of one", self._text.place(left), hint
             )
-        get, of = getter(path), var.type.value
+        return _StateEntry(left, form["name"], bool(form["length"]), getter(path), var.type.value)
 
-        def read(record: Record) -> object:
-            value = get(record)
-            if value is ABSENT or (value is None and not isinstance(of, ty.Option)):
-                return ABSENT
-            return _of_length(value) if form["length"] else self._converted(value, of)
-
-        return form["name"], read
-
-    def _converted(self, value: object, of: ty.Type) -> object:
-        """Return a value of a log, where it may be text, as a view would have it."""
-        if isinstance(of, ty.Option):
-            inner = None if value in (None, "") else self._converted(value, of.item)
-            return None if inner == "none" else inner
-        if isinstance(of, ty.Sort | ty.Enum):
-            return self._renamed(value, of.name)
-        if isinstance(of, ty.Bool) and isinstance(value, str):
-            return {"true": True, "false": False}.get(value.lower(), value)
-        number = whole(value) if isinstance(of, ty.Int | ty.Range) else None
-        return value if number is None else number
+    def _read(self, record: Record) -> tuple[dict[str, Any], set[str]]:
+        """Return the view in a record, and the entries of `[state]` whose fields it has."""
+        shown: dict[str, Any] = {}
+        present: set[str] = set()
+        # Whole values come first, so that a length is compared with its value and does not replace it.
+        for entry in sorted(self._entries, key=lambda entry: entry.is_length):
+            raw = entry.get(record)
+            if raw is ABSENT or (raw is None and not isinstance(entry.of, ty.Option)):
+                continue
+            present.add(entry.left)
+            self._values.was_partial = False
+            value = _of_length(raw) if entry.is_length else self._values.convert(raw, entry.of)
+            if self._values.was_partial:
+                self.lacking.add(entry.left)
+            other = shown.setdefault(entry.name, value)
+            if entry.is_length and isinstance(other, list | dict):
+                other = _of_length(len(other))
+            if other != value:
+                raise error("E0840", f"`{entry.left}` contradicts another field of this line that shows {entry.name}")
+        return shown, present
 
     def _observations(self) -> Iterator[tuple[Line, Observation]]:
+        entries = {entry.left for entry in self._entries}
         for line in self.lines:
-            node = self._node_of(line)
+            node = str(self._values.rename(self._word_of(line), self._role.sort))
             if node not in self.nodes:
                 raise error("E0832", f"{node} is not among the nodes: {', '.join(self.nodes)}", line.span)
             try:
-                values = {left: (name, read(line.record)) for left, (name, read) in self._readers.items()}
-                shown = {name: value for name, value in values.values() if value is not ABSENT}
+                shown, present = self._read(line.record)
                 view = self.checker.snapshot(node, shown)
             except SpecError as wrong:
                 raise SpecError([dataclasses.replace(one, span=line.span) for one in wrong.diagnostics]) from None
-            present = {left for left, (_, value) in values.items() if value is not ABSENT}
             self.unseen -= present
             if self._text.log.restart is not None and str(self._kind(line.record)) == self._text.log.restart:
                 yield line, Observation(node, None, "crash", None)
             elif not shown:
                 self.tally.blank[line.file] += 1
             else:
-                self.lacking |= values.keys() - present
+                self.lacking |= entries - present
             yield line, Observation(node, view or None, "step", None)
         for left, path in self._text.state:
             if left in self.unseen and not str(path).endswith("?"):
                 raise error("E0831", f"no event has the field {path}", self._text.place(str(path)), "is it misspelt?")
-        if self.unseen == set(self._readers):
+        if self.unseen == entries:
             message = "no line has any field of [state]: nothing was validated"
             raise error("E0830", message, self._text.place("state"), "compare the paths with a line of the log")
 

@@ -132,7 +132,8 @@ class _Trial:
             for way in plan.ways
             for form in way.way.steps
             for binding in form.bindings.values()
-            for slot in ([binding.whole] if binding.whole is not None else [s for _, s in binding.fields])
+            for _, slot in ((None, binding.whole), *binding.fields, *binding.again)
+            if slot is not None
         ]
         read = [check.slot for way in plan.ways for checks in way.reads for check in checks if check.slot is not None]
         slots = dict.fromkeys([*compared, *read, *given])

@@ -282,7 +282,12 @@ class FastModule(ModuleWriter):
         self.def_(self.names.of("member", key, f"{wish}_has"), ["state", *earlier, value])
         domain = param.domain
         if isinstance(domain, core.Domain) and not isinstance(domain.of, ty.Range):
-            self.line(1, "return True")
+            # A value from a log has the right shape, but nothing has compared it with the bounds of its type.
+            if isinstance(domain.of, _SCALAR):
+                self.line(1, "return True")
+            else:
+                of = self.writer.types.name(domain.of, f"{wish}_type")
+                self.module.line(1, text("return ", call("rt.is_within", value, of, quoted(param.name))))
         elif isinstance(domain, core.Op) and domain.op == "range":
             low, high = self.writer.all(domain.args)
             self.module.line(1, text("return ", low, f" <= {value} <= ", high))

@@ -144,6 +144,27 @@ def kept(value: Any, of: ty.Type, place: str = "") -> Value:
     return fits(value, of, place)
 
 
+def is_within(value: Any, of: ty.Type, place: str) -> bool:
+    """Check a value that no constructor made against its type, also inside records. Raises EvaluationError."""
+    fits(value, of, place)
+    if value is None:
+        return True
+    if isinstance(of, ty.Option):
+        return is_within(value, of.item, place)
+    if isinstance(of, ty.Union):
+        of = next(case for case in of.cases if case.name == value._name)
+    parts: Iterable[tuple[Any, ty.Type]] = ()
+    if isinstance(of, ty.Record):
+        parts = zip(value._values, [kind for _, kind in of.fields], strict=True)
+    elif isinstance(of, ty.Tuple):
+        parts = zip(value, of.items, strict=True)
+    elif isinstance(of, ty.Map):
+        parts = [(item, of.value) for item in value.values()]
+    elif isinstance(of, ty.Seq | ty.Set | ty.Bag):
+        parts = [(item, of.item) for item in value]
+    return all(is_within(part, kind, place) for part, kind in parts)
+
+
 def _check_new(items: Long, of: ty.Type, place: str) -> None:
     """Checks the items that were not yet in the sequence when it was last stored in a place of this type."""
     known, count = items.checked
