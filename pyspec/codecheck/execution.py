@@ -217,7 +217,7 @@ class Run:
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
-            self.lines.append(self.tracer.take())
+            self.lines.append(self.tracer.pause())
         node = step.node
         program = self.sim.program(node)
         view = change = signature = None
@@ -237,7 +237,7 @@ class Run:
         elif self.on_step is not None:
             self.on_step(step, signature)
         if self.tracer is not None:
-            self.tracer.take()  # the lines of `view` and `check`
+            self.tracer.resume()
 
     def _check_step(self, step: Step, program: Any) -> None:
         self._read_errors()
@@ -261,7 +261,11 @@ class Run:
             return self._snapshots[node], None, None
         self._snapshots[node] = self._snapshot(node, new)
         try:
-            copies = {name: copied(value) for name, value in new.items() if name not in old or old[name] != value}
+            copies = {
+                name: copied(value, old.get(name))
+                for name, value in new.items()
+                if name not in old or old[name] != value
+            }
         except (TypeError, RecursionError) as wrong:
             raise error("E0874", f"the view is not plain data: {wrong}", self.adapter.place_of("view")) from None
         change = {name: value for name, value in copies.items() if name not in old or old[name] != value}

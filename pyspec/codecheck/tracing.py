@@ -42,11 +42,12 @@ def is_program(file: str) -> bool:
 
 
 class Tracer:
-    """A context manager that collects lines until they are taken."""
+    """A context manager that collects lines until it is paused."""
 
     def __init__(self, with_values: bool = False) -> None:
         self._lines: list[SourceLine] = []
         self._with_values = with_values
+        self._line_tracers: dict[tuple[str, str], Callable[..., Any] | None] = {}
 
     def __enter__(self) -> Tracer:
         self._previous = sys.gettrace()
@@ -56,22 +57,38 @@ class Tracer:
     def __exit__(self, *exception: object) -> None:
         sys.settrace(self._previous)
 
-    def take(self) -> list[SourceLine]:
-        """Returns the lines since the last call."""
+    def pause(self) -> list[SourceLine]:
+        """Returns the lines since the last call, and traces no call until `resume`."""
+        self._paused = sys.gettrace()
+        sys.settrace(None)
         lines, self._lines = self._lines, []
         return lines
 
-    def _on_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
-        return self._on_line if is_program(frame.f_code.co_filename) else None
+    def resume(self) -> None:
+        """Goes on tracing."""
+        sys.settrace(self._paused)
 
-    def _on_line(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any]:
-        wanted = event == "line" or (event == "return" and self._with_values)
-        if wanted and len(self._lines) < MOST_LINES:
-            code = frame.f_code
-            values = hash(_digest(frame.f_locals, 3)) if self._with_values else 0
-            # The constructor of a named tuple is Python code, and costs more than most lines that are traced.
-            self._lines.append(tuple.__new__(SourceLine, (code.co_filename, frame.f_lineno, code.co_name, values)))
-        return self._on_line
+    def _on_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
+        # Reading `f_code` runs the audit hooks. So other modules are told by their globals, and it is read once a call.
+        module_file = frame.f_globals.get("__file__")
+        if type(module_file) is str and not is_program(module_file):
+            return None
+        code = frame.f_code
+        place = (code.co_filename, code.co_name)
+        if place not in self._line_tracers:
+            self._line_tracers[place] = self._make_line_tracer(*place) if is_program(code.co_filename) else None
+        return self._line_tracers[place]
+
+    def _make_line_tracer(self, file: str, function: str) -> Callable[..., Any]:
+        def on_line(frame: FrameType, event: str, argument: Any) -> Callable[..., Any]:
+            wanted = event == "line" or (event == "return" and self._with_values)
+            if wanted and len(self._lines) < MOST_LINES:
+                values = hash(_digest(frame.f_locals, 3)) if self._with_values else 0
+                # The constructor of a named tuple is Python code, and costs more than most lines that are traced.
+                self._lines.append(tuple.__new__(SourceLine, (file, frame.f_lineno, function, values)))
+            return on_line
+
+        return on_line
 
 
 def _digest(value: Any, depth: int) -> Any:

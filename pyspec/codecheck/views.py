@@ -12,11 +12,20 @@ ATOMS = frozenset({int, str, bool, float, bytes, type(None), type(...)})
 SEQUENCES = (list, tuple)
 
 
-def copied(value: Any) -> Any:
-    """Returns a deep copy made of lists, tuples, sets and dicts. Raises TypeError for an iterator."""
+def copied(value: Any, earlier: Any = None) -> Any:
+    """Returns a deep copy made of lists, tuples, sets and dicts. Raises TypeError for an iterator.
+
+    `earlier` is a copy of an earlier value. A list that has only grown since shares its items.
+    """
     kind = type(value)
     if kind in ATOMS:
         return value
+    if kind is dict:
+        return {key: item if type(item) in ATOMS else copied(item) for key, item in value.items()}
+    if kind is set:
+        return set(value)
+    if kind is list and type(earlier) is list and value[: len(earlier)] == earlier:
+        return earlier + copied(value[len(earlier) :])
     if kind is list:
         return [item if type(item) in ATOMS else copied(item) for item in value]
     if isinstance(value, (Enum, int, str)):

@@ -34,12 +34,15 @@ def _whole(value: int, text: str) -> int:
 
 def add(left: int, right: int) -> int:
     """The sum."""
-    return _whole(left + right, f"{left} + {right}")
+    # The text of the error costs more than the sum, so it is made only for an overflow.
+    value = left + right
+    return value if LEAST <= value <= GREATEST else _whole(value, f"{left} + {right}")
 
 
 def sub(left: int, right: int) -> int:
     """The difference."""
-    return _whole(left - right, f"{left} - {right}")
+    value = left - right
+    return value if LEAST <= value <= GREATEST else _whole(value, f"{left} - {right}")
 
 
 def mul(left: int, right: int) -> int:
