@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import math
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -23,6 +24,7 @@ from pyspec.lang.queries.phrases import load_vocabulary
 _OF_ALL_RUNS = (*core.LIVENESS, "refines")
 #: Where invariants are evaluated. The states in between are one guess of several, so a violation there proves nothing.
 AT_VIEWS = "the logged states"
+_SUGGESTS_CRASH = re.compile(r"(?i:crash|restart|reboot)(?![a-z])")
 
 
 class Checker:
@@ -76,6 +78,12 @@ class Checker:
         return [rule.action.name for rule in rules if rule.action.kind != "fault"]
 
     @property
+    def unmarked_restarts(self) -> list[str]:
+        """The actions whose names suggest a crash, and which can explain any step, not being `restart action`s."""
+        plain = [action.name for action in self.spec.actions if action.kind == "action" and not action.restarts]
+        return [name for name in plain if _SUGGESTS_CRASH.match(name.rpartition(".")[2])]
+
+    @property
     def hidden(self) -> list[str]:
         """The variables of the nodes that no view of a checked run has shown."""
         every = {name: var.name for node in self._showable for name, (var, _) in self._views.variables(node).items()}
@@ -83,7 +91,9 @@ class Checker:
 
     @property
     def crashes(self) -> bool:
-        """Whether the specification says what a crash does: it has `stable` fields, or a model allows crashes."""
+        """Whether the specification says what a crash does: with `stable` fields, a `restart action` or a budget."""
+        if any(action.restarts for action in self.spec.actions):
+            return True
         settings = [setting for model in self.spec.models for setting in model.settings]
         settings += [setting for flaw in self.spec.flaws for setting in flaw.overrides]
         granted = any(setting.kind == "budget" and setting.name.endswith("crashes") for setting in settings)

@@ -67,6 +67,7 @@ class Diagnosis:
                 position = self._stepper.position(position.actor, move.own, move.shared)
             return self._differences(position, "after a crash the specification has", "after the restart the code has")
         explanation = self._differences(position, "was", "the code made it")
+        explanation += self._describe_restarts()
         messages = list(dict.fromkeys(islice(messages, MESSAGES)))
         refused = self._find_false_guards(messages)
         handlers = [rule.action.name for rule in self._stepper.rules if rule.action.kind == "handler"]
@@ -74,6 +75,18 @@ class Diagnosis:
             return explanation + [line for lines in refused.values() for line in lines]
         explanation += [line for lines in refused.values() for line in lines]
         return explanation + self._describe_nearest(messages, set(refused)) + self._describe_unsent()
+
+    def _describe_restarts(self) -> list[str]:
+        """Return a line on the first `restart action` that would make the change."""
+        stepper = self._stepper
+        position = self._position
+        node = position.actor
+        for actor, rule in stepper.restarting[node]:
+            own = position.own if actor == node else stepper.own_of(stepper.state(position), actor)
+            for move in stepper.restarts(stepper.position(actor, own, position.shared), rule, node):
+                if not self._target.distance(move.own if actor == node else position.own, move.shared):
+                    return [f"{describe(move)} would make this change, but {node} did not restart"]
+        return []
 
     def _describe_unsent(self) -> list[str]:
         """Return a line on the handlers that could make the change with a message that nobody was able to send."""

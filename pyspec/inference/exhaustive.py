@@ -110,6 +110,8 @@ class Exhaustive:
         self._gave_up: str | None = None
         self._index = -1
         self._bounded = True
+        #: The node that restarted during the present change, if any.
+        self._restarted: str | None = None
 
     def follow(self, changes: Sequence[Change], until: int) -> Witness | Stuck | None:
         """Return the first change without an explanation; else a run that explains all, or None if `relaxed`."""
@@ -234,6 +236,7 @@ class Exhaustive:
             starts = [*(state._replace(must_crash=True) for state in starts), *starts]
         # The state of an unseen node need not lie on the way to its nearest view.
         self._bounded = change is not None and not change.unseen
+        self._restarted = node if change is not None and change.crash else None
         self._reached = self._explore(starts, target, silent=change is None)
         unseen = change is None or change.unseen
         matching: dict[object, list[_State]] = {}
@@ -388,6 +391,11 @@ class Exhaustive:
         edges = self._tokens.edges(position, available)
         for move in edges.own:
             yield self._apply_all(state, actor, [move]), move.rule.action.kind == "handler"
+        if self._restarted is not None:
+            for taker, rule in self._stepper.restarting[self._restarted]:
+                if taker == actor:
+                    moves = self._tokens.restarts(position, rule, self._restarted)
+                    yield from ((self._apply_all(state, actor, [move]), False) for move in moves)
         for effect, messages in list(edges.handled.items()):
             if messages & available:
                 for number, gone in self._tokens.choices(messages & available):

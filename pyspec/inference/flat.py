@@ -31,6 +31,12 @@ def _concat(left: Any, right: Any) -> Any:
     return (*left, *right)
 
 
+def _part(items: Any, low: int, high: int) -> Any:
+    if type(items) is tuple and 0 <= low <= high <= len(items):
+        return items[low:high]
+    return operators.part(items, low, high)
+
+
 def _kept(value: Any, of: ty.Type, place: str = "") -> Any:
     # Records were checked when they were made, and names always fit.
     checked = type(of) is ty.Seq and isinstance(of.item, ty.Record | ty.Union | ty.Sort | ty.Enum)
@@ -50,7 +56,8 @@ def _direct(names: plain_operators.Names) -> Any:
 def flat_model(instance: Instance) -> FastModel:
     """Return the generated model of an instance."""
     model = FastModel(instance)
-    model.space["rt"] = SimpleNamespace(**vars(plain_operators) | vars(operators) | {"concat": _concat, "kept": _kept})
+    for_tuples = {"concat": _concat, "kept": _kept, "part": _part}
+    model.space["rt"] = SimpleNamespace(**vars(plain_operators) | vars(operators) | for_tuples)
     model.space["Rec"] = record
     model.space.update(
         {name: _direct(value) for name, value in model.space.items() if type(value) is plain_operators.Names}

@@ -3,10 +3,10 @@
 It can show that a run is correct, but not that it is wrong. Steps that change no view are inserted only when a later
 step needs them, and the messages that the program really delivered are tried first.
 
-For each change it searches best first, by the distance from the view, for steps that reach it. The invariant: the steps
-taken so far are steps of the specification, each received message has a step that sent it, and the run shows the views
-so far. The constants below only order and limit the search: a poor value costs time, or leaves the change to the
-exhaustive search.
+For each change it searches best first, by the distance from the view, for steps that reach it, and failing that level
+by level. The invariant: the steps taken so far are steps of the specification, each received message has a step that
+sent it, and the run shows the views so far. The constants below only order and limit the search: a poor value costs
+time, or leaves the change to the exhaustive search.
 """
 
 from __future__ import annotations
@@ -32,6 +32,11 @@ PATIENCE = 2.5
 #: After so many tries a state ranks worse by `AGING`, so that others get their turn. Its next turn is twice as long.
 SLICE = 12
 AGING = 0.5
+#: The search by levels takes at most so many steps, and goes on from so many states after each.
+LEVELS = 8
+BEAM = 4
+#: A path that moves away from the view is dropped when it has wasted so much, or a sequence might grow for all tries.
+MOST_WASTED = 32
 #: The most messages that are tried for a delivery that changed no view.
 EAGER_TRIES = 12
 
@@ -225,26 +230,56 @@ class Greedy:
 
     def _search(self, change: Change, target: Target) -> Sequence[Taken] | None:
         """Return steps to the target, if it finds any."""
-        if not change.crash:
-            return self._best_first(change, target, False, self._tries)
         # A program that recovers more than the specification requires need not take its `crash`.
         # Both are tried briefly first, so that the wrong one does not use up the budget.
-        for tries in (self._tries // 16, self._tries // 2):
-            for crash in (True, False):
-                if (taken := self._best_first(change, target, crash, tries)) is not None:
-                    return taken
+        crashes = (True, False) if change.crash else (False,)
+        share = self._tries // len(crashes)
+        searches = [(self._best_first, share), (self._level_by_level, share)]
+        if change.crash:
+            searches.insert(0, (self._best_first, self._tries // 16))
+        own = self.owns[change.node]
+        for (search, tries), crash in itertools.product(searches, crashes):
+            start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
+            if start.arrived:
+                return ()
+            self.messages.begin(target.numbers(own, self.shared))
+            self._candidates = {}
+            if (taken := search(start, change, target, tries)) is not None:
+                return taken
         return None
 
-    def _best_first(self, change: Change, target: Target, crash: bool, tries: int) -> Sequence[Taken] | None:
-        own = self.owns[change.node]
+    def _level_by_level(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
+        """Try every likely step from a few states before any step after those.
+
+        Best first goes on from each state that is almost right. Where those are dead ends, such as a log with one entry
+        too many, it never returns to the step that fits exactly.
+        """
+        seen = {(start.must_crash, start.shared, *start.owns.values())}
+        level = [start]
+        for _ in range(LEVELS):
+            following = []
+            for path in level:
+                options = self._likely_steps(path, target, change)
+                if path is start:
+                    # A single step is the usual explanation, so an unlikely one gets a share of the tries.
+                    unlikely = itertools.islice(self._unlikely_steps(path, change), tries // 2)
+                    options = itertools.chain(options, unlikely)
+                for option in options:
+                    longer = self._extend(path, option, target, seen) if option is not None else None
+                    if longer is not None and longer.arrived:
+                        return longer.taken
+                    if longer is not None:
+                        following.append(longer)
+                    tries -= 1
+                    if tries <= 0:
+                        return None
+            level = heapq.nsmallest(BEAM, following, key=lambda path: path.rank)
+        return None
+
+    def _best_first(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
         order = itertools.count()
-        start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
-        if start.arrived:
-            return ()
-        self.messages.begin(target.numbers(own, self.shared))
-        self._candidates = {}
         heap = [(start.rank, next(order), start, self._likely_steps(start, target, change), True, SLICE)]
-        seen = {(crash, self.shared, *self.owns.values())}
+        seen = {(start.must_crash, start.shared, *start.owns.values())}
         while heap and tries > 0:
             cost, _, path, options, likely, size = heapq.heappop(heap)
             left = size
@@ -338,6 +373,8 @@ class Greedy:
         if any(map(operator.gt, distances, path.distances)) or (any(distances) and target.overshot(before, after)):
             # An overshoot can rarely be undone, so what the step gains in other variables does not count.
             wasted += 1 + max(0, _remaining(path.distances) - _remaining(distances))
+            if wasted > MOST_WASTED:
+                return None
         elif distances == path.distances and must_crash == path.must_crash:
             wasted += AGING
         return _Path(owns, shared, must_crash, distances, wasted, (*path.taken, *option))
@@ -349,6 +386,10 @@ class Greedy:
         position = self._position_after(path, node)
         if path.must_crash:
             yield [(node, move, None) for move in reboot(stepper, position)]
+        if change.crash:
+            for actor, rule in stepper.restarting[node]:
+                moves = stepper.restarts(self._position_after(path, actor), rule, node)
+                yield from ([(actor, move, None)] for move in moves)
         if stepper.awaited:
             yield [(node, move, None) for move in stepper.fill(position)] or None
         wrong = {shown.variable for shown, distance in zip(target.view, path.distances, strict=True) if distance}

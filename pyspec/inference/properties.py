@@ -5,10 +5,12 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import groupby
 from typing import Any, NamedTuple
 
 from pyspec.inference.access import Analysis
+from pyspec.inference.cases import CASE, InvariantCases, split_into_cases
 from pyspec.inference.flat import flat_model
 from pyspec.inference.rewrite import for_inference
 from pyspec.inference.stepper import Stepper
@@ -37,7 +39,8 @@ def with_properties(spec: core.Spec) -> core.Spec:
     known = list(spec.functions)
     unfolder = Unfolder(known)
     properties = [_as_function(prop, spec, unfolder) for prop in kept]
-    functions = (*left.functions, *known[len(spec.functions) :], *properties)
+    cases = filter(None, (split_into_cases(prop.name, prop.body) for prop in kept if prop.kind == "invariant"))
+    functions = (*left.functions, *known[len(spec.functions) :], *properties, *cases)
     return dataclasses.replace(
         spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=functions
     )
@@ -50,6 +53,10 @@ def _as_function(prop: core.Property, spec: core.Spec, unfolder: Unfolder) -> co
     used = locals_in(body)
     params = tuple((local.name, local.type) for local in following.values() if local.name in used)
     return core.Function(f"{_PREFIX}{prop.kind}.{prop.name}", params, ty.Bool(), body)
+
+
+def _holds_by_cases(cases: InvariantCases, whole: Callable[..., object], state: Any) -> object:
+    return cases.all_hold(state) or whole(state)
 
 
 @dataclass(frozen=True)
@@ -133,6 +140,10 @@ class Monitor:
         kind, name = function.name.removeprefix(_PREFIX).split(".", 1)
         compiled = self._model.function(function.name)
         holds = compiled if function.name in self._model.stateful else lambda state, *following: compiled(*following)
+        case = next((other for other in self._model.instance.spec.functions if other.name == CASE + name), None)
+        if kind == "invariant" and case is not None and case.name not in self._model.stateful:
+            cases = InvariantCases(case, self._model.function(case.name), self._model.attributes, self._initial[0])
+            holds = partial(_holds_by_cases, cases, holds)
         following = tuple(param.removeprefix(_NEXT) for param, _ in function.params)
         return Predicate(name, kind, function.body, holds, reads.union(following), following)
 

@@ -112,6 +112,12 @@ class Position:
         self.overflow: str | None = None
 
 
+def _sort_of_subject(action: core.Action) -> str | None:
+    """Return the sort of an action's first parameter, which in a role is the node."""
+    of = action.params[0].type if action.params else None
+    return of.name if isinstance(of, ty.Sort) else None
+
+
 class Stepper:
     """Computes the steps of the actors of an instance. `work` counts the evaluations of actions."""
 
@@ -127,6 +133,11 @@ class Stepper:
         self._split(spec, rules)
         self._assign(rules)
         self.growing = never_decreasing(spec, [rule.action for rule in rules if not rule.is_crash])
+        restricted = {rule for pairs in self.restarting.values() for _, rule in pairs}
+        #: The integers that no step decreases, except where a node of the program restarts.
+        self.growing_while_up = never_decreasing(
+            spec, [rule.action for rule in rules if not rule.is_crash and rule not in restricted]
+        )
         #: The sets of messages in the state that guards only wait for.
         self.awaited = only_awaited(spec, {var.name for var in spec.vars if var.kind == "pool"}) & set(self.shared)
         self.initial_states = self.model.initial()
@@ -186,6 +197,8 @@ class Stepper:
         self.rules = rules
         self.changing: dict[str, list[Rule]] = {actor: [] for actor in self.private}
         self.sending: dict[str, list[Rule]] = {actor: [] for actor in self.private}
+        #: The `restart action`s, each with its actor, that may explain a restart of each node, and no other step.
+        self.restarting: dict[str, list[tuple[str, Rule]]] = {actor: [] for actor in self.private}
         self.faults: dict[str, dict[str, list[Rule]]] = {actor: {} for actor in self.private}
         self.handlers: dict[str, dict[str, list[Rule]]] = {actor: {} for actor in self.private}
         for rule in rules:
@@ -194,11 +207,26 @@ class Stepper:
             for actor in [node for node, atom in self.nodes.items() if atom and atom.type == sort] or [ENVIRONMENT]:
                 if action.kind == "fault" and sort is not None:
                     self.faults[actor].setdefault(action.name.rpartition(".")[2], []).append(rule)
+                elif restarted := self._list_restarted(action, actor):
+                    for node in restarted:
+                        self.restarting[node].append((actor, rule))
                 elif action.kind == "handler" and action.message in self.network.tracked:
                     self.handlers[actor].setdefault(action.message or "", []).append(rule)
                 else:
                     (self.changing if rule.writes else self.sending)[actor].append(rule)
-        self.has_environment = any(table[ENVIRONMENT] for table in (self.changing, self.sending, self.handlers))
+        self.has_environment = any(table[ENVIRONMENT] for table in (self.changing, self.sending, self.handlers)) or any(
+            actor == ENVIRONMENT for pairs in self.restarting.values() for actor, _ in pairs
+        )
+
+    def _list_restarted(self, action: core.Action, actor: str) -> list[str]:
+        """Return the nodes of the program whose restart an action stands for, when this actor takes it."""
+        if not action.restarts:
+            return []
+        if action.role is not None:
+            return [] if actor == ENVIRONMENT else [actor]
+        sort = _sort_of_subject(action)
+        # The restarts of nodes that the program lacks are not seen, so they can happen at any time.
+        return [node for node, atom in self.nodes.items() if sort is None or (atom and atom.type == sort)]
 
     def trim(self) -> None:
         """Empty the caches if they are large. Call it only between runs: it invalidates every `Values`."""
@@ -336,6 +364,11 @@ class Stepper:
                 steps.append(move)
                 position = self.position(position.actor, move.own, move.shared)
         return steps
+
+    def restarts(self, position: Position, rule: Rule, node: str) -> list[Move]:
+        """Return the steps by a `restart action` that stand for a restart of this node."""
+        anyone = _sort_of_subject(rule.action) is None
+        return [move for move in self.moves(position, rule) if anyone or move.args[0] == self.nodes[node]]
 
     def guesses(self, position: Position, rule: Rule, hints: Hints) -> Iterable[Move]:
         """Return the likeliest steps by an action that receives no tracked message."""

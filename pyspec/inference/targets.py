@@ -37,7 +37,7 @@ class Targets:
     def of(self, change: Change) -> Target:
         """Return the target of the next change."""
         if not self._stepper.foreign_writes:
-            return Target(self._stepper, change.node, change.view)
+            return Target(self._stepper, change.node, change.view, restarts=change.crash)
         # A node's steps may write what another node showed. That value must stay until the other node shows a new one.
         pinned = self._pinned = {place: pin for place, pin in self._pinned.items() if pin[0] != change.node}
         own = {(shown.variable, shown.key): shown for shown in change.view}
@@ -47,13 +47,20 @@ class Targets:
             pinned.update({place: (change.node, shown) for place, shown in own.items() if place[0] in writable})
         # A translation has no roles, so any action might seem to change another node's variables and change them back.
         translated = self._stepper.model.instance.spec.origin is not None
-        return Target(self._stepper, change.node, change.view + others, fixed=len(others) if translated else 0)
+        fixed = len(others) if translated else 0
+        return Target(self._stepper, change.node, change.view + others, fixed, change.crash)
 
 
 class Target:
-    """Measures how far a state is from a view. No step may change the last `fixed` variables of the view."""
+    """Measures how far a state is from a view. No step may change the last `fixed` variables of the view.
 
-    def __init__(self, stepper: Stepper, node: str, view: tuple[Shown, ...], fixed: int = 0) -> None:
+    `restarts` says whether the node restarted on the way to the view.
+    """
+
+    def __init__(
+        self, stepper: Stepper, node: str, view: tuple[Shown, ...], fixed: int = 0, restarts: bool = False
+    ) -> None:
+        self._growing = stepper.growing if restarts else stepper.growing_while_up
         self._stepper = stepper
         self.node = node
         self.view = view
@@ -109,7 +116,7 @@ class Target:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):
                 own = move.own
                 shared = move.shared
-        growing = self._stepper.growing
+        growing = self._growing
         return any(
             shown.variable in growing and type(shown.pattern) is int and value > shown.pattern
             for shown, value in zip(self.view, self.values(own, shared), strict=True)

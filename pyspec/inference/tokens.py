@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from itertools import chain
 
-from pyspec.inference.stepper import Move, Position, Stepper, Values
+from pyspec.inference.stepper import Move, Position, Rule, Stepper, Values
 from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.
@@ -148,6 +148,13 @@ class Tokens:
         edges.examined |= available
         self.overflow = self.overflow or position.overflow
         return edges
+
+    def restarts(self, position: Position, rule: Rule, node: str) -> list[Move]:
+        """Return the steps by a `restart action` that stand for a restart of this node."""
+        moves = self._stepper.restarts(position, rule, node)
+        self.spend(1 + len(moves))
+        self.overflow = self.overflow or position.overflow
+        return moves
 
     def _own_edges(self, position: Position) -> Edges:
         stepper = self._stepper

@@ -123,6 +123,8 @@ class RunCheck:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
         if not self._budget.effort:
             return Stuck(failed, "only the fast search ran", [])
+        if self._goes_back(failed):
+            return Stuck(failed, None, [])
         # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
         # nothing.
         result = self._search_exhaustively(until, relaxed=True)
@@ -130,6 +132,27 @@ class RunCheck:
             result = self._search_exhaustively(until, relaxed=False)
         assert result is not None
         return Stuck(failed, result.gave_up, []) if isinstance(result, Stuck) and result.gave_up else result
+
+    def _goes_back(self, failed: Change) -> bool:
+        """Return whether a view lowers an integer that only a restart can lower, and there was none.
+
+        That needs no search, so it also decides runs in which a node shows nothing and may have done anything.
+        """
+        stepper = self._stepper
+        if failed.unseen:
+            return False
+        for shown in failed.view:
+            if shown.variable not in stepper.growing_while_up or type(shown.pattern) is not int:
+                continue
+            is_private = shown.variable in stepper.private[failed.node]
+            for observation in reversed(self._observations[: failed.index + 1]):
+                if observation.kind == "crash" and (observation.node == failed.node or not is_private):
+                    break
+                views = observation.view or ()
+                earlier = [old.pattern for old in views if (old.variable, old.key) == (shown.variable, shown.key)]
+                if any(type(value) is int and value > shown.pattern for value in earlier):
+                    return True
+        return False
 
     def _search_exhaustively(self, until: int, relaxed: bool) -> Witness | Stuck | None:
         tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
@@ -184,6 +207,9 @@ class RunCheck:
         return diagnosis.lines([sent.message for sent in sent_messages], change.crash)
 
     def _advise(self) -> list[str]:
+        showing = {observation.node for observation in self._observations if observation.view}
+        if silent := [node for node in self._showable if node not in showing]:
+            return [f"it may help to show the state of {', '.join(silent)}, which may have done anything"]
         names = self._hidden & self._stepper.written & set().union(*self._showable.values())
         short = sorted(name.rpartition(".")[2] for name in names)
         return [f"it may help to show {', '.join(short)} in the view, whole"] if short else []

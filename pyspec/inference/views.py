@@ -86,13 +86,15 @@ class Views:
         for name, value in view.items():
             if name not in last or last[name][0] != value:
                 # The copy is for the next comparison: the program may change its own object in place.
-                shown = self._shown(node, name, value)
-                last[name] = (_copy_value(value), shown)
+                old: Any = last[name][0] if name in last else None
+                extends = _extends(value, old)
+                shown = self._shown(node, name, value, extends)
+                last[name] = (old + _copy_value(value[len(old) :]) if extends else _copy_value(value), shown)
         made = tuple([last[name][1] for name in view])
         self._whole[node] = ({name: last[name][0] for name in view}, made)
         return made
 
-    def _shown(self, node: str, name: str, value: object) -> Shown:
+    def _shown(self, node: str, name: str, value: object, extends: bool) -> Shown:
         known = self._last[node].get(name)
         if known is None:
             var, keyed = self._variable(node, name)
@@ -102,7 +104,6 @@ class Views:
         of = var.type.value if keyed and isinstance(var.type, ty.Map) else var.type
         self._decoder.needs = {}
         self.shown.add(var.name)
-        extends = known is not None and _extends(value, known[0])
         if self._spec.origin is not None:
             value = self._spec.origin.from_python(var.name, value, of_one_key=keyed)
         try:

@@ -71,7 +71,9 @@ class Program:
         for node, action, args, before, state in self.steps(seed, length, weights):
             if action is None:
                 found += [Observation(n, checker.snapshot(n, self.view(state, n)), "start", none) for n in self.role_of]
-            elif node in self.role_of and action.name.endswith("crash") and action.kind == "fault":
+            elif node in self.role_of and (
+                action.restarts or (action.name.endswith("crash") and action.kind == "fault")
+            ):
                 found.append(Observation(node, None, "crash", none))
                 if not any(name.endswith(".up") for name in state.values()):
                     found.append(Observation(node, checker.snapshot(node, self.view(state, node)), "start", none))

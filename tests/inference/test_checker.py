@@ -373,3 +373,21 @@ def test_invariants_are_evaluated_in_an_initial_state_that_is_shown(make, values
 def test_a_first_view_that_fits_no_state_does_not_show_the_initial_one(make):
     checker = make(text=BAD_START.replace("var x: 0..1 in 0..1", "var x: 0..2 = 0"), roles={"Program": ["p"]})
     assert check(checker, ("p", {"x": 2}, ())).verdict == "rejected"
+
+
+@pytest.mark.parametrize("last", ["a", "b", "c"])
+def test_an_invariant_over_pairs_notices_a_change_of_either_node(make, last):
+    text = """protocol lists
+role Node:
+    log: seq[bool, 2] = []
+    action write(v: bool):
+        when len(log) < 2
+        log += [v]
+invariant agree: all a, b in Node, k in 1..min(len(a.log), len(b.log)): a.log[k - 1] implies b.log[k - 1]
+"""
+    checker = make(text=text, roles={"Node": ["a", "b", "c"]})
+    steps = [(node, {"log": [True]}, ()) for node in "abc"]
+    steps += [(node, {"log": [True, True]}, ()) for node in "abc" if node != last]
+    assert check(checker, *steps, (last, {"log": [True, True]}, ())).verdict == "accepted"
+    outcome = check(checker, *steps, (last, {"log": [True, False]}, ()))
+    assert (outcome.verdict, outcome.index, outcome.invariant) == ("violated", 5, "agree")

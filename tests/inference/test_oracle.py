@@ -92,9 +92,10 @@ def test_no_log_of_a_specification_in_the_library_is_rejected(name):
     nodes = instantiate(spec).sort(role.sort).elements
     program = Program(name, {role.name: nodes})
     checker = program.checker()
+    no_restarts = dict.fromkeys(["crash", "restart", *(action.name for action in spec.actions if action.restarts)], 0)
     for seed in range(3):
         log, last = [], {}
-        for _, action, _, _, state in program.steps(seed, 30, {"crash": 0, "restart": 0}):
+        for _, action, _, _, state in program.steps(seed, 30, no_restarts):
             changed = {node: view for node in nodes if (view := program.view(state, node)) != last.get(node)}
             if action is not None and len(changed) > 1:
                 break  # no program changes two nodes in one step
