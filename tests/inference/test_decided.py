@@ -25,7 +25,9 @@ def test_random_runs_with_partitions_and_crashes(seeds):
 def test_the_step_that_fits_is_found_among_many_that_almost_do(common, stale, piece):
     """A piece with an entry too many comes close to the view, and no later message removes that entry."""
     checker = make_checker()
-    views = {node: {"term": 0, "mode": "follower", "log": [], "commit": 0} for node in ("n0", "n1", "n2")}
+    views = {
+        node: {"term": 0, "voted_for": None, "mode": "follower", "log": [], "commit": 0} for node in ("n0", "n1", "n2")
+    }
     run = []
 
     def show(node, **changes):
@@ -35,15 +37,15 @@ def test_the_step_that_fits_is_found_among_many_that_almost_do(common, stale, pi
     def entries(old, new=0):
         return [(1, "x")] * old + [(2, "x")] * new
 
-    show("n0", term=1, mode="candidate")
-    show("n1", term=1)
+    show("n0", term=1, voted_for="n0", mode="candidate")
+    show("n1", term=1, voted_for="n0")
     show("n0", mode="leader", log=entries(common + stale))
     show("n1", log=entries(common))
-    show("n1", term=2, mode="candidate")
-    show("n2", term=2)
+    show("n1", term=2, voted_for="n1", mode="candidate")
+    show("n2", term=2, voted_for="n1")
     show("n1", mode="leader", log=entries(common, 8))
     show("n2", log=entries(common, 1))
     show("n1", commit=common + 1)
-    show("n0", term=2, mode="follower")
+    show("n0", term=2, voted_for=None, mode="follower")
     show("n0", log=entries(common, piece), commit=common + 1)
     assert checker.check(run, effort=0).verdict == "accepted"
