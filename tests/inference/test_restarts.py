@@ -38,7 +38,7 @@ def check(checker, *steps, **limits):
 
 def load(tmp_path, text, roles):
     (tmp_path / "disk.pspec").write_text(text)
-    return Checker(tmp_path / "disk.pspec", roles)
+    return Checker(tmp_path / "disk.pspec", roles, {"MAX": 3} if "MAX" in text else {})
 
 
 @pytest.mark.parametrize("text", SPECS, ids=["role", "later", "outside"])
