@@ -80,8 +80,10 @@ def raft(mode, vote, length=0, commit=0):
     return {"term": 1, "mode": mode, "voted_for": vote, "log": [(1, "x")] * length, "commit": commit}
 
 
-ELECTED = [("n0", raft("candidate", "n0")), ("n1", raft("follower", "n0")), ("n0", raft("leader", "n0", 2))]
-COMMITTED = [*ELECTED, ("n1", raft("follower", "n0", 2)), ("n0", raft("leader", "n0", 2, 2))]
+VOTES = [("n0", raft("candidate", "n0")), ("n1", raft("follower", "n0")), ("n2", raft("follower", "n0"))]
+ELECTED = [*VOTES, ("n0", raft("leader", "n0", 2))]
+# Here n2 shows nothing, so no search could list its states.
+COMMITTED = [*VOTES[:2], ELECTED[-1], ("n1", raft("follower", "n0", 2)), ("n0", raft("leader", "n0", 2, 2))]
 
 
 @pytest.mark.parametrize(
