@@ -42,11 +42,13 @@ class Undefined(Exception):
 class Explored:
     """States and steps of an instance, numbered in breadth-first order; states beyond a limit are left out.
 
+    With `most`, so are all but that many states, and only a violation means anything (`partial_graph.py`).
     Raises Undefined if a guard cannot be evaluated without the forged messages.
     """
 
-    def __init__(self, machine: Machine) -> None:
+    def __init__(self, machine: Machine, most: int | None = None) -> None:
         self.machine = machine
+        self._most = most
         self.states: list[State] = []
         self.steps: dict[tuple[int, int], tuple[str, Args]] = {}
         self.graph = Graph()
@@ -56,12 +58,15 @@ class Explored:
         self._beyond: list[tuple[int, State]] = []  # the steps that leave the limits
         self._alike: set[tuple[str, str]] = set()  # the actions that make the same step somewhere
         for state in machine.initial():
-            if machine.within_limits(state) and state not in self._number:
+            if state not in self._number and self._admits(state):
                 self.graph.initial.append(self._add(state))
         at = 0
         while at < len(self.states):
             self._expand(at)
             at += 1
+
+    def _admits(self, state: State) -> bool:
+        return len(self.states) != self._most and self.machine.within_limits(state)
 
     def _add(self, state: State) -> int:
         number = self._number.setdefault(state, len(self.states))
@@ -83,11 +88,12 @@ class Explored:
             fair = self._fair.labels(runner.action, args)
             met.update(label for label, _ in fair)
             labels = [self._label(label, strong) for label, strong in fair]
-            if after not in self._number and not self.machine.within_limits(after):
+            if after not in self._number and not self._admits(after):
                 # The action is still enabled here. Forgetting that would make a run that stays within the limit look
                 # fair, and give a counterexample that the protocol does not have.
                 blocked += labels
-                self.graph.at_limit.add(source)
+                if self._most is None:
+                    self.graph.at_limit.add(source)
                 self._beyond.append((source, after))
                 continue
             target = self._add(after)

@@ -15,6 +15,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, Literal
 
 from pyspec.base.deadline import seconds_left
@@ -26,6 +27,7 @@ from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
 from pyspec.check.out_of_time import search_in_time
+from pyspec.check.partial_graph import Pauses, Violations, find_violations, interpret
 from pyspec.check.prefixes import with_prefixes
 from pyspec.check.renaming import REPEATED, evaluated_properties, find_failures, rename
 from pyspec.lang import core
@@ -43,6 +45,8 @@ from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_stat
 SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "deadlock_free")
 #: After this many expanded states the time limit is tested, even if none of them had a new successor.
 PROGRESS_EVERY = 1000
+#: The number of states at which the search first looks for a fair cycle.
+FIRST_PAUSE = 100_000
 
 
 @dataclass(frozen=True)
@@ -98,10 +102,12 @@ class Search:
         self.partial = False
         self.budget = Budget(options.max_states, options.max_seconds)
         wanted = [p for p in instance.spec.properties if only is None or p.name in only]
-        self.lively = any(p.kind in LIVENESS for p in wanted)
+        self.lively = [p for p in wanted if p.kind in LIVENESS]
         # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
         symmetry = options.symmetry and not self.lively
         self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
+        self.pauses = Pauses.of(options, FIRST_PAUSE)
+        self.cycles: Violations = {}  # found in a partial graph
         self.canonical = Canonical(self.machine, symmetry)
         self.invariants = [p for p in wanted if p.kind in ("invariant", "lemma")]
         self.steps = [p for p in wanted if p.kind in core.STEP_KINDS]
@@ -138,14 +144,23 @@ class Search:
                 if following:
                     self.depth += 1
                 self.earlier = set(self.found)
-                if self._bad() or self._is_all_decided():
+                if self._bad() or self._is_all_decided() or (following and self._pause_for_cycles()):
                     # These states are counted already, and may violate other properties.
                     self._check(following)
                     self.partial = bool(following) and not self._bad()
                     break
                 level = following
+            if self.stopped is not None and self.lively and not self._bad():
+                left = self.budget.max_seconds and self.budget.max_seconds - self.budget.seconds()
+                self.cycles = find_violations(partial(interpret, self.machine, self.lively), self.distinct, left)
         except KeyboardInterrupt:
             self.stopped = "interrupt"
+
+    def _pause_for_cycles(self) -> bool:
+        """Looks for violations of liveness if that is due. Returns whether there is one."""
+        if self.lively and self.pauses.is_due(self.distinct):
+            self.cycles = self.pauses.examine(partial(interpret, self.machine, self.lively), self.distinct)
+        return bool(self.cycles)
 
     def _bad(self) -> bool:
         """Whether something was found that ends the search: an error, or a violation unless it is to keep going."""
@@ -330,11 +345,12 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         left = None if options.max_seconds is None else options.max_seconds - spent
-        return check(whole, options, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=False)
+        to_the_end = options.whole or options.keep_going
+        return check(whole, options, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=to_the_end)
 
     if instance.view is None:
         return with_prefixes(instance, result, again)
-    return with_liveness(instance, tuple(p.name for p in search.wanted if p.kind in LIVENESS), result, again)
+    return with_liveness(instance, tuple(p.name for p in search.lively), result, again)
 
 
 def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> CheckResult | None:
@@ -415,7 +431,9 @@ class _Report:
         return PropertyResult(prop.name, prop.kind, "violated" if goal else "holds", evidence, None, prop.span)
 
     def _liveness(self, prop: core.Property) -> PropertyResult:
-        """Decide a liveness property on the whole graph. Requires a complete search."""
+        """Decide a liveness property. It holds only after a complete search."""
+        if prop.name in self.search.cycles:
+            return self.search.cycles[prop.name]
         if not self.complete or self.search.instance.view is not None:
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
         try:

@@ -106,8 +106,9 @@ API I search_successors(Search *g, const U *words, int n, U *to, U room) {
 #endif
 
 #if N_LIVE
-/* The graph of a finished search: open it, call build until it returns 0, then see common/cycles.c. */
-API struct Live *liveness_open(Search *g) { return live_open(g); }
+/* The graph of a finished search, or of the first `most` states of one that is not running: open it, call build until it
+ * returns 0, then see common/cycles.c. */
+API struct Live *liveness_open(Search *g, U most) { return live_open(g, most); }
 API I liveness_build(Live *l, N most) { return live_build(l, most); }
 #endif
 

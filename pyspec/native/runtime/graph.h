@@ -22,6 +22,7 @@ typedef struct Live {
     int fault; /* one of L_ */
     U *at;     /* by state: position in the log */
     N *slot;   /* by slot of the table: the state */
+    U *key, mask; /* a partial graph has a table of its own: the fingerprints by slot */
     U *edge, edges, room; /* edge[s] .. edge[s + 1] - 1 are the edges of s */
     N *target;
     uint16_t *label;

@@ -4,7 +4,9 @@
  * fair, a label for its fairness condition (an action with its arguments, or a group of actions). Stuttering steps are
  * omitted. A step beyond a limit has the target BLOCKED: it is enabled but cannot be taken. A step that violates the formula
  * of an "eventually always" gets an extra edge labelled with that formula. The payload of an edge has a bit for each step
- * predicate of the temporal properties, if there is one, and then the number of its action. */
+ * predicate of the temporal properties, if there is one, and then the number of its action.
+ *
+ * A partial graph has only the first states of the log, and a step to any other is BLOCKED (check/partial_graph.py). */
 #ifndef PYSPEC_LIVE_H
 #define PYSPEC_LIVE_H
 #include "checkpoint.h"
@@ -17,6 +19,23 @@
 #else
 #define REDUCED 0
 #endif
+
+/* The slot of a fingerprint in the table of a partial graph: its own, or a free one. A slot holds the state's number + 1. */
+static U live_probe(const Live *l, U fp) {
+    U s = fp & l->mask;
+    while (l->slot[s] && l->key[s] != fp) s = (s + 1) & l->mask;
+    return s;
+}
+
+/* The number of a state, or BLOCKED if the graph does not have it. */
+static N live_find(const Live *l, U fp) {
+    if (l->key) {
+        N number = l->slot[live_probe(l, fp)];
+        return number ? number - 1 : BLOCKED;
+    }
+    I s = table_find(&l->g->table, fp);
+    return s >= 0 ? l->slot[s] : BLOCKED;
+}
 
 /* Evaluates the step formulas on the step from the current state to a successor. */
 static void live_step(Cx *cx, N to) {
@@ -51,17 +70,17 @@ static void live_edge(Cx *cx) {
     const U *w = cx->b[cx->bn].w;
     unsigned n = cx->b[cx->bn].n;
     if (l->fault || (n == cx->cn && !memcmp(w, cx->cw, n * sizeof(U)))) return;
-    I s = table_find(&l->g->table, fingerprint(w, n));
-    if (REDUCED) { live_add(l, s >= 0 ? l->slot[s] : BLOCKED, FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR); return; }
-    if (s < 0 && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
+    N to = live_find(l, fingerprint(w, n));
+    if (REDUCED) { live_add(l, to, FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR); return; }
+    if (to == BLOCKED && !l->key && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
     if (N_STEP_ATOMS) live_atoms(cx);
-    if (LIVE_STEPS && s >= 0) live_step(cx, l->slot[s]);
+    if (LIVE_STEPS && to != BLOCKED) live_step(cx, to);
     if (!FAIR[cx->item]) {
-        live_add(l, s >= 0 ? l->slot[s] : BLOCKED, UNFAIR);
+        live_add(l, to, UNFAIR);
         return;
     }
     for (int i = 0; i < cx->labels; i++) /* one edge for each fairness condition */
-        live_add(l, s >= 0 ? l->slot[s] : BLOCKED, live_label(l, cx->label[i], cx->strong[i]));
+        live_add(l, to, live_label(l, cx->label[i], cx->strong[i]));
 }
 
 static void live_expand(Live *l, N i, const U *w, unsigned n) {
@@ -77,7 +96,12 @@ static void live_expand(Live *l, N i, const U *w, unsigned n) {
     cx->phase = EXPANDING;
     cx->item = 0;
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
+    int stop = l->g->stop;
+    cx->failed = 0;
     expand_state(cx);
+    /* The search may not have expanded this state yet. It reports the error itself; here a step would be missing. */
+    if (l->key && (cx->failed || l->g->stop != stop)) l->fault = L_ERROR;
+    l->g->stop = stop;
     l->edge[i + 1] = l->edges;
     jmp_buf here;
     cx->back = &here;
@@ -89,8 +113,23 @@ static void live_expand(Live *l, N i, const U *w, unsigned n) {
             l->truth[side][c * l->row + (i >> 3)] |= (uint8_t)(value[side][c] << (i & 7));
 }
 
-/* Number the states, in the order of the log. */
-static int live_number(Live *l) {
+/* Gives a state the next number; returns 0 if it gets none. The log of a search that has spilled may repeat a state. */
+static int live_enter(Live *l, U fp) {
+    if (l->key) {
+        U s = live_probe(l, fp);
+        if (l->slot[s]) return 0;
+        l->key[s] = fp;
+        l->slot[s] = l->n + 1;
+        return 1;
+    }
+    I s = table_find(&l->g->table, fp);
+    if (s < 0 || l->n == l->g->distinct) l->fault = L_UNKNOWN_STATE;
+    else l->slot[s] = l->n;
+    return !l->fault;
+}
+
+/* Number the states, in the order of the log. A state's parent comes before it, so each is reachable in the graph. */
+static int live_number(Live *l, U most) {
     Search *g = l->g;
     U buffer[(1 << 12) + W_MAX + 2], end = g->log.end, at = 0;
     while (at < end) {
@@ -98,21 +137,19 @@ static int live_number(Live *l) {
         if (search_log(g, at, n, buffer)) return L_LOG;
         while (i < n && i < (U)1 << 12) {
             unsigned size = (unsigned)(buffer[i] & 0xffff);
-            if (size) {
-                I s = table_find(&g->table, fingerprint(buffer + i + 1, size));
-                if (s < 0 || l->n == g->distinct) return L_UNKNOWN_STATE;
-                l->slot[s] = l->n;
+            if (size && live_enter(l, fingerprint(buffer + i + 1, size))) {
                 l->mark[l->n] = buffer[i] >> 16 == NO_PARENT ? M_INITIAL : 0;
                 l->at[l->n++] = at + i;
             }
+            if (l->fault || (most && l->n == most)) return l->fault;
             i += size + 1;
         }
         at += i;
     }
-    return l->n == g->distinct ? 0 : L_UNKNOWN_STATE;
+    return most || l->n == g->distinct ? 0 : L_UNKNOWN_STATE;
 }
 
-static Live *live_open(Search *g) {
+static Live *live_open(Search *g, U most) {
     size_t stride = N_STEP_ATOMS ? (N_STEP_ATOMS + 7) / 8 + sizeof(uint16_t) : 0;
     Live *l = calloc(1, sizeof *l + stride);
     if (!l) return NULL;
@@ -120,16 +157,18 @@ static Live *live_open(Search *g) {
     l->next_payload = (uint8_t *)(l + 1);
     l->g = g;
     l->reduced = REDUCED;
-    U n = g->distinct;
-    if (g->runs || n >= BLOCKED) { l->fault = L_SPILLED; return l; }
+    U n = most ? most : g->distinct, slots = most ? 2 : table_slots(&g->table);
+    if ((g->runs && !most) || n >= BLOCKED) { l->fault = L_SPILLED; return l; }
+    while (slots < 2 * most) slots *= 2;
+    l->mask = slots - 1;
     l->row = n / 8 + 1;
-    if (!(l->cx = cx_new(1)) || !NEW(at, n) || !NEW(slot, table_slots(&g->table)) || !NEW(edge, n + 1) ||
+    if (!(l->cx = cx_new(1)) || !NEW(at, n) || !NEW(slot, slots) || (most && !NEW(key, slots)) || !NEW(edge, n + 1) ||
         !NEW(hash, LABEL_SLOTS) || !NEW(name, LABEL_SLOTS) || !NEW(strong, UNFAIR) || !NEW(mark, n) ||
         !NEW(truth[0], l->row * N_FORMULAS) || !NEW(truth[1], l->row * N_FORMULAS))
         l->fault = L_MEMORY;
     else {
         l->cx->g = g;
-        l->fault = live_number(l);
+        l->fault = live_number(l, most);
     }
     return l;
 }

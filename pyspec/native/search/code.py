@@ -34,11 +34,15 @@ class Code:
 
     def end(self) -> None:
         """Stops timing a search."""
-        self.spent += time.process_time() - self.since
+        self.spent += self.used()
+
+    def used(self) -> float:
+        """The CPU seconds of the search that is being timed."""
+        return time.process_time() - self.since
 
     def lasts(self, again: float = 0.0) -> bool:
         """Whether optimizing pays: a draft has been used for long, or will be after `again` times this search."""
-        used = self.spent + (time.process_time() - self.since) * (1 + again)
+        used = self.spent + self.used() * (1 + again)
         return self.text is not None and used > PATIENCE + PER_CHARACTER * len(self.text)
 
     def optimize(self) -> None:

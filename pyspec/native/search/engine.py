@@ -6,6 +6,7 @@ import errno
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.out_of_time import search_in_time
+from pyspec.check.partial_graph import Decide, Pauses, Violations
 from pyspec.check.prefixes import with_prefixes
 from pyspec.check.renaming import REPEATED, UnconfirmedError
 from pyspec.lang import core
@@ -122,7 +124,8 @@ def _check(
         restart = set_aside(folder, (ready.made.key,), question) if options.resume and folder else None
         if restart:
             options = replace(options, resume=False)
-        result, state = _search(instance, options, ready, variant, began)
+        pauses = Pauses.of(asked, liveness.FIRST_PAUSE) if lively else None
+        result, state = _search(instance, options, ready, variant, began, pauses)
         if state.reduced and ready.made.drained:
             result = with_overflows(
                 result, options, ready.made.drained, lambda how, row: _search(instance, how, ready, row, began)[0]
@@ -143,7 +146,8 @@ def _check(
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         left = asked.max_seconds and max(asked.max_seconds - spent, 0.001)
-        second = replace(asked, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=False)
+        to_the_end = asked.whole or asked.keep_going
+        second = replace(asked, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=to_the_end)
         return check(
             whole, replace(second, checkpoint=None, resume=None), fallback=fallback or instance.view is not None
         )
@@ -186,7 +190,12 @@ def _in_python(instance: Instance, options: SearchOptions, reason: str) -> Check
 
 
 def _search(
-    instance: Instance, asked: SearchOptions, compiled: Compiled, variant: int, began: float
+    instance: Instance,
+    asked: SearchOptions,
+    compiled: Compiled,
+    variant: int,
+    began: float,
+    pauses: Pauses | None = None,
 ) -> tuple[CheckResult, Progress]:
     if not asked.symmetry:
         compiled = replace(compiled, made=replace(compiled.made, symmetry=()))
@@ -194,15 +203,19 @@ def _search(
     with folder_for(asked.checkpoint, bool(asked.resume), question_of(asked, made)) as folder:
         options = c_options(asked, made, folder, variant)
         with Search(compiled.library.handle, made, options) as search:
+            lively = liveness.wanted(instance, asked.only)
+            budget = liveness.Budget(asked.memory, asked.max_seconds and began + asked.max_seconds)
+            decide = partial(liveness.decide_part, instance, lively, search, budget)
             with uninterrupted():  # the threads must have ended before the search is freed
                 code.begin()
                 search.start()
-                stopped = _watch(search, asked, began, code)
+                cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide)
+            stopped = search.abandoned or search.progress().stop != 0
             raise_failure(search.progress())
-            if not stopped and liveness.wanted(instance, asked.only) and code.lasts(again=liveness.SEARCHES):
+            if not stopped and not cycles and lively and code.lasts(again=liveness.SEARCHES):
                 code.optimize()
                 search.lib = code.library.handle
-            result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
+            result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
             state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:
@@ -210,8 +223,10 @@ def _search(
         return qualified(result, asked, state), state
 
 
-def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bool:
-    """Waits for a search, switching to optimized code when that pays. Returns whether it was stopped early.
+def _watch(
+    search: Search, asked: SearchOptions, began: float, code: Code, pauses: Pauses, decide: Decide
+) -> Violations:
+    """Waits for a search, switching to optimized code when that pays. Returns the violations that a pause found.
 
     A thread that is busy with one state does not notice a stop request, and is abandoned after a grace period.
     """
@@ -219,14 +234,17 @@ def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bo
     left: float | None = None  # when to stop waiting
     while True:
         try:
-            if left is None and code.lasts():
+            if left is None and (code.lasts() or pauses.is_due(code.used())):
                 search.pause()
             if search.wait(wait):
                 if not search.paused():
                     break
-                if left is None:
+                if left is None and code.lasts():
                     code.optimize()
                     search.lib = code.library.handle
+                is_due = left is None and pauses.is_due(code.used())
+                if is_due and (cycles := pauses.examine(decide, search.progress().distinct)):
+                    return cycles
                 search.go_on()
             wait = min(wait * 2, POLL)
             now = time.perf_counter()
@@ -244,7 +262,7 @@ def _watch(search: Search, asked: SearchOptions, began: float, code: Code) -> bo
         except KeyboardInterrupt:
             search.stop(S_INTERRUPT, at_once=left is not None)
             left = time.perf_counter() + (GRACE if left is None else HURRY)
-    return search.abandoned or search.progress().stop != 0
+    return {}
 
 
 def property_kinds(made: Generated) -> list[tuple[int, core.Property]]:

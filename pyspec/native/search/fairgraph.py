@@ -111,14 +111,14 @@ class Paths:
 
 
 class FairGraph(Paths):
-    """The states and fair steps of a finished search (a context manager)."""
+    """The states and fair steps of a finished search, or only its first `most` states (a context manager)."""
 
-    def __init__(self, search: Search) -> None:
+    def __init__(self, search: Search, most: int = 0) -> None:
         _refuse_conditions(search.made)
         for name, kind in RESULTS.items():
             getattr(search.lib, f"liveness_{name}").restype = kind
-        super().__init__(search.lib, P(search.lib.liveness_open(search.handle)))
-        self.distinct = search.progress().distinct
+        super().__init__(search.lib, P(search.lib.liveness_open(search.handle, U64(most))))
+        self.distinct = most or search.progress().distinct
 
     def __enter__(self) -> FairGraph:
         return self

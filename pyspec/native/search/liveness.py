@@ -1,7 +1,8 @@
 """Checks liveness after a native search, on the whole graph in C. The interpreter confirms each lasso.
 
 If the C code cannot decide a property (too many fair steps or formulas, or an undefined formula), the interpreter
-builds the graph, for up to LARGEST states. Beyond that the verdict is `unknown`.
+builds the graph, for up to LARGEST states. Beyond that the verdict is `unknown`, unless a part of the graph shows a
+violation.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from pyspec.check.cut_runs import obligations_of_form, within_limit
 from pyspec.check.graph import LIVENESS, Explored
 from pyspec.check.lasso import confirmed
 from pyspec.check.ltl_problem import unknown, with_overlaps
+from pyspec.check.partial_graph import Violations, find_violations, interpret
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.state import State
@@ -32,6 +34,8 @@ from pyspec.native.search.library import Search
 from pyspec.native.search.product import Products
 
 LARGEST = 300_000
+LARGEST_PART = 20_000  # the most states of a partial graph that the interpreter builds
+FIRST_PAUSE = 2.0  # the CPU seconds after which a search first looks for a fair cycle
 SEARCHES = 4  # building the graph takes about as long as this many searches
 
 
@@ -75,9 +79,29 @@ def decide(
     except NoGraph as problem:
         why, late = str(problem), isinstance(problem, OutOfTime)
     if late or search.progress().distinct > LARGEST:
-        return [unknown(p, f"liveness: {why}") for p in props]
+        violations = find_in_parts(instance, props, search, budget)
+        return [violations.get(p.name) or unknown(p, f"liveness: {why}") for p in props]
     explored = Explored(Machine(instance))
     return [explored.verdict(p, exhaustive(limited=limited, viewed=False)) for p in props]
+
+
+def find_in_parts(instance: Instance, props: list[core.Property], search: Search, budget: Budget) -> Violations:
+    """The violations in growing parts of the graph of a search that has ended."""
+    left = None if budget.until is None else budget.until - time.perf_counter()
+    untimed = Budget(budget.memory, None)  # `find_violations` starts no part that would take too long
+    return find_violations(partial(decide_part, instance, props, search, untimed), search.progress().distinct, left)
+
+
+def decide_part(
+    instance: Instance, props: list[core.Property], search: Search, budget: Budget, size: int
+) -> list[PropertyResult] | None:
+    """The verdicts in the graph of the first states of a search that is not running; None if it cannot be built."""
+    try:
+        return _natively(instance, props, search, False, budget, size)
+    except OutOfTime:
+        return None
+    except NoGraph:
+        return interpret(Machine(instance), props, size) if size <= LARGEST_PART else None
 
 
 def after_reduction(props: list[core.Property], search: Search, budget: Budget) -> list[PropertyResult]:
@@ -103,30 +127,33 @@ def _result(prop: core.Property, violation: Callable[[core.Property], Trace | No
     return PropertyResult(prop.name, prop.kind, "holds", evidence, None, prop.span)
 
 
-def _memory(search: Search) -> int:
+def _memory(search: Search, most: int) -> int:
+    """About how many bytes the graph takes; with `most`, the graph of that many states."""
     state = search.progress()
+    steps = state.generated * most // max(state.distinct - state.queue, 1) if most else state.generated
     atoms = step_atoms(search.made.lively)
-    payload = (atoms // 8 + 3) * state.generated * 3 // 2 if atoms else 0
-    return memory(state.distinct, state.generated, state.slots) + payload
+    payload = (atoms // 8 + 3) * steps * 3 // 2 if atoms else 0
+    # The table of a partial graph has up to four slots for each state, each three times as large as the search's.
+    return memory(most or state.distinct, steps, 12 * most or state.slots) + payload
 
 
-def _graph(props: list[core.Property], search: Search, budget: Budget) -> FairGraph:
+def _graph(props: list[core.Property], search: Search, budget: Budget, most: int = 0) -> FairGraph:
     numbered = {one.prop.name for one in search.made.lively}
     if not all(p.name in numbered for p in props):
         raise NoGraph("too many formulas" if not numbered else "it was not compiled")
-    needed = _memory(search)
+    needed = _memory(search, most)
     if needed > budget.bytes():
         raise NoGraph(f"its graph takes about {needed / 1e6:,.0f} MB")
-    return FairGraph(search)
+    return FairGraph(search, most)
 
 
 def _natively(
-    instance: Instance, props: list[core.Property], search: Search, limited: bool, budget: Budget
+    instance: Instance, props: list[core.Property], search: Search, limited: bool, budget: Budget, most: int = 0
 ) -> list[PropertyResult]:
     evidence = exhaustive(limited=limited, viewed=False)
     numbered = {one.prop.name: one for one in search.made.lively}
-    spare = budget.bytes() - _memory(search)
-    with _graph(props, search, budget) as graph:
+    spare = budget.bytes() - _memory(search, most)
+    with _graph(props, search, budget, most) as graph:
         graph.build(budget.enough)
         lassos = Lassos(instance, search, graph)
 

@@ -9,6 +9,7 @@ from pyspec.base.resources import peak_memory
 from pyspec.check import laws
 from pyspec.check.graph import Undefined
 from pyspec.check.options import SearchOptions
+from pyspec.check.partial_graph import Violations
 from pyspec.check.search import diagnostic_of
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
@@ -16,18 +17,23 @@ from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult,
 from pyspec.model.traces.vacuity import no_initial_state, unless_empty
 from pyspec.native.search import liveness
 from pyspec.native.search.compiled import Compiled
-from pyspec.native.search.library import STOPS, Progress, Search
+from pyspec.native.search.library import S_INTERRUPT, STOPS, Progress, Search
 from pyspec.native.search.traces import Traces
 
 
 def outcome(
-    instance: Instance, options: SearchOptions, compiled: Compiled, search: Search, seconds: float
+    instance: Instance,
+    options: SearchOptions,
+    compiled: Compiled,
+    search: Search,
+    seconds: float,
+    cycles: Violations | None = None,
 ) -> CheckResult:
-    """The CheckResult of a search that no longer runs."""
+    """The CheckResult of a search that no longer runs. `cycles` are the violations of liveness that ended it."""
     made, state = compiled.made, search.progress()
     traces = Traces(instance, made, search)
     cut = _cut_short(options, compiled, search, state)
-    partial = not cut and options.only is not None and state.queue > 0
+    partial = bool(cycles) or (not cut and options.only is not None and state.queue > 0)
     ended = cut or partial or state.generated == 0
     whole = exhaustive(limited=bool(state.outside), viewed=instance.view is not None)
     numbers = {p.name: n for n, p in enumerate([*made.properties, made.deadlock]) if p and p not in made.foreign}
@@ -40,7 +46,11 @@ def outcome(
     undefined = None
     try:
         budget = _budget(options, seconds)
-        if lively and options.partial_order and not ended:
+        if lively and _ran_out(options, search, state):
+            cycles = liveness.find_in_parts(instance, lively, search, budget)
+        if cycles:
+            results += tuple(cycles.get(result.name, result) for result in liveness.undecided(lively))
+        elif lively and options.partial_order and not ended:
             results += tuple(liveness.after_reduction(lively, search, budget))
         else:
             results += tuple(liveness.decide(instance, lively, search, not ended, bool(state.outside), budget))
@@ -86,6 +96,12 @@ def _budget(options: SearchOptions, seconds: float) -> liveness.Budget:
     """The remaining budget for the liveness graph."""
     until = None if options.max_seconds is None else time.perf_counter() + max(options.max_seconds - seconds, 0.0)
     return liveness.Budget(options.memory, until)
+
+
+def _ran_out(options: SearchOptions, search: Search, state: Progress) -> bool:
+    """Whether a budget ended a search whose log can be read for a partial graph."""
+    is_readable = not (search.abandoned or options.partial_order)
+    return is_readable and state.stop in STOPS and state.stop != S_INTERRUPT
 
 
 def _cut_short(options: SearchOptions, compiled: Compiled, search: Search, state: Progress) -> bool:

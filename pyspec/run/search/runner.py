@@ -298,6 +298,8 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
     full_only = request.symmetry and False in wanted and True not in wanted and bool(instance.symmetric)
     request = apply_without(request, spec)
+    if expects and asks_liveness(spec, request):  # they are about the whole graph, so no fair cycle may end the search
+        request = replace(request, whole=True)
     return instance, replace(request, symmetry=request.symmetry and not full_only), expects
 
 

@@ -13,7 +13,7 @@ static void live_close(Live *l) {
     if (!l) return;
     free(l->cx); free(l->at); free(l->slot); free(l->edge); free(l->target); free(l->label); free(l->hash); free(l->name);
     free(l->strong); free(l->truth[0]); free(l->truth[1]); free(l->mark); free(l->part); free(l->num); free(l->low);
-    free(l->stack); free(l->frame); free(l->next); free(l->payload);
+    free(l->stack); free(l->frame); free(l->next); free(l->payload); free(l->key);
     free(l);
 }
 
