@@ -14,8 +14,8 @@ SKIPPED = (".*", "*.egg", "__pycache__", "_darcs", "build", "CVS", "dist", "node
 ENVIRONMENT = ("pyvenv.cfg", "conda-meta/history")
 
 
-def files_in(folder: str) -> list[str]:
-    """All .pspec files in a folder and its subfolders, sorted, each once. Raises OSError if a folder cannot be read."""
+def files_in(folder: str, suffix: str = ".pspec") -> list[str]:
+    """The files with a suffix in a folder and its subfolders, sorted, each once. Raises OSError."""
     found: list[Path] = []
     # Links to the folder or to one above it are loops.
     seen = set(Path(os.path.realpath(folder)).parents)
@@ -34,17 +34,17 @@ def files_in(folder: str) -> list[str]:
             continue  # another program removed its temporary folder meanwhile
         for entry in entries:
             if not os.path.isdir(entry):
-                found += [entry] if _is_specification(entry) else []
+                found += [entry] if _is_specification(entry, suffix) else []
             elif not _is_skipped(entry):
                 # Links come last, so that a folder is known by its own name if it has one here.
                 (pending.append if entry.is_symlink() else pending.appendleft)(entry)
     return sorted(distinct(map(str, sorted(found, key=Path.is_symlink))))
 
 
-def _is_specification(path: Path) -> bool:
+def _is_specification(path: Path, suffix: str) -> bool:
     """A broken link counts, so that it is reported; a hidden one is an editor's lock file."""
     broken = not os.path.exists(path) and not path.name.startswith(".")
-    return path.suffix == ".pspec" and (os.path.isfile(path) or broken)
+    return path.suffix == suffix and (os.path.isfile(path) or broken)
 
 
 def _is_skipped(folder: Path) -> bool:

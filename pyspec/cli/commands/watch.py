@@ -200,7 +200,7 @@ def headline(report: Report, before: Report | None) -> str:
     where = f"{plain(report['protocol'])}, model {plain(report['model'])}"
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
     verdict = f"violated: {', '.join(violated)}" if violated else report["verdict"]
-    if report["stopped_by"]:
+    if report["stopped_by"] and not violated:
         verdict = f"incomplete, stopped by {report['stopped_by']}"
     unmet = [
         f"expected {e['expected']} {e['what']}, found {e['found']}" for e in report["expectations"] if not e["met"]

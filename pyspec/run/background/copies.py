@@ -24,8 +24,9 @@ from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import RunResult, of_search
 from pyspec.run.reports.report import of_errors
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import JsonObject, Report
 from pyspec.run.reports.text import Line
+from pyspec.run.search import tla
 from pyspec.run.search.runner import Request, load, run
 from pyspec.run.verbs.arguments import UsageError
 
@@ -137,6 +138,19 @@ def _check(session: Session, what: Asked) -> JsonObject:
         report = run(request, None, spec)
     except SpecError as wrong:
         return {**of_errors(wrong.diagnostics, path)}
+    return _with_outcome(report)
+
+
+def _check_tla(session: Session, what: Asked) -> JsonObject:
+    asked = {name: _frozen(value) for name, value in what["asked"].items()}
+    path = tla.fitted(tla.model(*what["model"]), "tight", asked.get("consts", ()))
+    try:
+        return _with_outcome(run(Request(path, **asked, soon=True)))
+    except SpecError as wrong:
+        return {**of_errors(wrong.diagnostics, path)}
+
+
+def _with_outcome(report: Report) -> JsonObject:
     return {**report, **RunResult(tuple(of_search(report))).to_json()}
 
 
@@ -202,6 +216,7 @@ def _run(session: Session, what: Asked) -> JsonObject:
 
 _DO: dict[str, Callable[[Session, Asked], JsonObject]] = {
     "check": _check,
+    "check_tla": _check_tla,
     "mistakes": _mistakes,
     "call": _call,
     "draw": _draw,

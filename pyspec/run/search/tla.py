@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterable
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.folders import files_in
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.paths import shown
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer
 
@@ -24,6 +28,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 SUFFIXES = (".tla", ".cfg")
+_CONFIGURATION = re.compile(rb"\b(SPECIFICATION|INIT|CONSTANTS?)\b")  # other programs use the suffix too
 
 
 def is_tla(path: object) -> bool:
@@ -38,6 +43,20 @@ def model(path: Any, config: Any = None, libraries: Any = ()) -> TlaModel:
     if isinstance(path, TlaModel):
         return TlaModel(path, config or path.config, libraries or path.libraries) if config or libraries else path
     return TlaModel(path, config, libraries)
+
+
+def find_models(folder: str) -> list[TlaModel]:
+    """The modules in a folder and its subfolders that have a configuration of their name."""
+    return [module for module in map(model, files_in(folder, ".tla")) if module.config_file().is_file()]
+
+
+def list_unread_configurations(folder: str, checked: Iterable[str], *, were_asked: bool) -> list[SkippedClaim]:
+    """The TLC configurations in a folder that are not those of the `checked` specifications."""
+    read = {os.path.realpath(model(path).config_file()) for path in checked if isinstance(path, ForeignPath)}
+    unread = [file for file in files_in(folder, ".cfg") if os.path.realpath(file) not in read and os.path.isfile(file)]
+    reason = "no module has its name; check it with --config" if were_asked else "--tla checks TLA+ modules too"
+    configurations = (file for file in unread if _CONFIGURATION.search(Path(file).read_bytes()))
+    return [SkippedClaim(shown(file), reason, excused=not were_asked) for file in configurations]
 
 
 def beside(file: str, path: Any, config: Any, libraries: Any) -> TlaModel:

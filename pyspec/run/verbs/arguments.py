@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping, Sequence
 
-from pyspec.run.search import discovery
+from pyspec.run.search import discovery, tla
 
 PathLike = str | os.PathLike[str]
 Paths = PathLike | Iterable[PathLike]
@@ -72,9 +72,18 @@ def located(specs: Paths) -> tuple[str, ...]:
     return names
 
 
-def spec_files(names: Sequence[str]) -> list[str]:
-    """The files named, and the protocols in the folders named; each folder must have a .pspec file."""
-    for name in names:
-        if os.path.isdir(name) and not discovery.files_in(name):
-            raise UsageError(f"there is no .pspec file in the folder {name}")
-    return discovery.specifications(names)
+def spec_files(names: Sequence[str], *, with_tla: bool = False) -> list[str]:
+    """The files named, and the protocols in the folders named; each folder must have one.
+
+    `with_tla` adds the TLA+ modules in the folders that have a configuration.
+    """
+    modules: list[str] = []
+    for folder in filter(os.path.isdir, names):
+        inside = tla.find_models(folder) if with_tla else []
+        if not inside and not discovery.files_in(folder):
+            also = " and no TLA+ module with a configuration" if with_tla else ""
+            has_modules = not with_tla and discovery.files_in(folder, ".tla")
+            hint = "; `pyspec check --tla` checks its TLA+ modules" if has_modules else ""
+            raise UsageError(f"there is no .pspec file{also} in the folder {folder}{hint}")
+        modules += inside
+    return discovery.distinct([*discovery.specifications(names), *modules])

@@ -76,6 +76,7 @@ def check(
     named_only: bool = False,
     budgets: Mapping[str, float] | None = None,
     changed: bool = False,
+    with_tla: bool = False,
     snapshot: PathLike | None = None,
     update_snapshot: bool = False,
     shard: Shard | None = None,
@@ -85,6 +86,7 @@ def check(
     """Searches files, folders or library specifications for violated properties, as `pyspec check` does.
 
     `flaws` are switched on; `with_flaws` then runs every declared flaw. `only` names the properties to check.
+    `with_tla` also checks the TLA+ modules in a folder that have a configuration.
     """
     positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
     base = Request("", model, as_constants(consts), as_names(flaws), engine, use_cache=cache, named_only=named_only)
@@ -94,7 +96,9 @@ def check(
     base = replace(base, only=as_names(only) or None, keep_going=keep_going, partial_order=partial_order, ranks=ranks)
     base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
     names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
-    plan = _Plan(base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard)
+    plan = _Plan(
+        base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
+    )
     return _check(names, plan, progress, Transcript(on_line))
 
 
@@ -114,6 +118,7 @@ class _Plan:
     snapshot: str | None
     update: bool
     shard: Shard | None
+    with_tla: bool
 
     def validate(self, files: int) -> None:
         base = self.base
@@ -124,12 +129,14 @@ class _Plan:
         one_search(files, vars(base))
         if self.update and not self.snapshot:
             raise UsageError("--update-snapshot needs --snapshot FILE")
+        if self.with_tla and self.changed:
+            raise UsageError("--tla and --changed cannot be combined")
         if base.named_only and not self.with_flaws:
             raise UsageError("--named-only needs --flaws")
 
 
 def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -> CheckRun:
-    paths = discovery.affected(names) if plan.changed else spec_files(names)
+    paths = discovery.affected(names) if plan.changed else spec_files(names, with_tla=plan.with_tla)
     paths = [tla.fitted(path, "tight", plan.base.consts) for path in paths]
     plan.validate(len(paths))
     strict = plan.strict
@@ -170,13 +177,16 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
 
 
 def _list_unchecked_files(names: Sequence[str], paths: Sequence[str], plan: _Plan) -> list[SkippedClaim]:
-    """The modules in the named folders that no checked protocol imports. A folder stands for its protocols."""
+    """The modules and TLC configurations in the named folders that no checked specification uses."""
     folders = [name for name in names if os.path.isdir(name)]
     if plan.changed or not folders:
         return []
     read = {os.path.realpath(file) for path in paths for file in sources.resolve(path).files}
     unread = [file for folder in folders for file in discovery.files_in(folder) if os.path.realpath(file) not in read]
-    return [SkippedClaim(shown(file), "a module that no protocol imports", excused=True) for file in unread]
+    skipped = [SkippedClaim(shown(file), "a module that no protocol imports", excused=True) for file in unread]
+    for folder in folders:
+        skipped += tla.list_unread_configurations(folder, paths, were_asked=plan.with_tla)
+    return skipped
 
 
 def _list_uncompared(reports: Sequence[ModelReport], path: str | None) -> list[SkippedClaim]:
