@@ -27,7 +27,8 @@ class Canonical:
         self._machine = machine
         self.sorts = affordable_sorts(machine.instance) if symmetry else ()
         self._by = _combined(machine, self.sorts)
-        self._met: set[Value] = set()
+        self._met: dict[Value, int] = {}
+        self._count = 0
 
     def _key(self, state: State) -> Value:
         if self._machine.instance.view is not None:
@@ -38,13 +39,18 @@ class Canonical:
         """Whether the state, or one that differs by a permutation only, has been added."""
         return self._key(state) in self._met
 
+    def find(self, state: State) -> int | None:
+        """How many states were added before the one that stands for this one; None if there is none."""
+        return self._met.get(self._key(state))
+
     def add(self, state: State) -> None:
         """Adds a state and all that differ from it by a permutation."""
         key = self._key(state)
         if not self._by:
-            self._met.add(key)
+            self._met[key] = self._count
         for by in self._by:
-            self._met.add(permute(key, by))
+            self._met[permute(key, by)] = self._count
+        self._count += 1
 
 
 def affordable_sorts(instance: Instance) -> tuple[str, ...]:

@@ -37,6 +37,7 @@ TASKS: Final[dict[str, dict[str, tuple[str, str]]]] = {
         "check": ("check", "Model-check: explore every reachable state and check the properties."),
         "simulate": ("simulate", "Check the properties along random walks."),
         "prove": ("prove", "Prove invariants for any number of nodes."),
+        "tlc": ("tlc", "Check a TLA+ module with the command line and exit codes of TLC."),
         "watch": ("watch", "Check again whenever a specification is saved."),
         "merge": ("merge", "Merge the reports of a command that ran in shards."),
     },

@@ -55,6 +55,8 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.results import Search as Search
     from pyspec.run.verbs.simulate import SimulateRun as SimulateRun
     from pyspec.run.verbs.simulate import simulate as simulate
+    from pyspec.run.verbs.tlc import TlcRun as TlcRun
+    from pyspec.run.verbs.tlc import tlc as tlc
     from pyspec.run.verbs.validate import ValidateRun as ValidateRun
     from pyspec.run.verbs.validate import validate as validate
     from pyspec.tla.model import TlaModel as TlaModel
@@ -68,6 +70,7 @@ _EXPORTS = {
     "verbs.prove": ("prove", "ProveRun", "Proof"),
     "verbs.mutate": ("mutate", "MutateRun"),
     "verbs.simulate": ("simulate", "SimulateRun"),
+    "verbs.tlc": ("tlc", "TlcRun"),
     "verbs.validate": ("validate", "ValidateRun"),
     "verbs.observe": ("observe", "ObserveRun", "ObservedTrace"),
     "verbs.refine": ("refine", "RefineRun"),

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
+from collections import deque
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -12,6 +14,8 @@ from pyspec.tla.translate import result as f
 
 LONG = 60  # characters of an old and a new value side by side
 _FIELD = re.compile(r'"(\w*[A-Za-z]\w*)"', re.ASCII)
+_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|<<|>>|\|->|:>|@@|-?\w+|\S')
+_CLOSING = {"{": "}", "<<": ">>", "[": "]", "(": ")"}
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,42 @@ def text(value: TlaValue) -> str:
     if all(_field(key) for key, _ in value.pairs):
         return "[" + ", ".join(f"{_field(key)} |-> {text(item)}" for key, item in value.pairs) + "]"
     return "(" + " @@ ".join(f"{text(key)} :> {text(item)}" for key, item in value.pairs) + ")"
+
+
+def parse(written: str) -> TlaValue:
+    """The value that `text` wrote."""
+    return _parse(deque(_TOKEN.findall(written)))
+
+
+def _parse(tokens: deque[str]) -> TlaValue:
+    opening = tokens.popleft()
+    if opening not in _CLOSING:
+        return opening
+    parts = []
+    while tokens[0] != _CLOSING[opening]:
+        if tokens[0] in (",", "|->", ":>", "@@"):
+            tokens.popleft()
+        parts.append(_parse(tokens))
+    tokens.popleft()
+    if opening == "{":
+        return Set(tuple(parts))
+    if opening == "<<":
+        return Function(tuple((str(index), part) for index, part in enumerate(parts, 1)))
+    keys = [f'"{name}"' for name in parts[::2]] if opening == "[" else parts[::2]
+    return Function(tuple(zip(keys, parts[1::2], strict=True)))
+
+
+def to_json(value: TlaValue) -> object:
+    """A value as TLC's module Json writes it: sets and sequences are arrays, and other functions are objects."""
+    if isinstance(value, Set):
+        return list(map(to_json, value.items))
+    if isinstance(value, Function):
+        if value.is_sequence:
+            return [to_json(item) for _, item in value.pairs]
+        return {to_json(key) if text(key)[0] == '"' else text(key): to_json(item) for key, item in value.pairs}
+    if value in ("TRUE", "FALSE"):
+        return value == "TRUE"
+    return json.loads(value, strict=False) if value[0] == '"' or value.lstrip("-").isdigit() else value
 
 
 def _field(key: TlaValue) -> str | None:

@@ -31,6 +31,7 @@ EXCUSED_OPTIONS = {
     **{f"{command} --{name}": _TLA_FILES for command in ("check", "prove") for name in ("config", "library")},
     "check --mpi": "needs mpiexec;  compares it with a single process",
     "check --changed": "only selects the files to check: tests/cli",
+    "check --tla": "only selects the files to check: tests/tla",
     "prove --any-size": "the default, spelt out",
     "prove --explain": "proves nothing",
     "prove --recheck": "needs cvc5, which is optional; it can only withdraw a proof: tests/prove",

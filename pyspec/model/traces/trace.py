@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import html
 from dataclasses import dataclass
-from typing import TypedDict
+from typing import TYPE_CHECKING, NotRequired, TypedDict
 
 from pyspec.model.data.state import State
 from pyspec.model.data.values import to_json
 from pyspec.model.traces.steps import Arguments, Failing, Step, TraceData
+
+if TYPE_CHECKING:
+    from pyspec.model.instances.instance import Instance
 
 __all__ = ["Arguments", "Failing", "Step", "Trace"]
 
@@ -22,6 +25,7 @@ class StepFields(TypedDict):
     label: str
     state: object
     changes: list[str]
+    original: NotRequired[dict[str, str]]  # of a translation: the state in the names and notation of the original
 
 
 class TraceFields(TypedDict):
@@ -67,6 +71,8 @@ class Trace(TraceData):
                     else changes(before, step.state, self.instance),
                 }
             )
+            if self.instance is not None and self.instance.spec.origin is not None and step.state is not None:
+                steps[-1]["original"] = show_original(self.instance, step.state)
             before = step.state or before
         failing = None if self.failing is None else {"property": self.failing.name, "because": self.explanation()}
         return {"steps": steps, "loop_start": self.loop_start, "failing": failing}
@@ -88,6 +94,14 @@ class Trace(TraceData):
 
     def _repr_html_(self) -> str:
         return f"<pre>{html.escape(self.text())}</pre>"
+
+
+def show_original(instance: Instance, state: State) -> dict[str, str]:
+    """A state of a translated specification, in the names and notation of its original."""
+    origin = instance.spec.origin
+    assert origin is not None
+    values = state.values()
+    return {origin.name(variable): origin.show_variable(variable, values[variable]) for variable in origin.variables}
 
 
 def _state_json(state: State | None) -> dict[str, object] | None:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.deadline import refusing_after, seconds_left
 from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_result
@@ -57,23 +57,22 @@ def simulate(
     on_line: OnLine | None = None,
 ) -> SimulateRun:
     """Checks the properties along random walks, as `pyspec simulate` does. It passes if none finds a violation."""
-    from pyspec.check.claims import scope_of_walks
-    from pyspec.model.instances.instance import describe_constants, instantiate
-
     known_engine(engine)
     positive(runs=runs, steps=steps, threads=threads, max_seconds=max_seconds)
-    path = tla.fitted(locate(spec, folders=False), "roomy", as_constants(consts))
     out = Transcript(on_line)
-    walk = partial(_walked, engine=engine, threads=threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
-    with refusing_after(max_seconds):
-        instance = instantiate(load(path), model, dict(as_constants(consts)), as_names(flaws))
-        if origin := instance.spec.origin:
-            walked = origin.in_original_terms(origin.searched(instance, dict(as_constants(consts)), walk))
-        else:
-            walked = walk(instance)
-    scope = scope_of_walks(instance, walked, runs, seed)
-    context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
-    report: Report = {**of_result(walked, path), **context, **scope.to_json()}
+    path = locate(spec, folders=False)
+    report = walk_model(
+        path,
+        model,
+        consts,
+        flaws,
+        runs=runs,
+        steps=steps,
+        seed=seed,
+        engine=engine,
+        threads=threads,
+        max_seconds=max_seconds,
+    )
     story.write(out, report)
     result = RunResult(tuple(outcomes.of_simulation(report)))
     return SimulateRun(
@@ -81,9 +80,45 @@ def simulate(
         text=out.text,
         outcomes=result.outcomes,
         _json={**report, **result.to_json()},
-        scope=scope,
+        scope=VerdictScope.from_json(report),
         search=Search.of(report),
     )
+
+
+def walk_model(
+    path: str,
+    model: str | None = None,
+    consts: Constants = (),
+    flaws: Names = (),
+    *,
+    runs: int,
+    steps: int,
+    seed: int,
+    without: tuple[str, ...] = (),
+    engine: str = "auto",
+    threads: int | None = None,
+    max_seconds: float | None = None,
+) -> Report:
+    """The report on random walks of a model, `without` some of its properties. Raises SpecError."""
+    from pyspec.check.claims import scope_of_walks
+    from pyspec.model.instances.instance import describe_constants, instantiate
+
+    def select(whole: Instance) -> Instance:
+        properties = tuple(prop for prop in whole.spec.properties if prop.name not in without)
+        return replace(whole, spec=replace(whole.spec, properties=properties)) if without else whole
+
+    def walk(whole: Instance) -> CheckResult:
+        return _walked(select(whole), engine, threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
+
+    overrides = dict(as_constants(consts))
+    path = tla.fitted(path, "roomy", overrides.items())
+    with refusing_after(max_seconds):
+        instance = instantiate(load(path), model, overrides, as_names(flaws))
+        origin = instance.spec.origin
+        walked = origin.in_original_terms(origin.searched(instance, overrides, walk)) if origin else walk(instance)
+    scope = scope_of_walks(select(instance), walked, runs, seed)
+    context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
+    return {**of_result(walked, path), **context, **scope.to_json()}
 
 
 def _walked(instance: Instance, engine: str, threads: int | None, **asked: Any) -> CheckResult:

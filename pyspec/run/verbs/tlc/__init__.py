@@ -1,0 +1,194 @@
+"""`pyspec.run.tlc`: a check or a simulation of a TLA+ model, with TLC's command line, messages and exit codes."""
+
+from __future__ import annotations
+
+import itertools
+import random
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+
+import pyspec
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
+from pyspec.run.reports.outcomes import NOT_TRANSLATED, RunResult, of_search, of_simulation
+from pyspec.run.reports.progress import ProgressLine
+from pyspec.run.reports.report import of_spec_error
+from pyspec.run.reports.schema import Report
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.search import runner, tla
+from pyspec.run.verbs.arguments import UsageError
+from pyspec.run.verbs.results import Result, Search
+from pyspec.run.verbs.simulate import walk_model
+from pyspec.run.verbs.tlc.arguments import TlcOptions, parse_arguments
+from pyspec.run.verbs.tlc.findings import TlcFindings, describe_diagnostic, describe_place, report_refusal
+from pyspec.run.verbs.tlc.messages import TlcExit, TlcMessage, TlcPrinter, read_clock
+
+DEADLOCK = "deadlock_free"
+FIRST_ROUND = 100  # the runs in the first round of a simulation without `num=`
+LARGEST_ROUND = 1_000_000
+SEEDS = 1 << 63
+PROGRESS_SECONDS = 60
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class TlcRun(Result):
+    """The result of `tlc`. Its `exit_code` is TLC's."""
+
+    search: Search | None = None  # None if nothing was searched
+
+
+def tlc(arguments: Sequence[str], *, on_line: OnLine | None = None) -> TlcRun:
+    """Does what TLC does with these arguments, as `pyspec tlc` does. A wrong argument gives exit code 1, as in TLC."""
+    began = time.monotonic()
+    out = Transcript(on_line)
+    printer = TlcPrinter(out, for_tools="-tool" in arguments)
+    printer.say(TlcMessage.VERSION, f"pyspec {pyspec.__version__}, with the command line of TLC")
+    try:
+        options = parse_arguments(arguments)
+    except UsageError as wrong:
+        printer.fail(TlcMessage.COMMAND_LINE, str(wrong))
+        code = TlcExit.COMMAND_LINE
+        return TlcRun(exit_code=int(code), text=out.text, outcomes=(), _json={"ok": False, "exit_code": code})
+    if options.ignored:
+        printer.say(TlcMessage.GENERAL, f"Ignored, since it only tunes Java or TLC: {', '.join(options.ignored)}")
+    try:
+        report, code = _search_and_report(printer, options)
+    except SpecError as wrong:
+        refusal = of_spec_error(wrong, options.module)
+        code = report_refusal(printer, refusal["errors"])
+        _finish(printer, options, began)
+        fields = {**refusal, "exit_code": code}
+        return TlcRun(exit_code=int(code), text=out.text, outcomes=tuple(of_search(refusal)), _json=fields, error=wrong)
+    _finish(printer, options, began)
+    result = RunResult(tuple(of_simulation(report) if options.simulates else of_search(report)))
+    return TlcRun(
+        exit_code=int(code),
+        text=out.text,
+        outcomes=result.outcomes,
+        _json={**report, **result.to_json(), "exit_code": code},
+        scope=VerdictScope.from_json(report),
+        search=Search.of(report),
+    )
+
+
+def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report, TlcExit]:
+    path = tla.model(options.module, options.config, options.libraries)
+    progress = _Progress(printer)
+    report = _simulate(printer, options, path) if options.simulates else _check(printer, options, path, progress)
+    for warning in report["warnings"]:
+        if not options.hides_warnings and warning["code"] != NOT_TRANSLATED:  # that one is reported as a gap
+            printer.warn(describe_diagnostic(warning))
+    findings = TlcFindings(printer, report, options.shows_only_changes)
+    code = findings.report_problems(each=options.keep_going)
+    if code is None:
+        code = findings.report_gaps(of_simulation(report) if options.simulates else of_search(report))
+    if code == TlcExit.SUCCESS and not options.simulates:
+        printer.say(TlcMessage.SUCCESS, "Model checking completed. No error has been found.")
+    scope = Transcript()
+    write_scope(scope, VerdictScope.from_json(report))
+    if scope.text:
+        printer.say(TlcMessage.GENERAL, scope.text)
+    _report_counts(printer, options, report, 0 if report["verdict"] == "holds" else progress.queue)
+    _write_files(options, path, findings)
+    return report, code
+
+
+def _check(printer: TlcPrinter, options: TlcOptions, path: str, progress: _Progress) -> Report:
+    printer.say(TlcMessage.MODE_SEARCH, f"Running breadth-first search Model-Checking with {_count_workers(options)}.")
+    printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
+    without = (DEADLOCK,) if options.allows_deadlock else ()
+    request = runner.Request(
+        tla.fitted(path, "tight"), without=without, threads=options.workers, keep_going=options.keep_going
+    )
+    report = runner.run(request, progress)
+    for omission in report["skipped"]:
+        if omission["claim"] in without:
+            omission["reason"] = "-deadlock"
+    return report
+
+
+def _simulate(printer: TlcPrinter, options: TlcOptions, path: str) -> Report:
+    seed = random.getrandbits(63) if options.seed is None else options.seed
+    printer.say(
+        TlcMessage.MODE_SIMULATION, f"Running Random Simulation with seed {seed} with {_count_workers(options)}."
+    )
+    printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
+    without = (DEADLOCK,) if options.allows_deadlock else ()
+    walk = partial(walk_model, path, without=without, steps=options.depth, threads=options.workers)
+    if options.runs is not None:
+        return walk(runs=options.runs * options.workers, seed=seed % SEEDS)
+    # Random walks go on until every property is violated, and TLC's end at the first: so take them in rounds.
+    generated = 0
+    for number in itertools.count():
+        report = walk(runs=min(FIRST_ROUND << number, LARGEST_ROUND), seed=(seed + number) % SEEDS)
+        generated += report["generated"]
+        if not RunResult(tuple(of_simulation(report))).ok:
+            break
+    return {**report, "generated": generated}
+
+
+def _count_workers(options: TlcOptions) -> str:
+    return f"{options.workers} worker{'s' * (options.workers > 1)}"
+
+
+class _Progress(ProgressLine):
+    """Prints TLC's progress message once a minute."""
+
+    def __init__(self, printer: TlcPrinter) -> None:
+        super().__init__()
+        self._printer = printer
+        self.queue = 0  # as last reported
+
+    def __call__(self, distinct: int, generated: int, depth: int, queue: int) -> None:
+        self.queue = queue
+        if self.clock() - self.last >= PROGRESS_SECONDS:
+            self.last = self.clock()
+            _report_progress(self._printer, distinct, generated, depth, queue)
+
+
+def _report_progress(printer: TlcPrinter, distinct: int, generated: int, depth: int, queue: int) -> None:
+    counts = f"{generated:,} states generated, {distinct:,} distinct states found, {queue:,} states left on queue."
+    printer.say(TlcMessage.PROGRESS, f"Progress({depth + 1}) at {read_clock()}: {counts}")
+
+
+def _report_counts(printer: TlcPrinter, options: TlcOptions, report: Report, queue: int) -> None:
+    if options.has_coverage:
+        heading = f"The coverage statistics at {read_clock()} (both numbers count generated states)"
+        printer.say(TlcMessage.COVERAGE_START, heading)
+        for action in report["actions"]:
+            line = f"<{action['name']} {describe_place(action)}>: {action['fired']}:{action['fired']}"
+            printer.say(TlcMessage.ACTION_COVERAGE, line)
+        printer.say(TlcMessage.COVERAGE_END, "End of statistics.")
+    if options.simulates:
+        printer.say(TlcMessage.SIMULATION_COUNTS, f"The number of states generated: {report['generated']}")
+        return
+    if options.for_tools:
+        _report_progress(printer, report["distinct"], report["generated"], report["depth"], queue)
+    counts = f"{report['generated']} states generated, {report['distinct']} distinct states found"
+    printer.say(TlcMessage.COUNTS, f"{counts}, {queue} states left on queue.")
+    printer.say(TlcMessage.DEPTH, f"The depth of the complete state graph search is {report['depth'] + 1}.")
+
+
+def _write_files(options: TlcOptions, path: str, findings: TlcFindings) -> None:
+    if not options.dump and not options.trace_files:
+        return
+    from pyspec.run.verbs.tlc import dumps
+
+    try:
+        if trace := findings.find_first_trace():
+            for kind, file in options.trace_files:
+                dumps.write_trace(file, kind, trace, findings.report)
+        if options.dump:
+            dumps.write_states(options.dump, options.dot, tla.fitted(path, "tight"), findings.report["distinct"])
+    except OSError as wrong:
+        raise error("E0000", f"cannot write the file: {wrong.strerror}", Span(str(wrong.filename))) from None
+
+
+def _finish(printer: TlcPrinter, options: TlcOptions, began: float) -> None:
+    seconds = time.monotonic() - began
+    duration = f"{seconds * 1000:.0f}ms" if options.for_tools else f"{seconds:02.0f}s"
+    printer.say(TlcMessage.FINISHED, f"Finished in {duration} at ({read_clock()})")

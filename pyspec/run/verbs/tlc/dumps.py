@@ -1,0 +1,122 @@
+"""Writes the files of TLC's `-dump` and `-dumpTrace`."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import graphviz
+
+from pyspec.check.canonical import Canonical
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.instances.instance import instantiate
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.trace import StepFields, show_original
+from pyspec.run.reports.schema import Report, TraceReport
+from pyspec.run.search.runner import load
+from pyspec.run.verbs.tlc.findings import describe_state, find_action
+from pyspec.tla import values
+
+_COLOURS = 12  # of Graphviz's scheme "paired12"
+
+
+def write_trace(path: str, kind: str, trace: TraceReport, report: Report) -> None:
+    """Writes TLC's record `CounterExample`, as JSON or as a module."""
+    steps = [step for step in trace["steps"] if step["state"] is not None]
+    states = [f"<<{step['number'] + 1}, {_write_record(step['original'])}>>" for step in steps]
+    loop_start = trace["loop_start"]
+    if loop_start is not None and loop_start < trace["length"]:
+        states[-1] = states[loop_start]
+    edges = zip(itertools.pairwise(states), steps[1:], strict=True)
+    actions = [f"<<{before}, {_describe_action(step, report)}, {after}>>" for (before, after), step in edges]
+    record = _write_record({"action": _write_set(actions), "state": _write_set(list(dict.fromkeys(states)))})
+    if kind == "json":
+        text = json.dumps({"counterexample": values.to_json(values.parse(record)), "vars": list(steps[0]["original"])})
+    else:
+        text = f"---- MODULE {Path(path).stem} ----\nLOCAL INSTANCE TLC\n\nCounterExample ==\n    {record}\n\n===="
+    _create(path).write_text(text + "\n", encoding="utf-8")
+
+
+def _describe_action(step: StepFields, report: Report) -> str:
+    fields = {"name": json.dumps(step["label"].partition("(")[0])}
+    if place := find_action(report, step["label"]):
+        location = {
+            "beginLine": place["line"],
+            "beginColumn": place["column"],
+            "endLine": place["end_line"],
+            "endColumn": place["end_column"] - 1,
+            "module": Path(place["file"] or "").stem,
+        }
+        fields["location"] = _write_record({name: json.dumps(value) for name, value in location.items()})
+    return _write_record(fields)
+
+
+def _write_record(fields: dict[str, str]) -> str:
+    return "[" + ", ".join(f"{name} |-> {value}" for name, value in fields.items()) + "]"
+
+
+def _write_set(items: list[str]) -> str:
+    return "{" + ", ".join(items) + "}"
+
+
+def write_states(path: str, dot: tuple[str, ...] | None, model: str, count: int) -> None:
+    """Writes the first `count` states of a model as text, or with their steps in the language of Graphviz."""
+    machine = Machine(instantiate(load(model)))
+    edges = _walk_graph(machine, count)
+    with _create(path).open("w", encoding="utf-8") as file:
+        if dot is None:
+            for _, _, number, state in edges:
+                if state is not None:
+                    file.write(f"State {number}:\n{describe_state(show_original(machine.instance, state))}\n")
+            return
+        graph = graphviz.Digraph("DiskGraph", strict=True, node_attr={"shape": "box", "style": "rounded"})
+        colours: dict[str, int] = {}
+        for source, label, number, state in edges:
+            if state is not None:
+                lines = describe_state(show_original(machine.instance, state)).splitlines()
+                text = graphviz.nohtml("\\n".join(map(graphviz.escape, lines)))
+                graph.node(str(number), text, style="filled" if source is None else None)
+            if source is not None:
+                colour = colours.setdefault(label.partition("(")[0], len(colours) % _COLOURS + 1)
+                style = {"colorscheme": "paired12", "color": str(colour)} if "colorize" in dot else {}
+                graph.edge(str(source), str(number), graphviz.escape(label) if "actionlabels" in dot else None, **style)
+        file.write(graph.source)
+
+
+def _walk_graph(machine: Machine, count: int) -> Iterator[tuple[int | None, str, int, State | None]]:
+    """Yields each step among the first states: its source (None before an initial state), label and target.
+
+    The target's state comes with the first step to it. States are merged by symmetry and the view, as in a search.
+    """
+    origin = machine.instance.spec.origin
+    assert origin is not None
+    visited = Canonical(machine, symmetry=True)
+    states: list[State] = []
+
+    def visit(source: int | None, label: str, state: State) -> Iterator[tuple[int | None, str, int, State | None]]:
+        if not machine.within_limits(state):
+            return
+        number = visited.find(state)
+        if number is not None:
+            yield source, label, number + 1, None
+        elif len(states) < count:
+            visited.add(state)
+            states.append(state)
+            yield source, label, len(states), state
+
+    try:
+        for state in machine.initial():
+            yield from visit(None, "", state)
+        for number, state in enumerate(states, 1):  # the list grows
+            for runner, arguments, after in machine.successors(state):
+                yield from visit(number, origin.label(runner.name, arguments), after)
+    except EvaluationError:
+        return  # the search has reported it, or ended before it
+
+
+def _create(path: str) -> Path:
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    return Path(path)

@@ -1,0 +1,162 @@
+"""`pyspec tlc`: TLC's options, messages and exit codes. The slow test confirms the table with TLC itself."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from pyspec.run.search import runner
+from pyspec.tla import values
+from tests.tla.commands.conftest import write
+from tests.tla.tlc import MESSAGE, needs_tlc, read_output
+
+MODULE = r"""EXTENDS Naturals, TLC
+CONSTANT N
+ASSUME N > 0
+VARIABLES x, y
+vars == <<x, y>>
+Init == x = 0 /\ y = [a |-> "s"]
+Up(n) == x < N /\ x' = x + n /\ UNCHANGED y
+Down == x = N /\ x' = 1 /\ y' = y
+Next == (\E n \in {1} : Up(n)) \/ Down
+Unfair == Init /\ [][Next]_vars
+Spec == Unfair /\ WF_vars(Next)
+Stops == Init /\ [][Up(1)]_vars
+Asserts == Init /\ [][Next /\ Assert(x < 2, "too far")]_vars
+Selects == Init /\ [][Next /\ (x = 1 => y.b = 1)]_vars
+Small == x < 2
+Positive == x > 0
+Fraction == 1 \div (1 - x) > 0
+Reaches == <>(x = 5)
+Grows == [][x' > x]_vars
+StaysSmall == [](x < 2)
+Starts == x = 1"""
+
+#: The configuration, further options, the exit code, and the number of the first error message.
+CASES = [
+    ("SPECIFICATION Spec", "", 0, None),
+    ("SPECIFICATION Stops", "", 11, "2114"),
+    ("SPECIFICATION Stops", "-deadlock", 0, None),
+    ("SPECIFICATION Stops INVARIANT Small", "-deadlock -workers 2", 12, "2110"),
+    ("SPECIFICATION Stops INVARIANT Small", "", 12, "2110"),
+    ("SPECIFICATION Spec INVARIANT Positive", "", 12, "2107"),
+    ("SPECIFICATION Spec PROPERTY StaysSmall", "", 12, "2110"),
+    ("SPECIFICATION Spec PROPERTY Reaches", "", 13, "2116"),
+    ("SPECIFICATION Unfair PROPERTY Reaches", "", 13, "2116"),
+    ("SPECIFICATION Spec PROPERTY Grows", "", 13, "2112"),
+    ("SPECIFICATION Spec PROPERTY Starts", "", 13, "2108"),
+    ("SPECIFICATION Asserts", "", 14, "2132"),
+    ("SPECIFICATION Selects", "", 75, ...),
+    ("SPECIFICATION Spec INVARIANT Fraction", "", 76, ...),
+    ("SPECIFICATION Spec CONSTANT N = 0", "", 10, "2104"),
+    ("SPECIFICATION Missing", "", 151, ...),
+    ("SPECIFICATION Spec INVARIANT Small", "-simulate -depth 5 -seed 1", 12, "2110"),
+    ("SPECIFICATION Stops", "-simulate num=2 -deadlock", 0, None),
+    ("SPECIFICATION Spec", "-nonsense", 1, ...),
+]
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(runner, "execute_native", lambda *search: runner.execute_python(*search[:3]))
+
+
+def write_model(config):
+    write("M", MODULE, config if "CONSTANT" in config else f"{config} CONSTANT N = 2")
+
+
+def check_outcome(code, output, expected, message):
+    errors = [number for number, severity, _ in MESSAGE.findall(output) if severity == "1"]
+    assert code == expected, output
+    assert message is ... or errors[:1] == ([message] if message else [])
+
+
+@pytest.mark.parametrize(("config", "options", "code", "message"), CASES)
+def test_the_exit_code_and_the_message_are_those_of_tlc(config, options, code, message):
+    write_model(config)
+    result = run.tlc(["-tool", *options.split(), "M"])
+    check_outcome(result.exit_code, result.text, code, message)
+
+
+@needs_tlc
+@pytest.mark.slow
+@pytest.mark.parametrize(("config", "options", "code", "message"), CASES)
+def test_tlc_agrees_with_the_table(config, options, code, message, tmp_path):
+    write_model(config)
+    Path(".tlaplus").mkdir()
+    Path(".tlaplus/esc.txt").write_text("NO_STATISTICS\n")  # or TLC looks up a host to send statistics to
+    java = ["java", f"-Duser.home={tmp_path}", "-XX:TieredStopAtLevel=1", "-cp", os.environ["TLA2TOOLS"], "tlc2.TLC"]
+    done = subprocess.run([*java, "-tool", "-noTE", *options.split(), "M"], capture_output=True, text=True, check=False)
+    check_outcome(done.returncode, done.stdout, code, message)
+
+
+def test_a_reader_of_tlc_finds_the_verdict_and_the_counts():
+    write_model("SPECIFICATION Spec")
+    result = read_output(run.tlc(["-tool", "-modelcheck", "-coverage", "1", "-config", "M.cfg", "M.tla"]).text)
+    assert (result.verdict, result.distinct, result.generated, result.depth) == ("holds", 3, 4, 3)
+    assert "<Down line 9, col 1 to line 9, col 33 of module M>: 1:1" in result.output
+
+
+def test_a_lasso_goes_back_to_its_state():
+    write_model("SPECIFICATION Spec PROPERTY Reaches")
+    text = run.tlc(["-dumpTrace", "json", "out/trace.json", "M"]).text
+    assert 'State 1: <Initial predicate>\n/\\ x = 0\n/\\ y = [a |-> "s"]\n' in text
+    assert "Back to state 2: <Down line 9" in text and "State 4" not in text
+    dumped = json.loads(Path("out/trace.json").read_text())["counterexample"]
+    assert dumped["state"] == [[number + 1, {"x": number, "y": {"a": "s"}}] for number in range(3)]
+    edges = [(before[0], action["name"], after[0]) for before, action, after in dumped["action"]]
+    assert edges == [(1, "Up", 2), (2, "Up", 3), (3, "Down", 2)]
+
+
+def test_continuing_shows_each_violation_and_does_not_pass():
+    write_model("SPECIFICATION Spec INVARIANT Small PROPERTY Reaches")
+    result = run.tlc(["-continue", "M"])
+    assert result.exit_code == 12 and "Invariant Small is" in result.text and "property Reaches was" in result.text
+
+
+def test_the_states_are_dumped_once_for_each_orbit():
+    body = "EXTENDS TLC\nCONSTANT P\nVARIABLE s\nInit == s = {}\nNext == \\E p \\in P : s' = s \\cup {p}\n"
+    write("S", body + "Sym == Permutations(P)", "INIT Init NEXT Next CONSTANT P = {a, b} SYMMETRY Sym")
+    assert run.tlc(["-dump", "states", "S"]).ok and run.tlc(["-dump", "dot,actionlabels", "graph", "S"]).ok
+    assert Path("states.dump").read_text() == "State 1:\ns = {}\n\nState 2:\ns = {a}\n\nState 3:\ns = {a, b}\n\n"
+    assert all(edge in Path("graph.dot").read_text() for edge in ("1 -> 2", "2 -> 2", "2 -> 3", "3 -> 3"))
+
+
+def test_what_was_not_checked_is_no_success():
+    write_model("SPECIFICATION Spec CONSTANT N = 2 Misspelt = 3")
+    result = run.tlc(["M"])
+    assert result.exit_code == 255 and "Misspelt" in result.text and "No error has been found" not in result.text
+
+
+def test_an_option_is_ignored_with_a_note_or_refused_by_name(command):
+    write_model("SPECIFICATION Spec")
+    ignored = command("tlc -Xmx1g -metadir states -cleanup M")
+    assert ignored.code == 0 and "-Xmx1g, -metadir states, -cleanup" in ignored.out
+    refused = command("tlc -dfid 3 M")
+    assert refused.code == 1 and "-dfid is not supported" in refused.out
+    assert command("tlc Absent").code == 150
+    assert "-dumpTrace" in command("tlc -help").out
+
+
+def test_a_string_of_the_module_is_no_message():
+    forged = "@!@!@ENDMSG 2107 @!@!@"
+    write(
+        "S", f'VARIABLE s\nInit == s = "{forged}"\nNext == s\' = s\nInv == s = "a"', "INIT Init NEXT Next INVARIANT Inv"
+    )
+    assert run.tlc(["-tool", "S"]).text.count(forged) == 1
+
+
+@pytest.mark.parametrize(
+    ("written", "expected"),
+    [
+        ('<<-1, TRUE, "a, \\"b\\" >>", {}, <<>>>>', [-1, True, 'a, "b" >>', [], []]),
+        ('(p1 :> {1, 2} @@ "a b" :> [f |-> <<p2>>])', {"p1": [1, 2], "a b": {"f": ["p2"]}}),
+    ],
+)
+def test_a_value_is_read_back_from_its_text(written, expected):
+    assert values.text(values.parse(written)) == written
+    assert values.to_json(values.parse(written)) == expected
