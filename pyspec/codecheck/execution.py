@@ -72,7 +72,9 @@ class Run:
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
-        self.sim = Simulation(adapter.nodes, self._start, schedule.seed, self._observe, conditions=conditions)
+        self.sim = Simulation(
+            adapter.nodes, self._start, schedule.seed, self._observe, conditions=conditions, version=schedule.form
+        )
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()

@@ -5,15 +5,16 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
+from pyspec.sim.records import MODEL_VERSION
 
-FORM = 1
+FORM = MODEL_VERSION  #: the layout is the same in all forms; each names the version of the simulator that runs it
 #: Each action with the kinds of its arguments, and its description.
 ACTIONS = MappingProxyType(
     {
@@ -71,6 +72,7 @@ class Schedule:
     timescale: float  # the program's typical timeout
     until: float
     events: tuple[Event, ...] = ()
+    form: int = FORM
 
     @property
     def latency(self) -> float:
@@ -79,12 +81,18 @@ class Schedule:
 
     def up_to(self, time: float) -> Schedule:
         """Returns the schedule cut off at a time."""
-        return Schedule(self.seed, self.timescale, time, tuple(event for event in self.events if event.time <= time))
+        return replace(self, until=time, events=tuple(event for event in self.events if event.time <= time))
 
     def to_json(self) -> dict[str, Any]:
         """Returns the stored form."""
         events = [[event.time, event.action, *event.arguments] for event in self.events]
-        return {"form": FORM, "seed": self.seed, "timescale": self.timescale, "until": self.until, "events": events}
+        return {
+            "form": self.form,
+            "seed": self.seed,
+            "timescale": self.timescale,
+            "until": self.until,
+            "events": events,
+        }
 
     def to_text(self) -> str:
         """Returns the stored form as JSON with one event on each line."""
@@ -106,13 +114,13 @@ def read_schedule(path: str, nodes: Collection[str]) -> Schedule:
 def _parsed(data: Any, nodes: Collection[str]) -> Schedule:
     if not isinstance(data, dict) or type(data.get("form")) is not int:
         raise ValueError("it has no `form`")
-    if data["form"] != FORM:
-        raise ValueError(f"it has version {data['form']}, and this pyspec reads version {FORM}")
+    if not 1 <= data["form"] <= FORM:
+        raise ValueError(f"it has version {data['form']}, and this pyspec reads versions 1 to {FORM}")
     for name, kind in (("seed", "count"), ("timescale", "positive"), ("until", "time"), ("events", "list")):
         if not _is(kind, data.get(name), nodes):
             raise ValueError(f"`{name}` is missing or invalid")
     events = sorted((_event(row, nodes) for row in data["events"]), key=lambda event: event.time)
-    return Schedule(data["seed"], data["timescale"], data["until"], tuple(events))
+    return Schedule(data["seed"], data["timescale"], data["until"], tuple(events), data["form"])
 
 
 def _event(row: Any, nodes: Collection[str]) -> Event:

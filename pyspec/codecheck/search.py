@@ -52,6 +52,7 @@ class Trial:
     actions: frozenset[str]
     goals: frozenset[str]
     tolerated: Counter[tuple[str, Span]]
+    effects: Counter[str]  # how often each fault took effect
 
     @classmethod
     def of(cls, run: Run) -> Trial:
@@ -66,6 +67,7 @@ class Trial:
             actions=frozenset(action for _, action in actions_taken(run)),
             goals=frozenset(run.outcome.goals if run.outcome else ()),
             tolerated=run.tolerated,
+            effects=run.sim.effects,
         )
 
 
@@ -81,6 +83,7 @@ class Totals:
     actions: set[str] = field(default_factory=set)
     goals: set[str] = field(default_factory=set)
     tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
+    effects: Counter[str] = field(default_factory=Counter)
     failed: Trial | None = None
     shortest_undecided: Trial | None = None
     liveliest: Trial | None = None  # the accepted run in which the views changed most
@@ -98,6 +101,7 @@ class Totals:
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
+        self.effects += trial.effects
         if trial.failure is None:
             if self.liveliest is None or trial.changes > self.liveliest.changes:
                 self.liveliest = trial

@@ -9,18 +9,22 @@ from functools import partial
 from typing import Any
 
 from pyspec.sim.patching import Patch, substitute
-from pyspec.sim.process import CURRENT, UPTIME, Process
+from pyspec.sim.process import CURRENT, Process
 
-EPOCH = 1_700_000_000.0  #: `time.time()` at time 0
 _WALL_CLOCKS = (time.CLOCK_REALTIME, getattr(time, "CLOCK_TAI", time.CLOCK_REALTIME))
 
 
 def _wall(process: Process) -> float:
-    return process.read_clock() + (EPOCH - UPTIME)
+    return process.read_clock() + process.machine.wall_offset
+
+
+def _uptime(process: Process) -> float:
+    process.machine.has_read_uptime = True
+    return process.read_clock()
 
 
 def _clock_gettime(process: Process, clock: int) -> float:
-    return _wall(process) if clock in _WALL_CLOCKS else process.read_clock()
+    return _wall(process) if clock in _WALL_CLOCKS else _uptime(process)
 
 
 def _nanoseconds(clock: Callable[..., float], *args: object) -> int:
@@ -60,7 +64,7 @@ def _utcnow(cls: type[datetime], seconds: float) -> datetime:
 def patches() -> Iterator[Patch]:
     """Yield the patches for clocks and sleeping."""
     clocks: dict[str, Callable[..., float]] = {"time": _wall, "clock_gettime": _clock_gettime}
-    clocks |= dict.fromkeys(("monotonic", "perf_counter", "process_time", "thread_time"), Process.read_clock)
+    clocks |= dict.fromkeys(("monotonic", "perf_counter", "process_time", "thread_time"), _uptime)
     for name, clock in clocks.items():
         yield substitute(time, name, clock)
         yield substitute(time, f"{name}_ns", partial(_nanoseconds, clock))

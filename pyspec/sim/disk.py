@@ -11,6 +11,7 @@ import posix
 import shutil
 import stat
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from io import FileIO
 from itertools import pairwise
@@ -61,6 +62,8 @@ class Disk:
         self.root, self.prefix = root, root + os.sep
         self.files: dict[str, File] = {}
         self.has_unobserved_writers = False
+        self.is_written = False  #: whether a program has changed anything
+        self.clock: Callable[[], float] = float  #: the machine's wall clock
         self._journal: deque[Naming] = deque()
         self._scheduler, self._seed, self._sector = scheduler, seed, sector
         self._namings = self._losses = 0
@@ -91,6 +94,7 @@ class Disk:
         """Record that `path` now names `file` (None for a folder or a removal)."""
         now, journal = self._scheduler.now, self._journal
         self._namings += 1
+        self.is_written = True
         old = self.files.pop(path, None)
         journal.append(Naming(self._namings, now, kind, path, source, None if kind == "create" else old))
         if file is not None:

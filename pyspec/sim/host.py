@@ -27,7 +27,7 @@ class Node(Process):
         self.network, self.machines = network, machines
         self.packages = PrivatePackages(self.private_packages)
         self.host = Host(self)
-        self._links_up: set[str] = set()
+        self.links_up: set[str] = set()
 
     def invoke(self, function: Callable[..., object], *args: object) -> None:
         """Call a function of the user's; an awaitable result becomes a task."""
@@ -49,8 +49,8 @@ class Node(Process):
     def change_link(self, change: tuple[str, bool]) -> None:
         """Call `on_link` if the link to a peer was not already known to be in that state."""
         peer, up = change
-        if self.started and not self.dead and self.host.on_link is not None and (peer in self._links_up) != up:
-            self._links_up ^= {peer}
+        if self.started and not self.dead and self.host.on_link is not None and (peer in self.links_up) != up:
+            self.links_up ^= {peer}
             self.run("network", peer, "link up" if up else "link down", self.host.on_link, peer, up)
 
     def receive(self, packet: Packet) -> None:
@@ -112,6 +112,10 @@ class Host:
         network, target = node.network, node.machines[to]
         link, causes = network.link(node.machine, target), note_sending(node, target)
         if link.is_cut or not isinstance(target.process, Node):
+            if link.is_cut:
+                target.effects["partition"] += 1
+            elif target.is_off and to in node.links_up:  # the sender finds out only now
+                network.scheduler.add(node.machine.time, node.machine, node.change_link, (to, False))
             return False
         if network.conditions.unreliable_messages:
             network.send_datagram(link, _receive_at_any_incarnation, _copier(message), causes)

@@ -211,10 +211,14 @@ class Incarnation(Node):
 
     def crash(self, step: Step) -> None:
         """Close what the dead process had open, apply a power loss to its disk, and report the step."""
+        self._count_crash()
+        if self.power_loss and self.machine.version > 1:
+            self.machine.reasons.add("off")
         self.release()
         self.machine.scheduler.open(self.machine, "paused")
-        for peer in self.host.peers:
-            self.announce_link(self.machines[peer], False)
+        if not self.machine.is_off:
+            for peer in self.host.peers:
+                self.announce_link(self.machines[peer], False)
         with self.finalizing():
             self.close_tasks()
             gc.collect()
@@ -228,6 +232,16 @@ class Incarnation(Node):
             self.disk.sync_all()
         if self._run.observer is not None:
             self._run.observer(step)
+
+    def _count_crash(self) -> None:
+        machine, effects = self.machine, self.machine.effects
+        effects["crash"] += 1
+        if self.writes_left is not None and (self.writes_left < 0 or (self.writes_left == 0 and self.dies_after_step)):
+            effects["crash_in_write"] += 1
+        # Without files, connections or a reading of the monotonic clock, a power loss is no more than a kill.
+        is_connected = self.links_up or any(found.remote for found in self.sockets.values())
+        if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):
+            effects["power_loss"] += 1
 
     def release(self) -> None:
         """Close the files, sockets and real resources of the dead process."""

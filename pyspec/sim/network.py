@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from heapq import heappush
 from random import Random
 from typing import Any
@@ -30,10 +31,12 @@ class Link:
 class Channel:
     """Packets that arrive in the order in which they were sent."""
 
-    __slots__ = ("is_broken", "last_arrival", "link")
+    __slots__ = ("broken_by", "is_broken", "last_arrival", "last_number", "link")
 
     def __init__(self, link: Link) -> None:
         self.link, self.last_arrival, self.is_broken = link, 0.0, False
+        self.last_number = 0  #: of the packet that arrived last
+        self.broken_by: str | None = None  #: the fault to which a lost packet counts
 
 
 class Packet:
@@ -61,6 +64,7 @@ class Network:
     def __init__(self, scheduler: Scheduler, directory: Directory, conditions: Conditions, seed: str) -> None:
         self.scheduler, self.directory, self.conditions = scheduler, directory, conditions
         self._seed = seed
+        self._usual_latency = conditions.delay[1]
         self._links: dict[tuple[Machine, Machine], Link] = {}
 
     def link(self, source: Machine, target: Machine) -> Link:
@@ -76,6 +80,8 @@ class Network:
         link = channel.link
         least, greatest = self.conditions.delay
         time = max(link.source.time, scheduler.now) + least + (greatest - least) * link.random()
+        if greatest > self._usual_latency:
+            link.target.effects["delay"] += 1
         if lateness:
             time += lateness
         elif time < channel.last_arrival:
@@ -89,11 +95,15 @@ class Network:
         """Send a packet that may be lost, duplicated or reordered."""
         conditions, random = self.conditions, link.random
         if link.is_cut or random() < conditions.loss:
+            _count_datagram_fault(link, "partition" if link.is_cut else "loss", data)
             return
         latest = _REORDERING * max(conditions.delay[1], 0.001)
         lateness = random() * latest if random() < conditions.reordering else 0.0
-        self.send(Packet(link.datagrams, deliver, data, causes), lateness)
+        self.send(
+            Packet(link.datagrams, partial(_deliver_late, deliver) if lateness else deliver, data, causes), lateness
+        )
         if random() < conditions.duplication:
+            _count_datagram_fault(link, "duplication", data)
             self.send(Packet(link.datagrams, deliver, data, causes), random() * latest)
 
     def release(self, link: Link) -> None:
@@ -103,23 +113,43 @@ class Network:
 
     def break_connections(self, link: Link) -> None:
         """Lose what the link's connections have in flight, and reset the sockets at its source."""
+        link.messages.broken_by = fault = "partition" if link.is_cut else "reset"
         link.messages.is_broken, link.messages = True, Channel(link)
         for stream in list(link.streams):
+            link.source.effects[fault] += stream.fileno() >= 0
             stream.break_connection()
 
     def cut(self, link: Link) -> None:
         """Lose everything in flight on a link, and let nothing more through."""
         link.is_cut = True
+        link.datagrams.broken_by = "partition"
         link.datagrams.is_broken, link.datagrams = True, Channel(link)
         self.break_connections(link)
 
 
+def _count_datagram_fault(link: Link, fault: str, data: object) -> None:
+    link.target.effects[fault] += 1
+    if fault != "partition" and callable(data):  # a message of `Host.send` travels as the function that copies it
+        link.target.effects["unreliable_send"] += 1
+
+
+def _deliver_late(deliver: Callable[[Packet], None], packet: Packet) -> None:
+    if packet.channel.last_number > packet.number:
+        _count_datagram_fault(packet.channel.link, "reordering", packet.data)
+    deliver(packet)
+
+
 def _arrive(packet: Packet) -> None:
-    link = packet.channel.link
-    if packet.channel.is_broken:
+    channel = packet.channel
+    link = channel.link
+    if channel.is_broken:
+        if channel.broken_by is not None:
+            link.target.effects[channel.broken_by] += 1
         return
     if link.is_held:
+        link.target.effects["delay"] += 1
         link.waiting.append((packet.time, packet.number, link.target, _arrive, packet))
     else:
         packet.has_arrived = True
         packet.deliver(packet)
+        channel.last_number = packet.number

@@ -6,6 +6,7 @@ import os
 import sys
 import sysconfig
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cached_property
@@ -16,10 +17,12 @@ from typing import Any, NoReturn
 
 from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
-from pyspec.sim.records import EndlessStep, Kind, SimulationError, Unsupported
+from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, SimulationError, Unsupported
 from pyspec.sim.scheduler import Gate, Scheduler
 
-UPTIME = 100_000.0  #: the monotonic clock at time 0; large, because programs use 0 for "long ago"
+EPOCH = 1_700_000_000.0  #: `time.time()` at time 0
+UPTIME = 100_000.0  #: the monotonic clock at time 0, in version 1 of the model
+_UPTIMES = (20_000, 120_000)  #: the monotonic clock at a boot; large, because programs use 0 for "long ago"
 _READ_SECONDS = 1e-6  #: so that two readings of a clock differ, as they do on a real machine
 _BUSY_READS, _BUSY_READ_SECONDS = 200, 1e-4  #: after so many readings in one step, the program is waiting for the clock
 _MOST_SLEEPS = 100_000  #: in one step
@@ -34,7 +37,7 @@ class Halt(BaseException):
 class Machine(Gate):
     """What a node keeps across restarts: its address, clock and disk."""
 
-    def __init__(self, name: str, index: int, scheduler: Scheduler, disk: Disk) -> None:
+    def __init__(self, name: str, index: int, scheduler: Scheduler, disk: Disk, version: int = MODEL_VERSION) -> None:
         super().__init__()
         self.name, self.index, self.scheduler, self.disk = name, index, scheduler, disk
         self.folder = os.path.join(disk.root, "data")
@@ -43,6 +46,30 @@ class Machine(Gate):
         self.offset, self.rate = UPTIME, 1.0  #: the monotonic clock shows `offset + time * rate`
         self.process: Process | None = None
         self.starts = 0
+        self.version = version  #: of the model
+        #: By the name of a fault: how often it changed what a program met. Only such a fault counts as checked.
+        self.effects: Counter[str] = Counter()
+        self.wall_offset = EPOCH - UPTIME  #: from the monotonic clock to the wall clock
+        self.has_read_uptime = False
+        disk.clock = self.read_wall_clock
+
+    @property
+    def is_off(self) -> bool:
+        """Whether the machine has lost power. What is sent to it waits at its gate, as TCP would send it again."""
+        return "off" in self.reasons
+
+    def switch_on(self, seed: str) -> None:
+        """Boot: the monotonic clock gets a new origin, and the wall clock goes on."""
+        if self.version > 1:
+            uptime = Random(f"{seed} {self.name} {self.starts} uptime").randint(*_UPTIMES)
+            jump = uptime - round(self.offset + self.scheduler.now * self.rate)
+            self.offset += jump
+            self.wall_offset -= jump
+        self.scheduler.open(self, "off")
+
+    def read_wall_clock(self) -> float:
+        """Return `time.time()`, without taking time."""
+        return self.offset + self.time * self.rate + self.wall_offset
 
     def set_rate(self, rate: float) -> None:
         """Change the speed of the clock without a jump."""

@@ -6,6 +6,10 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 Kind = Literal["start", "timer", "message", "client", "network", "crash"]
+#: How the simulator behaves. A change that alters existing runs needs a new version, so that saved schedules replay.
+#: In version 1 all monotonic clocks have one origin, a power loss resets connections, files carry the real time, and
+#: SQLite is out of reach.
+MODEL_VERSION = 2
 
 
 class Step(NamedTuple):

@@ -9,7 +9,7 @@ import random
 import shutil
 import sys
 import tempfile
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache, partial
@@ -27,7 +27,7 @@ from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
 from pyspec.sim.network import Link, Network
 from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
-from pyspec.sim.records import Conditions, EndlessStep, ProgramError, SimulationError, Step
+from pyspec.sim.records import MODEL_VERSION, Conditions, EndlessStep, ProgramError, SimulationError, Step
 from pyspec.sim.scheduler import Scheduler
 from pyspec.sim.watchdog import watchdog
 
@@ -70,8 +70,12 @@ class Simulation:
         addresses: Mapping[str, tuple[str, int]] | None = None,
         sector_size: int = 512,
         step_seconds: float = 5.0,
+        version: int = MODEL_VERSION,
     ) -> None:
-        """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time."""
+        """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time.
+
+        An earlier `version` of the model repeats the runs of earlier releases.
+        """
         if isinstance(nodes, str) or not nodes or len(set(nodes)) != len(nodes):
             raise ValueError(f"nodes must be a list of different names, not {nodes!r}")
         if unknown := sorted(set(addresses or ()) - set(nodes)):
@@ -85,7 +89,7 @@ class Simulation:
         self._machines = {}
         for index, name in enumerate(nodes):
             disk = Disk(os.path.join(self._root, str(index)), self._scheduler, f"{seed} {name} disk", sector_size)
-            self._machines[name] = Machine(name, index, self._scheduler, disk)
+            self._machines[name] = Machine(name, index, self._scheduler, disk, version)
         directory = Directory(list(self._machines.values()), addresses)
         self._network = Network(self._scheduler, directory, conditions or Conditions(), str(seed))
         self._run = Run(self._network, self._machines, observer)
@@ -143,6 +147,11 @@ class Simulation:
     def losses(self) -> Mapping[int, Sequence[str]]:
         """Descriptions of what each power loss took from the disk, by the index of its step."""
         return self._run.losses
+
+    @property
+    def effects(self) -> Counter[str]:
+        """How often each fault took effect: a packet was lost or waited, a step was kept back, a process died."""
+        return sum((machine.effects for machine in self._machines.values()), Counter())
 
     @property
     def conditions(self) -> Conditions:
@@ -270,6 +279,8 @@ class Simulation:
                 scheduler.now = time
             if gate is not None and gate.reasons:
                 gate.backlog.append(event)
+                if "paused" in gate.reasons and isinstance(gate, Machine):
+                    gate.effects["pause"] += 1
                 continue
             function(argument)
             if requests:
@@ -322,7 +333,13 @@ class Simulation:
         raise EndlessStep(message, node, *place)
 
     def _boot(self, machine: Machine) -> None:
+        was_off = machine.is_off
+        if was_off or not machine.starts:
+            machine.switch_on(str(self.seed))
         process = Incarnation(machine, str(self.seed), self._run)
+        if was_off:  # a peer must learn that the old link is gone before it learns of the new one
+            for peer in process.host.peers:
+                process.announce_link(self._machines[peer], False)
         self._scheduler.add(self.now, machine, process.start, self._start)
 
     def _call(self, machine: Machine, function: Callable[[Any], object]) -> None:
@@ -343,6 +360,7 @@ class Simulation:
         for one in (link, self._network.link(link.target, link.source)):
             how(one)
             if (process := self._process(one.source)) is not None:
+                one.source.effects["partition" if one.is_cut else "reset"] += one.target.name in process.links_up
                 self._scheduler.add(self.now, one.source, process.change_link, (one.target.name, False))
         if not link.is_cut:
             self._connect(link)
@@ -361,6 +379,7 @@ class Simulation:
             machine.reasons.add("paused")
 
     def _drift(self, machine: Machine, rate: float) -> None:
+        machine.effects["drift"] += rate != machine.rate
         machine.set_rate(rate)
         if (process := self._process(machine)) is not None:
             process.loop.reschedule_timers()

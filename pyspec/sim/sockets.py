@@ -10,6 +10,7 @@ from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, NoReturn
 
+from pyspec.sim import silence
 from pyspec.sim.addresses import LOOPBACK, WILDCARDS, is_local
 from pyspec.sim.network import Channel, Link, Network, Packet, note_sending
 from pyspec.sim.process import Halt, Process
@@ -291,6 +292,11 @@ class StreamSocket(Socket):
         self._last_write: Packet | None = None
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
+        self._has_vanished = False  #: its machine lost power, and the peer was not told
+
+    def setsockopt(self, level: int, option: int, value: Any, length: int | None = None, /) -> None:
+        super().setsockopt(level, option, value, length)
+        self._keep_alive()
 
     def ready(self) -> int:
         if self._connecting:
@@ -320,7 +326,10 @@ class StreamSocket(Socket):
         if self._timeout == 0:
             self.local, self.remote, self._connecting = self._source(remote[0]), remote, True
             self._attach(link)
+            if link.target.is_off:
+                self._time_out_after(silence.CONNECT_SECONDS, link)
             if link.is_cut:
+                link.target.effects["partition"] += 1
                 self.break_connection(max(self.network.conditions.delay[1], 0.001))
             else:
                 self._send_control(self._reach_listener)
@@ -331,6 +340,8 @@ class StreamSocket(Socket):
         if channel is None or peer is None or self._is_reset or self._sent_end or self._closed or process.dead:
             self._fail_to_send()
         data, link, network = bytes(data), channel.link, self.network
+        if peer._has_vanished:
+            self._time_out_after(silence.write_seconds(self._options), link)
         causes, conditions, last = note_sending(process, link.target), network.conditions, self._last_write
         if conditions.coalescing and last and link.random() < conditions.coalescing and self._can_join(last):
             last.data += data
@@ -373,7 +384,34 @@ class StreamSocket(Socket):
             self._close(abort=bool(self.inbox))
 
     def abandon(self) -> None:
-        self._close(abort=bool(self.inbox) or self.process.power_loss)
+        if not self.process.machine.is_off:
+            self._close(abort=bool(self.inbox) or self.process.power_loss)
+            return
+        Socket.close(self)
+        self._has_vanished = True
+        if self._peer is not None:
+            self._peer._keep_alive()
+
+    def _keep_alive(self) -> None:
+        """Probe a peer that has vanished, if the program asked for that. Probes of a live peer change nothing."""
+        peer, times = self._peer, silence.keep_alive_seconds(self._options)
+        if peer is not None and peer._has_vanished and times is not None and self._channel is not None:
+            scheduler = self.network.scheduler
+            scheduler.add(scheduler.now + times.first_probe, None, self._send_control, peer._receive)
+            self._time_out_after(times.giving_up, self._channel.link)
+
+    def _time_out_after(self, seconds: float, link: Link) -> None:
+        """Give up the connection if the other machine stays off for so long."""
+        scheduler, starts = self.network.scheduler, link.target.starts
+
+        def give_up(_: None) -> None:
+            if link.target.is_off and link.target.starts == starts and not self._closed and not self._is_reset:
+                self._connecting = False
+                self._is_reset = True
+                self.error = errno.ETIMEDOUT
+                self._wake("network", link.target.name, "connection timed out")
+
+        scheduler.add(scheduler.now + seconds, self.process.machine, give_up, None)
 
     def break_connection(self, delay: float = 0.0) -> None:
         """Lose what this socket has in flight, and reset it."""
@@ -440,13 +478,15 @@ class StreamSocket(Socket):
         link = packet.channel.link
         back, process = self.network.link(link.target, link.source), link.target.process
         listener = process and process.ports.get((self.kind, self.remote[1]))
-        if self._closed:
+        if self._closed or self.error == errno.ETIMEDOUT:
             return
         if process is None or not listener or listener._backlog is None:
             self.network.send(Packet(Channel(back), self._receive_reset, None, ()))
             return
         other = StreamSocket.open(process, self.network, listener.family)
         other.local, other.remote, other._peer = self.remote, self.local, self
+        if link.target.version > 1:
+            other._options = dict(listener._options)
         other._attach(back)
         other._send_control(partial(self._established, other))
         listener._backlog.append(other)
@@ -470,7 +510,9 @@ class StreamSocket(Socket):
                 self.process.step("message", packet.channel.link.source.name, packet.data)
 
     def _receive_end(self, packet: Packet) -> None:
-        if not self._closed and not self._is_reset:
+        if self._has_vanished:
+            self._receive(packet)
+        elif not self._closed and not self._is_reset:
             self._got_end, self._end_causes = True, packet.causes
             self._wake("network", packet.channel.link.source.name, "connection closed")
 
