@@ -11,8 +11,9 @@ import posix
 import shutil
 import stat
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass, field
 from io import FileIO
 from itertools import pairwise
 from random import Random
@@ -31,16 +32,33 @@ class Change(NamedTuple):
     data: bytes | None
 
 
+class Times(NamedTuple):
+    """When a file was last read, written, and changed in any way, in nanoseconds of its machine's wall clock."""
+
+    accessed: int
+    modified: int
+    changed: int
+
+
+@dataclass
+class Elsewhere:
+    """The files outside all nodes' disks that the programs of a simulation use."""
+
+    written: set[str] = field(default_factory=set)
+    read_back: set[str] = field(default_factory=set)  #: these hold state; a file that is only written is a log
+
+
 class File:
     """One inode. The content of a file that is not `modelled` changes unobserved, so it always survives."""
 
-    __slots__ = ("changes", "durable", "last_naming", "modelled", "size")
+    __slots__ = ("changes", "durable", "last_naming", "modelled", "size", "times")
 
     def __init__(self, content: bytes = b"") -> None:
         self.durable = bytearray(content)
         self.size = len(content)
         self.changes: deque[Change] = deque()
         self.modelled = True
+        self.times: Times | None = None
         self.last_naming = 0  #: the number of the latest journal entry that names this file
 
 
@@ -58,9 +76,17 @@ class Naming(NamedTuple):
 class Disk:
     """The unsynced state of the files under `root`."""
 
-    def __init__(self, root: str, scheduler: Scheduler, seed: str, sector: int) -> None:
+    def __init__(self, root: str, scheduler: Scheduler, seed: str, sector: int, elsewhere: Elsewhere) -> None:
         self.root, self.prefix = root, root + os.sep
         self.files: dict[str, File] = {}
+        self.elsewhere = elsewhere
+        self.folder_times: dict[str, Times] = {}
+        #: path -> why no fault can reach what is there
+        self.out_of_reach: dict[str, str] = {}
+        self.journalled: set[str] = set()  #: SQLite's databases whose transaction has written only its journal so far
+        self.default_commits: set[str] = set()  #: those that committed with `synchronous=FULL, journal_mode=DELETE`
+        self.loses_default_commits = False
+        self.has_databases = False
         self.has_unobserved_writers = False
         self.is_written = False  #: whether a program has changed anything
         self.clock: Callable[[], float] = float  #: the machine's wall clock
@@ -80,6 +106,8 @@ class Disk:
     def change(self, file: File, offset: int, data: bytes | None) -> None:
         """Record a write, or a change of size if `data` is None."""
         file.size = offset if data is None else max(file.size, offset + len(data))
+        now = self.read_clock_ns()
+        file.times = Times(file.times.accessed if file.times else now, now, now)
         if file.modelled:
             file.changes.append(Change(self._scheduler.now, offset, data))
             self._write_back(file)
@@ -95,6 +123,7 @@ class Disk:
         now, journal = self._scheduler.now, self._journal
         self._namings += 1
         self.is_written = True
+        self._stamp_naming(kind, path, file, source)
         old = self.files.pop(path, None)
         journal.append(Naming(self._namings, now, kind, path, source, None if kind == "create" else old))
         if file is not None:
@@ -103,6 +132,21 @@ class Disk:
         elif source:
             self._move_folder(source, path)
         self._write_back_names()
+
+    def read_clock_ns(self) -> int:
+        """Return the time for a file that changes now. Rounding down keeps it from lying in the future."""
+        return int(self.clock() * 1e6) * 1000
+
+    def _stamp_naming(self, kind: str, path: str, file: File | None, source: str) -> None:
+        now = self.read_clock_ns()
+        fresh = Times(now, now, now)
+        self.folder_times[os.path.dirname(path)] = fresh
+        if source:
+            self.folder_times[os.path.dirname(source)] = fresh
+        if file is not None:
+            file.times = (file.times or fresh)._replace(changed=now)
+        elif kind in ("mkdir", "rename"):
+            self.folder_times[path] = self.folder_times.pop(source, fresh)._replace(changed=now)
 
     def before_removal(self, path: str) -> None:
         """Keep the content of a file that is about to lose its name, in case the removal is lost."""
@@ -133,9 +177,21 @@ class Disk:
         self.sync_file(file)
         file.modelled = False
 
-    def stop_modelling_all(self) -> None:
-        """Let the whole disk survive as it is from now on."""
+    def stop_modelling_all(self, link: str) -> None:
+        """Let the whole disk survive as it is from now on, because of a symbolic link."""
         self._modelled = False
+        self.out_of_reach[link] = "a symbolic link, so the whole disk always survives"
+
+    def note_unobserved_writes(self) -> None:
+        """Add to `out_of_reach` the files whose content is not what the recorded changes give."""
+        for path in _list_files(self.root):
+            # SQLite rebuilds its shared memory from the log after a crash.
+            if path in self.out_of_reach or (path.endswith("-shm") and path.removesuffix("-shm") in self.files):
+                continue
+            file = self.files.get(path)
+            with suppress(OSError):  # the program has made it unreadable
+                if _read(path) != (_content(file, len(file.changes)) if file and file.modelled else b""):
+                    self.out_of_reach[path] = "written by a C extension or another process"
 
     def lose_power(self, folder: str) -> list[str]:
         """Rewrite the real files to a state that a power loss could leave.
@@ -259,6 +315,15 @@ def _apply(content: bytearray, change: Change) -> None:
         del content[offset:]
     else:
         content[offset : offset + len(data)] = data
+
+
+def _list_files(folder: str) -> Iterator[str]:
+    with suppress(OSError):
+        for entry in list(posix.scandir(folder)):
+            if entry.is_dir(follow_symlinks=False):
+                yield from _list_files(entry.path)
+            elif entry.is_file(follow_symlinks=False):
+                yield entry.path
 
 
 def _read(path: str) -> bytes:

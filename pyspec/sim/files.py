@@ -5,6 +5,7 @@ from __future__ import annotations
 import builtins
 import fcntl
 import io
+import mmap
 import os
 import posix
 import shutil
@@ -17,6 +18,7 @@ from functools import partial
 from io import FileIO
 from typing import Any
 
+from pyspec.sim import timestamps
 from pyspec.sim.disk import File
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import Halt, Process
@@ -102,6 +104,8 @@ def _open_object(
     invalid = (encoding, errors, newline) != (None, None, None) if binary else buffering == 0
     if not isinstance(file, int):
         if (raw_mode == "r" and opener is None) or invalid or not closefd:
+            if process.disk.elsewhere.written:
+                _note_elsewhere(process, file, flags)
             return _open(file, mode, buffering, encoding, errors, newline, closefd, opener)
         file = os.fspath(file)
         number = opener(file, flags | os.O_CLOEXEC) if opener else _open_descriptor(process, file, flags, 0o666)
@@ -130,7 +134,10 @@ def _open_descriptor(process: Process, path: Any, flags: int, mode: int = 0o777,
         raise Halt
     name, disk = resolve(process, path, dir_fd), process.disk
     if name is None or process.dead:
-        return posix.open(path, flags, mode, dir_fd=dir_fd)
+        number = posix.open(path, flags, mode, dir_fd=dir_fd)
+        if name is None and dir_fd is None and stat.S_ISREG(posix.fstat(number).st_mode):
+            _note_elsewhere(process, path, flags)
+        return number
     file = disk.files.get(name)
     creates = flags & os.O_CREAT and not posix.access(name, os.F_OK)
     truncates = flags & os.O_TRUNC and file is not None and file.size
@@ -140,10 +147,22 @@ def _open_descriptor(process: Process, path: Any, flags: int, mode: int = 0o777,
     if creates:
         file = File()
         disk.name("create", name, file)
+    elif flags & os.O_TRUNC and file is not None and not truncates:
+        timestamps.touch(disk, name)
     elif truncates and file is not None:
         disk.change(file, 0, None)
     process.descriptors[number] = _Descriptor(name, file, flags)
     return number
+
+
+def _note_elsewhere(process: Process, path: Any, flags: int) -> None:
+    """Record the opening of a file that may lie outside the node's disk."""
+    if not process.quiet and not process.dead:
+        name, elsewhere = os.path.abspath(os.fsdecode(path)), process.disk.elsewhere
+        if name in elsewhere.written and not flags & (os.O_WRONLY | os.O_TRUNC):
+            elsewhere.read_back.add(name)
+        if flags & _WRITING:
+            elsewhere.written.add(name)
 
 
 def _close(process: Process, fd: int) -> None:
@@ -216,6 +235,21 @@ def file_of(process: Process, fd: int) -> File | None:
     return None
 
 
+def note_memory_map(process: Process, fd: int, access: int) -> None:
+    """Stop modelling a file that can now change through memory."""
+    disk, file = process.disk, file_of(process, fd)
+    if file is not None and (access not in (mmap.ACCESS_READ, mmap.ACCESS_COPY) or process.machine.version < 2):
+        disk.stop_modelling(file)
+        disk.out_of_reach |= {path: "mapped with mmap" for path, known in disk.files.items() if known is file}
+
+
+def note_database(process: Process, path: Any) -> None:
+    """Stop modelling a file that SQLite opens without the simulated VFS."""
+    process.disk.sync_names()  # SQLite syncs its folder, unobserved
+    if (file := process.disk.files.get(resolve(process, path) or "")) is not None:
+        process.disk.stop_modelling(file)
+
+
 def _sync(process: Process, fd: Any) -> None:
     number = fd if isinstance(fd, int) else fd.fileno()
     process.before_write()
@@ -254,6 +288,8 @@ def _rename(
         disk.sync_all()
         disk.files.pop(source or "", None)
         disk.files.pop(target or "", None)
+    if target is None and dst_dir_fd is None:
+        _note_elsewhere(process, dst, os.O_WRONLY)
 
 
 def _remove(process: Process, path: Any, *, dir_fd: int | None = None) -> None:
@@ -278,7 +314,7 @@ def _symlink(process: Process, src: Any, dst: Any, *args: Any, dir_fd: int | Non
     name = _changing(process, dst, dir_fd)
     posix.symlink(src, dst, *args, dir_fd=dir_fd, **options)
     if name is not None:  # with two paths to a file, the record of names would be wrong
-        process.disk.stop_modelling_all()
+        process.disk.stop_modelling_all(name)
 
 
 def _make_folder(process: Process, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
@@ -288,6 +324,8 @@ def _make_folder(process: Process, path: Any, mode: int = 0o777, *, dir_fd: int 
     posix.mkdir(path, mode, dir_fd=dir_fd)
     if name is not None:
         process.disk.name("mkdir", name, None)
+    elif dir_fd is None:
+        _note_elsewhere(process, path, os.O_WRONLY)
 
 
 def _remove_folder(process: Process, path: Any, *, dir_fd: int | None = None) -> None:

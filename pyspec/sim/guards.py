@@ -20,7 +20,8 @@ from functools import cache, partial
 from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
-from pyspec.sim.files import file_of, resolve
+from pyspec.sim import sqlite
+from pyspec.sim.files import note_database, note_memory_map
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt, Process
 
@@ -49,7 +50,11 @@ _find_and_load = importlib._bootstrap._find_and_load  # type: ignore[attr-define
 
 
 def _audit(event: str, args: tuple[Any, ...]) -> None:
-    if event not in _AUDITED or (process := CURRENT.process) is None:
+    if event not in _AUDITED:
+        return
+    if event == "sqlite3.connect":
+        sqlite.route_next_connection(CURRENT.process)
+    if (process := CURRENT.process) is None:
         return
     if event in _REFUSED:
         # Observers and imports may run tools such as a compiler, but nothing may reach the network.
@@ -58,16 +63,12 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
         return
     if process.dead:
         raise Halt
-    disk, file = process.disk, None
-    disk.has_unobserved_writers = True
+    process.disk.has_unobserved_writers = True
     with suppress(OSError, TypeError):  # the call itself reports a bad argument
         if event == "mmap.__new__":
-            file = file_of(process, args[0])
-        else:
-            disk.sync_names()  # SQLite syncs its folder, unobserved
-            file = disk.files.get(resolve(process, args[0]) or "")
-    if file is not None:
-        disk.stop_modelling(file)
+            note_memory_map(process, args[0], args[2])
+        elif not sqlite.is_simulated(process):
+            note_database(process, args[0])
 
 
 @cache

@@ -198,8 +198,10 @@ class Incarnation(Node):
             return
         self.report_failed_tasks()
         self.dead = True
-        if self.disk.has_unobserved_writers and not self.is_last:
-            # Writes through a memory map or SQLite cannot be stopped, so the next incarnation gets a copy.
+        self.disk.note_unobserved_writes()
+        has_unobserved_files = bool(self.disk.out_of_reach) and self.machine.version > 1
+        if (self.disk.has_unobserved_writers or has_unobserved_files) and not self.is_last:
+            # Writes by C code cannot be stopped, nor its locks released, so the next incarnation gets a copy.
             with outside():
                 self._saved_folder = shutil.copytree(self.disk.root, self.disk.root + ".saved", symlinks=True)
 
@@ -242,6 +244,8 @@ class Incarnation(Node):
         is_connected = self.links_up or any(found.remote for found in self.sockets.values())
         if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):
             effects["power_loss"] += 1
+        if self.power_loss and self.disk.loses_default_commits and self.disk.has_databases:
+            effects["sqlite_rollback"] += 1
 
     def release(self) -> None:
         """Close the files, sockets and real resources of the dead process."""

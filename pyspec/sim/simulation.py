@@ -18,10 +18,10 @@ from operator import call
 from types import FrameType
 from typing import Any, Self
 
-from pyspec.sim import clocks, files, guards, randomness, socket_module
+from pyspec.sim import clocks, files, guards, randomness, socket_module, timestamps
 from pyspec.sim.addresses import Directory
 from pyspec.sim.cleanup import COLLECTOR, muted
-from pyspec.sim.disk import Disk
+from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
 from pyspec.sim.network import Link, Network
@@ -39,7 +39,8 @@ _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
 @cache
 def _patcher() -> Patcher:
     guards.install_audit_hook()
-    return Patcher(patch for module in (clocks, randomness, files, socket_module, guards) for patch in module.patches())
+    modules = (clocks, randomness, files, timestamps, socket_module, guards)
+    return Patcher(patch for module in modules for patch in module.patches())
 
 
 def parent_folder() -> str:
@@ -71,10 +72,12 @@ class Simulation:
         sector_size: int = 512,
         step_seconds: float = 5.0,
         version: int = MODEL_VERSION,
+        sqlite_rollback: bool = False,
     ) -> None:
         """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time.
 
-        An earlier `version` of the model repeats the runs of earlier releases.
+        An earlier `version` of the model repeats the runs of earlier releases. With `sqlite_rollback`, a power loss can
+        undo the last commit of SQLite under its default settings.
         """
         if isinstance(nodes, str) or not nodes or len(set(nodes)) != len(nodes):
             raise ValueError(f"nodes must be a list of different names, not {nodes!r}")
@@ -87,8 +90,11 @@ class Simulation:
         self._scheduler = Scheduler()
         self._root = os.path.join(parent_folder(), f"pyspec-sim-{random.SystemRandom().getrandbits(64):016x}")
         self._machines = {}
+        self._elsewhere = Elsewhere()
         for index, name in enumerate(nodes):
-            disk = Disk(os.path.join(self._root, str(index)), self._scheduler, f"{seed} {name} disk", sector_size)
+            root = os.path.join(self._root, str(index))
+            disk = Disk(root, self._scheduler, f"{seed} {name} disk", sector_size, self._elsewhere)
+            disk.loses_default_commits = sqlite_rollback
             self._machines[name] = Machine(name, index, self._scheduler, disk, version)
         directory = Directory(list(self._machines.values()), addresses)
         self._network = Network(self._scheduler, directory, conditions or Conditions(), str(seed))
@@ -152,6 +158,20 @@ class Simulation:
     def effects(self) -> Counter[str]:
         """How often each fault took effect: a packet was lost or waited, a step was kept back, a process died."""
         return sum((machine.effects for machine in self._machines.values()), Counter())
+
+    @property
+    def out_of_reach(self) -> dict[str, str]:
+        """The files that no fault of the disk can reach, with the reason. Complete after the `with` block."""
+        files = dict.fromkeys(sorted(self._elsewhere.read_back), "outside me.folder")
+        for machine in self._machines.values():
+            files |= {os.path.relpath(path, machine.folder): why for path, why in machine.disk.out_of_reach.items()}
+        return files
+
+    @property
+    def default_commits(self) -> set[str]:
+        """The SQLite databases whose commits are durable only on some file systems."""
+        machines = self._machines.values()
+        return {os.path.relpath(path, machine.folder) for machine in machines for path in machine.disk.default_commits}
 
     @property
     def conditions(self) -> Conditions:
