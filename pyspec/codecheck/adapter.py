@@ -7,16 +7,18 @@ import inspect
 import os
 import traceback
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import library
 from pyspec.base.origin import ForeignPath
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.inference import Checker
+from pyspec.inference.assumptions import check_assumptions
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.phrases import load_vocabulary
@@ -26,7 +28,7 @@ MOST_NODES = 32
 CRASHES = ("crash", "power_loss", "crash_in_write")
 FAULTS = ("delay", "pause", "partition", "reset", "loss", "duplication", "reordering", *CRASHES)
 #: Correct programs may rely on the absence of these, so they are injected only on request.
-OPTIONAL_FAULTS = ("drift", "unreliable_send")
+OPTIONAL_FAULTS = ("drift", "unreliable_send", "sqlite_rollback")
 #: The methods of an adapter, with their parameters.
 METHODS = MappingProxyType(
     {
@@ -77,6 +79,8 @@ class Adapter:
     runs: int | None
     steps: int
     timescale: float | None
+    named_faults: frozenset[str] = frozenset()  # those that `faults=` asks for; the others are defaults
+    assumptions: VerdictScope = field(default_factory=VerdictScope)  # the `assume` lines, for these nodes and constants
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -125,6 +129,8 @@ def prepare(cls: type) -> Adapter:
         runs=given.runs,
         steps=given.steps,
         timescale=given.timescale,
+        named_faults=_named_faults(given),
+        assumptions=VerdictScope() if checker is None else _check_assumptions(checker),
     )
 
 
@@ -235,6 +241,18 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
         raise error(first.code, first.message, given.place, first.hint) from None
 
 
+def _check_assumptions(checker: Checker) -> VerdictScope:
+    """Evaluates the `assume` lines. Raises SpecError if the nodes or the constants break one."""
+    instances = checker.instances
+    scope = check_assumptions(checker.spec, instances.constants(frozenset()))
+    checked = tuple(replace(claim, extent="these nodes and constants") for claim in scope.checked)
+    if not instances.lifted:
+        return VerdictScope(checked, (), scope.skipped)
+    # Runs are longer than any model, so what a specification assumes of its bounds never applies to them.
+    reason = f"it is not known to hold with {', '.join(sorted(instances.lifted))} lifted"
+    return VerdictScope(checked, (), tuple(SkippedClaim(claim.claim, reason, excused=True) for claim in scope.skipped))
+
+
 def _faults(given: Declaration, checker: Checker | None) -> frozenset[str]:
     """The faults that the specification allows, changed as `faults=` asks."""
     chosen = set(FAULTS) if checker is None else _allowed(checker)
@@ -249,7 +267,15 @@ def _faults(given: Declaration, checker: Checker | None) -> frozenset[str]:
         chosen = chosen | {name} if wanted else chosen - {name}
     if not changes.get("crash", True):
         chosen -= {name for name in CRASHES if not changes.get(name)}
+    if "sqlite_rollback" in chosen and changes.get("power_loss", True):
+        chosen.add("power_loss")
     return frozenset(chosen)
+
+
+def _named_faults(given: Declaration) -> frozenset[str]:
+    if isinstance(given.faults, Mapping):
+        return frozenset(name for name, wanted in given.faults.items() if wanted)
+    return frozenset(map(str, given.faults or ()))
 
 
 def _allowed(checker: Checker) -> set[str]:

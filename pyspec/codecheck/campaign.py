@@ -17,9 +17,26 @@ from pyspec.codecheck.tracing import Tracer
 
 
 def timescales_of(adapter: Adapter) -> tuple[float, ...]:
-    """Returns the time scales. The probe always runs, so that the program's lazy imports come before the first run."""
-    measured = Probe(adapter).timescales()
-    return (adapter.timescale,) if adapter.timescale else measured
+    """Returns the time scales."""
+    return probe(adapter)[0]
+
+
+def probe(adapter: Adapter) -> tuple[tuple[float, ...], Trial | None]:
+    """Returns the time scales, and the run that measured them if it failed before its first fault.
+
+    That run lasts far longer than those of a search, so it may be the only one to meet a late failure. It is made even
+    if the time scale is given, so that the program's lazy imports come before the first run.
+    """
+    measuring = Probe(adapter)
+    timescales = (adapter.timescale,) if adapter.timescale else measuring.timescales()
+    if measuring.run.failure is None:
+        return timescales, None
+    schedule = measuring.run.failing_schedule(measuring.run.failure)
+    if any(event.action != "client" for event in schedule.events):
+        return timescales, None
+    run = Run(adapter, schedule)
+    run.settles = False  # the probe's time scale is not the program's, so there is no telling when it has settled
+    return timescales, Trial.of(run) if run.execute().failure is not None else None
 
 
 def conclude(
@@ -57,4 +74,4 @@ def replay(adapter: Adapter, schedule: Schedule) -> Findings:
     run, totals = Run(adapter, schedule, Tracer()).execute().check(), Totals()
     totals.add(Trial.of(run))
     found = counterexample(run, run.failure, len(schedule.events)) if run.failure else None
-    return replace(findings(adapter, totals, (schedule.timescale,), found), never_taken=())
+    return replace(findings(adapter, totals, (schedule.timescale,), found, is_replay=True), never_taken=())

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import errno
 import inspect
 import re
 import sys
-import traceback
 import warnings
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
@@ -19,7 +17,18 @@ from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
+from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.exceptions import (
+    breaks_connection,
+    describe,
+    find_frames,
+    format_frames,
+    is_bug,
+    is_expected,
+    refuses_connection,
+)
+from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.tracing import SourceLine, Tracer, is_program
 from pyspec.codecheck.views import View, copied, direction
@@ -29,12 +38,8 @@ from pyspec.sim import Conditions, Host, ProgramError, Simulation, SimulationErr
 INSTANT = 1e-7  # of the time scale: far less than any latency
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
 SETTLING = 20  # the fault-free period before `finish`, in time scales
-NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
-NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
-#: No program refuses a client's request with one of these.
-BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+LOGGED = "was caught and logged"  # ends the text of a tolerated exception
 UNAWAITED = re.compile(r"coroutine .* was never awaited")
-FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 
 
 class Signature(NamedTuple):
@@ -53,6 +58,7 @@ class Failure:
     index: int  # of the step
     reason: tuple[str, ...]
     differing: tuple[str, ...] = ()  # the variables that the checker could not explain
+    in_finish: bool = False  # no step is to blame; `index` is the last one
 
 
 class Run:
@@ -68,12 +74,19 @@ class Run:
         self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
         self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
         self.failure: Failure | None = None
+        self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.outcome: Outcome | None = None
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
         self.sim = Simulation(
-            adapter.nodes, self._start, schedule.seed, self._observe, conditions=conditions, version=schedule.form
+            adapter.nodes,
+            self._start,
+            schedule.seed,
+            self._observe,
+            conditions=conditions,
+            version=schedule.form,
+            sqlite_rollback="sqlite_rollback" in adapter.faults,
         )
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
@@ -81,6 +94,8 @@ class Run:
         self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
+        self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
+        self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
 
@@ -89,7 +104,12 @@ class Run:
         self._instance = self._call("__init__", self.adapter.cls)
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         try:
-            with self._noting_unawaited(), self.sim, self.tracer or nullcontext():
+            with (
+                self._noting_unawaited(),
+                noting_logged_exceptions(self._note_logged),
+                self.sim,
+                self.tracer or nullcontext(),
+            ):
                 for event in self.schedule.events:
                     self._enqueue(event)
                 if attach is not None:
@@ -185,11 +205,25 @@ class Run:
             return
         for action, arguments in dict.fromkeys(filter(None, (event.ending() for _, event in self.applied))):
             getattr(self.sim, action)(*arguments)
+        if not self._is_released_form:
+            for node in self.adapter.nodes:
+                self.sim.restart(node)  # it may have exited by itself
+            for node in dict.fromkeys(event.arguments[0] for _, event in self.applied if event.action == "drift"):
+                self.sim.drift(node, 1.0)
         self.sim.conditions = Conditions(_latencies(self.schedule.latency))
-        self._step_limit += 10 * self.adapter.steps
-        self._advance(self.sim.now + SETTLING * self.schedule.timescale)
-        if self.failure is None:
+        settled = self.sim.now + SETTLING * self.schedule.timescale
+        # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
+        for factor in (10, 100):
+            self._step_limit += factor * self.adapter.steps
+            self._advance(settled)
+            if self.failure is not None:
+                return
             self._assert("finish", self._instance.finish)
+            if self.failure is None or self.sim.now >= settled or self._is_released_form:
+                return
+            self.failure = None
+            self.judged["finish"] -= 1
+        self.judged["unsettled"] += 1
 
     def _start(self, host: Host) -> Any:
         host.role = self.adapter.roles[host.name]
@@ -212,10 +246,10 @@ class Run:
             self._client_raised(problem)
 
     def _client_raised(self, problem: Exception) -> None:
-        if isinstance(problem, BUGS) and not isinstance(problem, self.adapter.ignore):
+        if is_bug(problem, self.adapter.ignore):
             raise problem
-        if not self._is_expected(problem):
-            self._tolerate("a client call raised", problem, _traceback(problem))
+        if not is_expected(problem, self.adapter.ignore):
+            self._tolerate("a client call raised", problem, format_frames(problem))
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
@@ -231,6 +265,8 @@ class Run:
         self.changes.append(change)
         self.signatures.append(signature)
         self.observations.append(Observation(node, view, step.kind, step.causes, bool(step.sent_to)))
+        if self._logged:
+            self._judge_logged(step)
         if self._check is not None or program is None or self._errors_seen < len(self._errors):
             self._check_step(step, program)
         self._busy += signature is not None
@@ -291,31 +327,58 @@ class Run:
 
     def _assert(self, name: str, method: Callable[[dict[str, Any]], object]) -> None:
         programs = {node: program for node in self._views if (program := self.sim.program(node)) is not None}
+        self.judged[name] += 1
         try:
-            method(programs)
+            result = method(programs)
         except BaseException as problem:
             # `pytest.fail` raises a BaseException called Failed.
             if isinstance(problem, AssertionError) or type(problem).__name__ == "Failed":
-                self.failure = Failure("assertion", len(self.steps) - 1, _describe(problem, _traceback(problem)))
+                reason = describe(problem, format_frames(problem))
+                self.failure = Failure("assertion", len(self.steps) - 1, reason, in_finish=name == "finish")
             elif isinstance(problem, Exception | SystemExit):
                 raise self.adapter.raised(name, problem) from None
             else:
                 raise
+        else:
+            if result is False or inspect.isgenerator(result) or inspect.isawaitable(result):
+                message = f"`{name}` returned {'False' if result is False else 'code that has not run'}"
+                raise error("E0887", message, self.adapter.place_of(name), "its result is not used: write `assert`")
+
+    def _note_logged(self, problem: BaseException) -> None:
+        """Keeps only text: an exception that stayed alive would keep the handler's files and locks open."""
+        if is_expected(problem, self.adapter.ignore):
+            return
+        text = format_frames(problem)
+        frames = find_frames(text)
+        own = [frame for frame in frames if is_user_code(frame.file)] or frames
+        place = Span(own[-1].file, own[-1].line, 1) if own else self.adapter.place
+        self.tolerated[f"{type(problem).__name__} {LOGGED}", place] += 1
+        # A program that catches an exception itself has handled it, and a handler may refuse a request by raising one.
+        if is_bug(problem, self.adapter.ignore) and left_the_users_code(problem) and not self._is_released_form:
+            kind = "assertion" if isinstance(problem, AssertionError) else "exception"
+            reason = (*describe(problem, text), "a library caught this exception, and logged it")
+            self._logged.append(Failure(kind, len(self.steps), reason))
+
+    def _judge_logged(self, step: Step) -> None:
+        for failure in self._logged:
+            if self.failure is None and (failure.kind == "assertion" or not breaks_connection(step)):
+                self.failure = replace(failure, index=step.index)
+        self._logged.clear()
 
     def _read_errors(self) -> None:
         errors, self._errors_seen = self._errors[self._errors_seen :], len(self._errors)
         for raised in errors:
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
-                self.failure = Failure(kind, raised.step, _describe(raised.exception, raised.traceback))
+                self.failure = Failure(kind, raised.step, describe(raised.exception, raised.traceback))
 
     def _is_failure(self, raised: ProgramError) -> bool:
         """Returns whether an unhandled exception fails the run. Raises SpecError if the adapter is to blame."""
-        problem, frames = raised.exception, _frames(raised.traceback)
+        problem, frames = raised.exception, find_frames(raised.traceback)
         place = Span(frames[-1].file, frames[-1].line, 1) if frames else None
         if raised.in_start and all(event.action == "client" for _, event in self.applied):
             raise self.adapter.raised("start", problem, place)
-        if self._is_expected(problem):
+        if is_expected(problem, self.adapter.ignore):
             if raised.in_start:
                 self._tolerate("a node did not start: it raised", problem, raised.traceback)
             return False
@@ -323,7 +386,10 @@ class Run:
             return True
         if frames and frames[-1].function == "client" and frames[-1].file == self.adapter.place_of("client").file:
             raise self.adapter.raised("client", problem, place)
-        if self.steps[raised.step].kind == "network":
+        step = self.steps[raised.step]
+        # Libraries wrap a refusal in exceptions of their own.
+        is_broken = breaks_connection(step) or (refuses_connection(step) and not is_bug(problem))
+        if is_broken or (self._is_released_form and step.kind == "network"):
             self._tolerate("a broken connection left unhandled", problem, raised.traceback)
             return False
         if raised.time < self.sim.now and type(problem).__module__.partition(".")[0] not in sys.stdlib_module_names:
@@ -332,33 +398,11 @@ class Run:
             return False
         return True
 
-    def _is_expected(self, problem: BaseException) -> bool:
-        if isinstance(problem, BaseExceptionGroup):
-            return all(map(self._is_expected, problem.exceptions))
-        unreachable = isinstance(problem, OSError) and problem.errno in NETWORK_ERRNOS
-        return unreachable or isinstance(problem, NETWORK_ERRORS + self.adapter.ignore)
-
     def _tolerate(self, what: str, problem: BaseException, text: str) -> None:
-        frames = _frames(text)
+        frames = find_frames(text)
         place = Span(frames[-1].file, frames[-1].line, 1) if frames else self.adapter.place
         self.tolerated[f"{what} {type(problem).__name__}", place] += 1
 
 
 def _latencies(greatest: float) -> tuple[float, float]:
     return greatest / 10, greatest
-
-
-def _traceback(problem: BaseException) -> str:
-    return "".join(traceback.format_tb(problem.__traceback__))
-
-
-def _frames(text: str) -> list[SourceLine]:
-    """The frames of a printed traceback that are the program's or the adapter's."""
-    return [SourceLine(file, int(line), name) for file, line, name in FRAME.findall(text) if is_program(file)]
-
-
-def _describe(problem: BaseException, text: str) -> tuple[str, ...]:
-    """An exception, and the last frames of its traceback."""
-    lines = "".join(traceback.format_exception_only(problem)).strip()[:2000].splitlines()
-    lines += [f"  {frame.file}:{frame.line} in {frame.function}: {frame.text.strip()}" for frame in _frames(text)[-6:]]
-    return tuple(lines)

@@ -7,11 +7,13 @@ from dataclasses import dataclass
 from random import Random
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
+from pyspec.codecheck.claims import DISK_FAULTS, find_scope, name_files
 from pyspec.codecheck.crashes import lost_writes, torn_step
-from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.execution import LOGGED, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import SourceLine
@@ -46,11 +48,15 @@ class Counterexample:
     chart: tuple[str, ...]
     flaws: tuple[str, ...]  # with any of these declared flaws, the specification allows the run
     settings: tuple[str, ...]  # and with any of these, such as "LATE_TERMS=True"
+    in_finish: bool = False  # then `node`, `time` and `step` are only those of the last step
 
 
 @dataclass(frozen=True)
 class Findings:
-    """The result of a search or a replay. The verdict is "passed", "failed" or "unknown"."""
+    """The result of a search or a replay. The verdict is "passed", "failed" or "unknown".
+
+    It is "unknown" without a counterexample if something that was asked for was skipped.
+    """
 
     verdict: str
     spec: str | None
@@ -58,13 +64,15 @@ class Findings:
     steps: int
     undecided: int
     timescales: tuple[float, ...]
-    faults: tuple[str, ...]
+    faults: tuple[str, ...]  # those that took effect
     never_taken: tuple[str, ...]  # actions of the specification
     goals: tuple[str, ...]  # the `reachable` goals that some run reached
     hidden: tuple[str, ...]  # variables that the views leave out
     not_evaluated: tuple[str, ...]  # properties of the specification that runs are not checked against
     warnings: tuple[Diagnostic, ...]
     counterexample: Counterexample | None
+    scope: VerdictScope
+    fault_counts: dict[str, int]  # how often each of `faults` took effect
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -79,10 +87,11 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         reason=(*failure.reason, *lost_writes(run, step.index), *(torn_step(run, failure.index) if rejected else ())),
         schedule=run.failing_schedule(failure),
         original_events=original_events,
-        code=_code(run.lines[step.index]),
-        chart=tuple(message_chart(run, step.index)),
+        code=() if failure.in_finish else _code(run.lines[step.index]),
+        chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
         flaws=tuple(checker.explaining_flaws(run.observations, failure.index)) if checker and rejected else (),
         settings=tuple(checker.explaining_settings(run.observations, failure.index)) if checker and rejected else (),
+        in_finish=failure.in_finish,
     )
 
 
@@ -95,30 +104,62 @@ def _code(lines: list[SourceLine]) -> tuple[CodeLine, ...]:
     return tuple(CodeLine(line.file, line.line, line.function, line.text) for line in distinct[-MOST_LINES:])
 
 
-def findings(adapter: Adapter, totals: Totals, timescales: tuple[float, ...], found: Counterexample | None) -> Findings:
+def findings(
+    adapter: Adapter,
+    totals: Totals,
+    timescales: tuple[float, ...],
+    found: Counterexample | None,
+    *,
+    is_replay: bool = False,
+) -> Findings:
     """Sums up a search."""
     checker = adapter.checker
     warnings = [
-        Diagnostic("W0872", f"{what} ({times:,} times)" if times > 1 else what, place, severity="warning")
+        Diagnostic(
+            "W0877" if what.endswith(LOGGED) else "W0872",
+            f"{what} ({times:,} times)" if times > 1 else what,
+            place,
+            severity="warning",
+        )
         for (what, place), times in totals.tolerated.most_common(5)
     ]
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
+    warnings += _warn_of_unreached_files(adapter, totals)
+    scope = find_scope(adapter, totals, is_replay=is_replay)
+    checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
+    counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}
+    if found is None:
+        verdict = "passed" if all(claim.excused for claim in scope.skipped) else "unknown"
+    else:
+        verdict = "unknown" if found.kind == "unknown" else "failed"
     return Findings(
-        verdict="passed" if found is None else "unknown" if found.kind == "unknown" else "failed",
+        verdict=verdict,
         spec=adapter.spec,
         runs=totals.runs,
         steps=totals.steps,
         undecided=totals.undecided,
         timescales=timescales,
-        faults=tuple(sorted(adapter.faults)),
+        faults=tuple(counts),
         never_taken=tuple(name for name in checker.actions if name not in totals.actions) if checker else (),
         goals=tuple(sorted(totals.goals)),
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(checker.unevaluated) if checker else (),
         warnings=tuple(warnings),
         counterexample=found,
+        scope=scope,
+        fault_counts=counts,
     )
+
+
+def _warn_of_unreached_files(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
+    faults = " and ".join(fault for fault in DISK_FAULTS if fault in adapter.faults)
+    files = totals.reach.out_of_reach
+    if not faults:
+        return
+    for reason in sorted(set(files.values())):
+        names = name_files(sorted(name for name in files if files[name] == reason))
+        yield Diagnostic("W0876", f"{faults} cannot reach {names}: {reason}", adapter.place, severity="warning")
 
 
 def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:

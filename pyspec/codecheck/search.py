@@ -15,6 +15,7 @@ from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.nemesis import Nemesis
+from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.tracing import Tracer
@@ -52,7 +53,7 @@ class Trial:
     actions: frozenset[str]
     goals: frozenset[str]
     tolerated: Counter[tuple[str, Span]]
-    effects: Counter[str]  # how often each fault took effect
+    reach: Reach
 
     @classmethod
     def of(cls, run: Run) -> Trial:
@@ -67,7 +68,7 @@ class Trial:
             actions=frozenset(action for _, action in actions_taken(run)),
             goals=frozenset(run.outcome.goals if run.outcome else ()),
             tolerated=run.tolerated,
-            effects=run.sim.effects,
+            reach=Reach.of(run),
         )
 
 
@@ -83,7 +84,7 @@ class Totals:
     actions: set[str] = field(default_factory=set)
     goals: set[str] = field(default_factory=set)
     tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
-    effects: Counter[str] = field(default_factory=Counter)
+    reach: Reach = field(default_factory=Reach)
     failed: Trial | None = None
     shortest_undecided: Trial | None = None
     liveliest: Trial | None = None  # the accepted run in which the views changed most
@@ -101,7 +102,7 @@ class Totals:
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
-        self.effects += trial.effects
+        self.reach.add(trial.reach)
         if trial.failure is None:
             if self.liveliest is None or trial.changes > self.liveliest.changes:
                 self.liveliest = trial

@@ -109,7 +109,7 @@ def _is_alike(found: Failure, wanted: Failure) -> bool:
     """The fast search says "unknown" where the full one may reject."""
     if wanted.kind in ("rejected", "unknown"):
         return found.kind == "unknown" and bool(set(found.differing) & set(wanted.differing) or not wanted.differing)
-    return found.kind == wanted.kind
+    return (found.kind, found.in_finish) == (wanted.kind, wanted.in_finish)
 
 
 def _size(schedule: Schedule) -> tuple[int, int, float]:

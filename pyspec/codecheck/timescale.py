@@ -48,7 +48,8 @@ class Probe:
     def _without_faults(self) -> None:
         run, now = self.run, self.run.sim.now
         delivered = sum(step.kind == "message" for step in run.steps)
-        starting = [node for node in run.adapter.nodes if run.sim.program(node) is None]
+        started = {step.node for step in run.steps if step.kind == "start"}  # some may have exited since
+        starting = [node for node in run.adapter.nodes if node not in started]
         if (starting or delivered < MESSAGES * len(run.adapter.nodes)) and len(run.steps) < STEPS and now < LONGEST:
             self._call_clients()
             run.sim.at(now * 1.5, self._without_faults)

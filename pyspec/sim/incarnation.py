@@ -84,6 +84,8 @@ class Incarnation(Node):
         outer = self._enter()
         try:
             data = self._execute(data)
+            if machine.rate != 1 and (self.clock_reads or kind == "timer"):
+                machine.effects["drift"] += 1
             causes, self.causes = self.causes, ()
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
@@ -208,6 +210,7 @@ class Incarnation(Node):
     def kill(self) -> None:
         """Kill the process between two steps."""
         self.die()
+        self.machine.effects["crash"] += 1
         self._run.steps += 1
         self.crash(Step(self._run.steps - 1, self.machine.scheduler.now, self.name, "crash", (), None, None, ()))
 
@@ -237,9 +240,8 @@ class Incarnation(Node):
 
     def _count_crash(self) -> None:
         machine, effects = self.machine, self.machine.effects
-        effects["crash"] += 1
         if self.writes_left is not None and (self.writes_left < 0 or (self.writes_left == 0 and self.dies_after_step)):
-            effects["crash_in_write"] += 1
+            effects.update(("crash", "crash_in_write"))
         # Without files, connections or a reading of the monotonic clock, a power loss is no more than a kill.
         is_connected = self.links_up or any(found.remote for found in self.sockets.values())
         if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):

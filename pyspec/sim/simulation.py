@@ -399,7 +399,6 @@ class Simulation:
             machine.reasons.add("paused")
 
     def _drift(self, machine: Machine, rate: float) -> None:
-        machine.effects["drift"] += rate != machine.rate
         machine.set_rate(rate)
         if (process := self._process(machine)) is not None:
             process.loop.reschedule_timers()

@@ -18,5 +18,5 @@ class Latch:
 
 
 def adapter(spec=LATCH, members=None, **options):
-    options.setdefault("faults", ["delay"])
+    options.setdefault("faults", [])
     return pyspec.implements(spec, **options)(type("Adapter", (Latch,), members or {}))

@@ -96,8 +96,10 @@ def test_a_reset_breaks_connections_once(sim: Simulation) -> None:
     assert sim.program("a").events == sim.program("b").events == ["connected", "ConnectionResetError", "connected"]
 
 
-@pytest.mark.parametrize(("power_loss", "seen"), [(False, "end of stream"), (True, "ConnectionResetError")])
-def test_what_a_killed_node_has_sent_still_arrives(sim: Simulation, power_loss: bool, seen: str) -> None:
+@pytest.mark.parametrize(
+    ("power_loss", "seen"), [(False, ["end of stream", "ConnectionRefusedError", "connected"]), (True, [])]
+)
+def test_what_a_killed_node_has_sent_still_arrives(sim: Simulation, power_loss: bool, seen: list[str]) -> None:
     say(sim, "last words")
     sim.kill("a", power_loss)
     sim.run(2)
@@ -105,7 +107,7 @@ def test_what_a_killed_node_has_sent_still_arrives(sim: Simulation, power_loss: 
     sim.restart("a")
     sim.run(3)
     assert sim.program("b").lines == ["last words"]
-    assert sim.program("b").events == ["connected", seen, "ConnectionRefusedError", "connected"]
+    assert sim.program("b").events == ["connected", *seen]
 
 
 def test_streams_are_split_and_coalesced(sim: Simulation, steps: list[Step]) -> None:

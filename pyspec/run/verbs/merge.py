@@ -130,7 +130,10 @@ def _merge_campaign(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
         for campaign in shard["results"]:
             checks += outcomes.of_campaign(campaign, shard["exit_code"])
             out.print(f"seed {campaign['seed']}: {campaign['text']}")
-    return _conclude(_combine(checks, shards), out, {"results": _interleave(shards, "results")})
+    campaigns = _interleave(shards, "results")
+    return _conclude(
+        _combine(checks, shards), out, {"results": campaigns, **_join_scopes(campaigns, "campaign").to_json()}
+    )
 
 
 _MERGERS = {

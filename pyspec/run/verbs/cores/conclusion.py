@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.scope import VerdictScope
 from pyspec.refine import saving, unevaluated
 from pyspec.refine.loading import reference
 from pyspec.refine.mapping import ProtocolMapping
@@ -14,8 +15,10 @@ from pyspec.refine.strategies import report
 from pyspec.refine.strategies.campaign import Found
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.verbs.arguments import PathLike
+from pyspec.run.verbs.cores.claims import find_scope
 from pyspec.run.verbs.results import Result
 
 #: Called with each line that says how far a long run is. These lines are not part of the result's text.
@@ -59,8 +62,14 @@ def conclude(
     if left_out is not None:
         data = data | {"not_evaluated": [asdict(row) for row in left_out]}
     notes = list(unevaluated.lines(left_out or []))
+    scope = find_scope(mapping, data, has_failed=failure is not None)
+    data = data | dict(scope.to_json())
     if failure is None:
-        text = "\n".join([data["summary"], *(f"    {note}" for note in notes)])
+        out = Transcript()
+        out.print("\n".join([data["summary"], *(f"    {note}" for note in notes)]))
+        # The notes and the summary name what is excused.
+        write_scope(out, replace(scope, skipped=tuple(claim for claim in scope.skipped if not claim.excused)))
+        text = out.text.rstrip("\n")
         data = data | {"failure": None}
         if data["verdict"] == "incomplete":
             return CoreConclusion(text, data, exits.BUDGET, "the time ran out before everything was covered")
@@ -102,5 +111,6 @@ def publish(
         text=conclusion.text,
         outcomes=result.outcomes,
         _json=data | result.to_json(),
+        scope=VerdictScope.from_json(data),
         verdict=data["verdict"],
     )

@@ -16,6 +16,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
 from pyspec.base.fixed_hash import ProcessDied, with_fixed_hash
 from pyspec.base.resources import processors
+from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.findings import Findings
@@ -68,8 +69,12 @@ def refine(
         for line in [""] * bool(number) + list(check.lines()):
             out.print(line)
     result = RunResult(tuple(check.outcome() for check in checks))
-    data = {"file": file, "checks": [check.to_json() for check in checks], **result.to_json()}
-    return RefineRun(exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=data, checks=checks)
+    named = [(check.name, check.findings.scope) for check in checks]
+    scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
+    data = {"file": file, "checks": [check.to_json() for check in checks], **scope.to_json(), **result.to_json()}
+    return RefineRun(
+        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=data, scope=scope, checks=checks
+    )
 
 
 def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:

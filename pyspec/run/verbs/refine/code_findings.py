@@ -5,16 +5,18 @@ from __future__ import annotations
 import os
 import textwrap
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from itertools import groupby
 from typing import Any
 
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
 from pyspec.codecheck.findings import Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown
-from pyspec.run.reports.text import Line, plain
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Line, Transcript, plain
 
 MOST_EVENTS = 40
 
@@ -31,10 +33,29 @@ class AdapterCheck:
     replay: str | None = None
 
     @property
+    def checked(self) -> tuple[CheckedClaim, ...]:
+        """Each claim that was tested, and each fault that took effect."""
+        return self.findings.scope.checked
+
+    @property
+    def assumed(self) -> tuple[str, ...]:
+        """What the check takes for granted."""
+        return self.findings.scope.assumed
+
+    @property
+    def skipped(self) -> tuple[SkippedClaim, ...]:
+        """What was asked for or given, and was not checked."""
+        return self.findings.scope.skipped
+
+    @property
     def problem(self) -> str:
         """What went wrong, in one line; empty after a pass."""
         found = self.findings.counterexample
-        return "" if found is None else f"{found.node} at {found.time:.3f} s: {found.reason[0]}"
+        if found is not None:
+            place = "in `finish`" if found.in_finish else f"{found.node} at {found.time:.3f} s"
+            return f"{place}: {found.reason[0]}"
+        missing = ", ".join(claim.claim for claim in self.skipped if not claim.excused)
+        return f"no run failed, but this was not checked: {missing}" if missing else ""
 
     def outcome(self) -> Outcome:
         """Returns the check as one row of a run's result."""
@@ -46,10 +67,11 @@ class AdapterCheck:
         """Returns the entry of `checks`."""
         found, data = self.findings.counterexample, dict(vars(self.findings))
         data["warnings"] = [diagnostics.to_json(warning) for warning in self.findings.warnings]
+        del data["scope"]
         if found is not None:
             stored = {"schedule": found.schedule.to_json(), "saved": self.saved, "replay": self.replay}
             data["counterexample"] = asdict(found) | stored
-        return {"name": self.name, "seed": self.seed, **data}
+        return {"name": self.name, "seed": self.seed, **data, **self.findings.scope.to_json()}
 
     def lines(self) -> Iterator[Line]:
         """Yields the text."""
@@ -59,7 +81,11 @@ class AdapterCheck:
         yield Line(f"{self.name} {against}, {how}: {plural(result.runs, 'run')}, {plural(result.steps, 'step')}")
         if found is None or found.kind == "unknown":
             yield from map(Line, self._coverage())
+            yield from self._list_claims()
         yield from diagnostics.rendered(result.warnings)
+        if found is None and self.problem:
+            yield Line(plain(f"unknown: {self.problem}"), "bold yellow")
+            return
         if found is None:
             yield Line("passed: no run failed", "bold green")
             return
@@ -70,15 +96,26 @@ class AdapterCheck:
         result = self.findings
         if self.seed is not None:
             scales = " and ".join(f"{scale:g} s" for scale in result.timescales)
-            yield f"  time scale {scales}; faults: {', '.join(result.faults) or 'none'}"
+            yield f"  time scale {scales}"
         for title, names in (
             ("actions that the code never took", result.never_taken),
             ("goals reached", result.goals),
             ("variables that the view leaves out", result.hidden),
-            ("properties that were not evaluated", result.not_evaluated),
         ):
             if names:
                 yield f"  {title}: {', '.join(names)}"
+
+    def _list_claims(self) -> list[Line]:
+        """The three lists, with all faults that took effect on one line."""
+        scope: VerdictScope = self.findings.scope
+        counts = self.findings.fault_counts
+        checked = [claim for claim in scope.checked if claim.claim not in counts]
+        if counts:
+            extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
+            checked.append(CheckedClaim("faults, by the times they took effect", "sampled", extent))
+        lines: list[Line] = []
+        write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)))
+        return lines
 
     def _counterexample(self, found: Counterexample) -> Iterator[str]:
         yield from (f"  {line}" for line in found.reason[1:])

@@ -76,7 +76,7 @@ class Job:
         adapter, began = prepared(cls), time.monotonic()
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes)
         with _silenced():
-            timescales = campaign.timescales_of(adapter)
+            timescales, failed_probe = campaign.probe(adapter)
         if schedule is not None:
             return campaign.replay(adapter, schedule)
         most_runs = self.runs or (sys.maxsize if seconds else adapter.runs)
@@ -91,6 +91,8 @@ class Job:
 
         with _workers(cls, min(self.jobs, most_runs or LAG, LAG)) as start:
             totals = search(adapter, start, self.seed, timescales, go_on, began + (seconds or math.inf) + GRACE)
+        if totals.failed is None and failed_probe is not None:
+            totals.add(failed_probe)
         return campaign.conclude(
             adapter, totals, timescales, lambda left: progress(f"{cls.__name__}: shrinking, {plural(left, 'event')}")
         )

@@ -1,0 +1,101 @@
+"""What a search of a user's program checked, assumed and skipped."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from types import MappingProxyType
+
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.search import Totals
+
+Claim = CheckedClaim | SkippedClaim
+DISK_FAULTS = ("crash_in_write", "power_loss", "sqlite_rollback")
+MOST_FILES = 3
+#: Why a fault may have had no effect.
+NO_EFFECT = MappingProxyType(
+    {
+        "crash_in_write": "no crash fell on a file operation",
+        "power_loss": "no node with files or connections lost power",
+        "sqlite_rollback": "no node with an SQLite database lost power",
+        **dict.fromkeys(("loss", "duplication", "reordering"), "no datagram met it"),
+        **dict.fromkeys(("delay", "partition", "reset"), "no message or connection met it"),
+        "unreliable_send": "no message of `me.send` was lost, duplicated or reordered",
+    }
+)
+
+
+def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictScope:
+    """Returns the three lists. A replay is asked to run one schedule, so whatever that leaves out is excused."""
+    claims = [
+        *_judge_specification(adapter, totals, is_replay),
+        *_judge_methods(adapter, totals),
+        *_judge_faults(adapter, totals, is_replay),
+    ]
+    flaws = adapter.checker.flaws if adapter.checker else ()
+    return VerdictScope(
+        (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
+        tuple(f"the flaw {flaw} is tolerated" for flaw in flaws),
+        (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
+    )
+
+
+def name_files(files: list[str]) -> str:
+    """Returns the first few of some files."""
+    more = len(files) - MOST_FILES
+    return ", ".join(files[:MOST_FILES]) + (f" and {more:,} more" if more > 0 else "")
+
+
+def _describe_runs(totals: Totals) -> str:
+    return f"{plural(totals.runs, 'run')}, {plural(totals.steps, 'step')}"
+
+
+def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    checker = adapter.checker
+    if checker is None:
+        return
+    names = ["refinement", *checker.evaluated]
+    if totals.undecided:
+        yield from (SkippedClaim(name, f"undecided in {plural(totals.undecided, 'run')}") for name in names)
+    elif not totals.changes:
+        yield from (SkippedClaim(name, "no view ever changed, so no step was compared", is_replay) for name in names)
+    else:
+        yield from (CheckedClaim(name, "sampled", _describe_runs(totals)) for name in names)
+        unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
+        yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
+    yield from (SkippedClaim(name, reason, excused=True) for name, reason in checker.unevaluated.items())
+
+
+def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
+    judged = totals.reach.judged
+    yield CheckedClaim("exceptions", "sampled", _describe_runs(totals))
+    yield from (SkippedClaim(kind.__name__, "named in ignore=", excused=True) for kind in adapter.ignore)
+    for name in filter(adapter.has, ("check", "finish")):
+        if sys.flags.optimize:
+            yield SkippedClaim(name, "Python runs with -O or PYTHONOPTIMIZE, which removes `assert`")
+        elif name == "finish" and judged["unsettled"]:
+            runs = plural(judged["unsettled"], "run")
+            yield SkippedClaim(name, f"it failed in {runs} that used up all steps before settling; raise steps=")
+        elif judged[name]:
+            yield CheckedClaim(name, "sampled", _describe_runs(totals))
+        else:
+            yield SkippedClaim(name, "no run got so far")
+
+
+def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    reach = totals.reach
+    for fault in sorted(adapter.faults):
+        excused = is_replay or fault not in adapter.named_faults
+        if fault in DISK_FAULTS and reach.out_of_reach:
+            yield SkippedClaim(fault, f"out of reach: {name_files(sorted(reach.out_of_reach))}", excused)
+        elif reach.effects[fault]:
+            yield CheckedClaim(fault, "sampled", f"took effect {plural(reach.effects[fault], 'time')}")
+        else:
+            reason = "not in this schedule" if is_replay else NO_EFFECT.get(fault, "it never took effect")
+            yield SkippedClaim(fault, reason, excused)
+    if reach.default_commits and "power_loss" in adapter.faults and "sqlite_rollback" not in adapter.faults:
+        files = name_files(sorted(reach.default_commits))
+        reason = f"off by default; SQLite promises the last commit to {files} only with synchronous=EXTRA or WAL"
+        yield SkippedClaim("sqlite_rollback", reason, excused=True)

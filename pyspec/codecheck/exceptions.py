@@ -1,0 +1,63 @@
+"""Tells the exceptions that a correct program may meet from those that show a bug, and describes them."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import re
+import traceback
+
+from pyspec.codecheck.tracing import SourceLine, is_program
+from pyspec.sim import Step
+
+NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
+NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
+#: No program refuses a client's request with one of these.
+BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
+BREAKS = ("connection reset", "connection timed out", "link down")
+REFUSALS = ("connection refused", "port unreachable")
+
+
+def is_expected(problem: BaseException, ignore: tuple[type[BaseException], ...]) -> bool:
+    """Returns whether a program may leave an exception unhandled without a warning."""
+    if isinstance(problem, BaseExceptionGroup):
+        return all(is_expected(member, ignore) for member in problem.exceptions)
+    unreachable = isinstance(problem, OSError) and problem.errno in NETWORK_ERRNOS
+    return unreachable or isinstance(problem, NETWORK_ERRORS + ignore)
+
+
+def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ()) -> bool:
+    """Returns whether an exception, or a member of a group, is a plain mistake such as a `TypeError`."""
+    if isinstance(problem, BaseExceptionGroup):
+        return any(is_bug(member, ignore) for member in problem.exceptions)
+    return isinstance(problem, BUGS) and not isinstance(problem, ignore)
+
+
+def breaks_connection(step: Step) -> bool:
+    """Returns whether a connection broke in a step. Accepting, connecting and an orderly end are no breaks."""
+    # The end of a stream has the closing step as its cause, unless the peer was killed, perhaps within a message.
+    return step.kind == "network" and (step.data in BREAKS or (step.data == "connection closed" and not step.causes))
+
+
+def refuses_connection(step: Step) -> bool:
+    """Returns whether a node learned in a step that nothing listens at an address."""
+    return step.kind == "network" and step.data in REFUSALS
+
+
+def format_frames(problem: BaseException) -> str:
+    """Returns the traceback of an exception; for a group, with those of its members."""
+    members = problem.exceptions if isinstance(problem, BaseExceptionGroup) else ()
+    return "".join([*traceback.format_tb(problem.__traceback__), *map(format_frames, members)])
+
+
+def find_frames(text: str) -> list[SourceLine]:
+    """Returns the frames of a printed traceback that are the program's or the adapter's."""
+    return [SourceLine(file, int(line), name) for file, line, name in FRAME.findall(text) if is_program(file)]
+
+
+def describe(problem: BaseException, text: str) -> tuple[str, ...]:
+    """Returns an exception, and the last frames of its traceback."""
+    lines = "".join(traceback.format_exception_only(problem)).strip()[:2000].splitlines()
+    frames = find_frames(text)[-6:]
+    return (*lines, *(f"  {frame.file}:{frame.line} in {frame.function}: {frame.text.strip()}" for frame in frames))

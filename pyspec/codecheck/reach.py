@@ -1,0 +1,34 @@
+"""How far runs got: which faults took effect, which files were out of reach, and what was judged."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+from pyspec.codecheck.execution import Run
+
+
+@dataclass
+class Reach:
+    """The evidence of one run, or the sum of several."""
+
+    effects: Counter[str] = field(default_factory=Counter)  # how often each fault took effect
+    judged: Counter[str] = field(default_factory=Counter)  # as in `Run`
+    viewed: set[str] = field(default_factory=set)  # the nodes that showed a view
+    out_of_reach: dict[str, str] = field(default_factory=dict)  # file -> why
+    default_commits: set[str] = field(default_factory=set)  # SQLite's databases with its default settings
+
+    @classmethod
+    def of(cls, run: Run) -> Reach:
+        """Reads a run that has ended."""
+        sim = run.sim
+        viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
+        return cls(sim.effects, run.judged, viewed, sim.out_of_reach, sim.default_commits)
+
+    def add(self, other: Reach) -> None:
+        """Counts another run."""
+        self.effects += other.effects
+        self.judged += other.judged
+        self.viewed |= other.viewed
+        self.out_of_reach |= other.out_of_reach
+        self.default_commits |= other.default_commits

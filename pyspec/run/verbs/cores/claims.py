@@ -1,0 +1,64 @@
+"""What a campaign, an exhaustive search or guided walks of a core checked and skipped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
+from pyspec.refine.mapping import ProtocolMapping
+from pyspec.refine.specification.abstract import declared
+
+Json = Mapping[str, Any]
+
+
+def find_scope(mapping: ProtocolMapping, data: Json, *, has_failed: bool) -> VerdictScope:
+    """Returns the three lists for the JSON `data` of a strategy."""
+    path = mapping.abstract.path
+    evidence, extent = _describe_evidence(data)
+    checked = [CheckedClaim("refinement", evidence, extent)]
+    rows = data.get("not_evaluated", ())
+    skipped = [SkippedClaim(_name_property(row, path.name), row["reason"], excused=True) for row in rows]
+    left_out = {row["name"] for row in rows if row["spec"] == path.name and not row["partly"]}
+    partly = {row["name"] for row in rows if row["spec"] == path.name and row["partly"]}
+    for prop in declared(path):
+        if prop.kind in ("invariant", "step") and prop.name not in left_out:
+            checked.append(CheckedClaim(prop.name, "sampled" if prop.name in partly else evidence, extent))
+    skipped += _list_unreached(mapping, data, has_failed)
+    return VerdictScope(tuple(checked), (), tuple(skipped))
+
+
+def _name_property(row: Json, own_spec: str) -> str:
+    name: str = row["name"] if row["spec"] == own_spec else f"{row['name']} of {row['spec']}"
+    return f"{name} at some steps" if row["partly"] else name
+
+
+def _describe_evidence(data: Json) -> tuple[Evidence, str]:
+    if data["way"] == "exhaustive":
+        states = plural(sum(world["states"] for world in data["worlds"]), "state")
+        names = ", ".join(world["world"] for world in data["worlds"])
+        return "exhaustive" if data["evidence"] == "exhaustive" else "bounded", f"{states} of {names}"
+    if data["way"] == "guided":
+        total = len(data["shown"]) + len(data["missing"])
+        return "sampled", f"walks that covered {len(data['shown']):,} of {plural(total, 'behaviour')}"
+    return "sampled", f"{plural(sum(data['runs'].values()), 'run')}, {plural(data['steps'], 'step')}"
+
+
+def _list_unreached(mapping: ProtocolMapping, data: Json, has_failed: bool) -> Iterator[SkippedClaim]:
+    ended = "the search ended at a failure" if has_failed else "the time ran out"
+    if data["way"] == "exhaustive":
+        searched = {world["world"]: world["complete"] for world in data["worlds"]}
+        for name in mapping.configurations():
+            if name not in searched:
+                reason = ended if has_failed else "not named with --configuration"
+                yield SkippedClaim(f"the configuration {name}", reason, excused=True)
+            elif not searched[name]:
+                yield SkippedClaim(f"the rest of the configuration {name}", ended)
+    elif data["way"] == "guided":
+        for action in dict.fromkeys(behaviour["action"] for behaviour in data["missing"]):
+            yield SkippedClaim(f"behaviours of {action}", ended)
+    for action in data.get("never_tried", ()):
+        yield SkippedClaim(action, "coverage-guided walks never reached it", excused=True)
+    for action, reason in sorted(mapping.unimplemented.items()):
+        yield SkippedClaim(action, f"not implemented: {reason}", excused=True)
