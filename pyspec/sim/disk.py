@@ -186,7 +186,7 @@ class Disk:
         """Add to `out_of_reach` the files whose content is not what the recorded changes give."""
         for path in _list_files(self.root):
             # SQLite rebuilds its shared memory from the log after a crash.
-            if path in self.out_of_reach or (path.endswith("-shm") and path.removesuffix("-shm") in self.files):
+            if path in self.out_of_reach or (path.endswith("-shm") and self.has_databases):
                 continue
             file = self.files.get(path)
             with suppress(OSError):  # the program has made it unreadable

@@ -112,7 +112,7 @@ class AdapterCheck:
         checked = [claim for claim in scope.checked if claim.claim not in counts]
         if counts:
             extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
-            checked.append(CheckedClaim("faults, by the times they took effect", "sampled", extent))
+            checked.append(CheckedClaim("faults that took effect", "sampled", extent))
         lines: list[Line] = []
         write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)))
         return lines
