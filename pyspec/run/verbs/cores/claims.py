@@ -13,8 +13,8 @@ from pyspec.refine.specification.abstract import declared
 Json = Mapping[str, Any]
 
 
-def find_scope(mapping: ProtocolMapping, data: Json, *, has_failed: bool) -> VerdictScope:
-    """Returns the three lists for the JSON `data` of a strategy."""
+def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> VerdictScope:
+    """Returns the three lists for the JSON `data` of a strategy. `failure` is the kind of its rejection, if any."""
     path = mapping.abstract.path
     evidence, extent = _describe_evidence(data)
     checked = [CheckedClaim("refinement", evidence, extent)]
@@ -25,7 +25,10 @@ def find_scope(mapping: ProtocolMapping, data: Json, *, has_failed: bool) -> Ver
     for prop in declared(path):
         if prop.kind in ("invariant", "step") and prop.name not in left_out:
             checked.append(CheckedClaim(prop.name, "sampled" if prop.name in partly else evidence, extent))
-    skipped += _list_unreached(mapping, data, has_failed)
+    skipped += _list_unreached(mapping, data, failure is not None)
+    if failure == "unknown":
+        skipped += [SkippedClaim(claim.claim, "inference gave up on a run") for claim in checked]
+        checked = []
     return VerdictScope(tuple(checked), (), tuple(skipped))
 
 

@@ -62,7 +62,7 @@ def conclude(
     if left_out is not None:
         data = data | {"not_evaluated": [asdict(row) for row in left_out]}
     notes = list(unevaluated.lines(left_out or []))
-    scope = find_scope(mapping, data, has_failed=failure is not None)
+    scope = find_scope(mapping, data, None if failure is None else failure.rejection.kind)
     data = data | dict(scope.to_json())
     if failure is None:
         out = Transcript()
