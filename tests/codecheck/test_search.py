@@ -53,7 +53,7 @@ VALID = Schedule(1, 0.5, 2.0, (Event(1.0, "kill", ("n1", None)),)).to_json()
     [
         ("{", "not a valid schedule"),
         ([], "no `form`"),
-        (VALID | {"form": 2}, "version 2"),
+        (VALID | {"form": 3}, "version 3"),
         (VALID | {"until": float("inf")}, "`until`"),
         (VALID | {"events": [[1, "run", 5]]}, "is no event"),
         (VALID | {"events": [[1, "pause", "n7"]]}, "not one of the nodes n1"),
@@ -69,7 +69,7 @@ def test_an_invalid_schedule_is_refused(tmp_path, content, message):
 def test_a_schedule_of_the_first_version_opens_as_windows_saves_it(tmp_path):
     text = '{"form": 1, "seed": 1, "timescale": 0.5, "until": 2.0, "events": [\r\n[1.0, "kill", "n1", null]]}'
     (tmp_path / "s.json").write_bytes(text.encode("utf-8-sig"))
-    assert read_schedule(str(tmp_path / "s.json"), ["n1"]).to_json() == VALID
+    assert read_schedule(str(tmp_path / "s.json"), ["n1"]).to_json() == VALID | {"form": 1}
 
 
 def giving_up(monkeypatch, when):
