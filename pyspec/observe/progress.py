@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
+from pyspec.observe.inventory import Inventory
+
 INTERVAL = 2.0  #: seconds between two reports
 
 
@@ -13,7 +15,8 @@ class OutOfTime(Exception):
 
 
 class Progress:
-    """Readers call `expect` with the size of their input, and `advance` about once per megabyte or file."""
+    """Readers call `expect` with the size of their input, and `advance` about once per megabyte or file.
+    They note in `files` which files they read."""
 
     def __init__(
         self,
@@ -22,6 +25,7 @@ class Progress:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self.done = self.total = 0
+        self.files = Inventory()
         self._report, self._clock = report, clock
         self._end = None if max_seconds is None else clock() + max_seconds
         self._next = clock() + INTERVAL

@@ -31,7 +31,9 @@ HERE = Path(__file__).parent
 class Observer(Protocol):
     """The interface of `observe.py`. `SPEC` is a library name or a .pspec file in the system's folder; `SOURCES`
     describes the input files for messages. An optional `compare(sources, progress)` returns a list of `Comparison`,
-    which then decide the verdict, or None for sources that `observe` reads."""
+    which then decide the verdict, or None for sources that `observe` reads. If there is `IRRELEVANT`, a list of globs,
+    then every other file that is not noted in `progress.files` is listed as skipped; one that matches a glob of
+    `EVIDENCE` forbids a pass."""
 
     SPEC: str
     SOURCES: str
@@ -103,7 +105,14 @@ class System:
             return None
         with self.user_errors("observe.py"):
             found = self.observer.compare(sources, progress)
-        return None if found is None else self._comparisons(found)
+        if found is None:
+            return None
+        if not hasattr(self.observer, "IRRELEVANT"):
+            return self._comparisons(found)
+        *others, last = self._comparisons(found)
+        with self.user_errors("observe.py"):
+            skipped = progress.files.skipped(sources, self.observer.IRRELEVANT, getattr(self.observer, "EVIDENCE", ()))
+        return iter([*others, replace(last, skipped_files=skipped)])
 
     def _comparisons(self, found: Iterable[Comparison]) -> Iterator[Comparison]:
         count = 0

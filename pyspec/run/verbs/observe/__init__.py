@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.scope import VerdictScope
 from pyspec.base.words import duration, size
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import RunResult
@@ -102,7 +103,10 @@ def observe(
     report |= RunResult(found).to_json()
     code = report["exit_code"]
     suspects = tuple(report["suspects"])
-    return ObserveRun(exit_code=code, text=out.text, outcomes=found, _json=report, traces=traces, suspects=suspects)
+    scope = VerdictScope.from_json(report)
+    return ObserveRun(
+        exit_code=code, text=out.text, outcomes=found, _json=report, scope=scope, traces=traces, suspects=suspects
+    )
 
 
 def _traces(report: JsonObject) -> tuple[ObservedTrace, ...]:
@@ -148,7 +152,9 @@ def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Pa
         out.print(f"no chart: these files show no steps of {chosen.spec.name}")
     suspects = sorted({name for one in found for name in one["suspects"]})
     about = {"system": chosen.name, "protocol": chosen.spec.stem}
-    return {**about, "verdict": worst.summary["verdict"], "suspects": suspects, "traces": found}
+    scopes = [(one["name"] or chosen.name, VerdictScope.from_json(one["scope"])) for one in found]
+    scope = scopes[0][1] if len(scopes) == 1 else VerdictScope.join(scopes)
+    return {**about, "verdict": worst.summary["verdict"], "suspects": suspects, "traces": found, **scope.to_json()}
 
 
 def _until_time_is_up(
@@ -176,8 +182,9 @@ def _until_time_is_up(
             raise
         read = f", with {size(min(progress.done, progress.total))} of {size(progress.total)} read"
         reason = f"time ran out after {duration(options.max_seconds or 0)}{read if progress.total else ''}"
-        stopped = Comparison(unit="events", checked=0, total=0, servers=(), omitted=[Omission(None, reason, True)])
-        yield _Checked(comparing.summary(stopped, None), [f"no verdict: {reason}"])
+        rest = Omission(None, reason, True, observing.MORE_TIME)
+        stopped = Comparison(unit="events", checked=0, total=0, servers=(), omitted=[rest])
+        yield _Checked(comparing.summary(stopped, None), [f"no verdict: {reason}", f"  to decide: {rest.to_decide}"])
 
 
 def _checked(

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.words import count
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs.observe import observing
 
 if TYPE_CHECKING:
-    from pyspec.observe.comparison import Comparison, Finding, Omission
+    from pyspec.observe.comparison import Comparison, Finding
     from pyspec.observe.systems import System
 
 SHOWN = 10  #: findings in the text; the JSON has all
@@ -47,8 +49,13 @@ def lines(system: System, one: Comparison, window: observing.Validated | None) -
         out.append(f"and {count(len(findings) - SHOWN)} more; --json lists them all")
     checked = f"checked {count(one.checked)} of {count(one.total)} {one.unit} on {', '.join(one.servers)}"
     out.append(checked if findings else f"{about}{_LABELS.get(one.verdict, one.verdict)}: {checked}")
-    out += [f"  not checked: {_omission_text(part)}" for part in one.omitted]
+    out += [f"  not checked: {part}" for part in one.omitted]
+    # The lines above already have the counts, the omissions and the open findings.
+    rest = Transcript()
+    write_scope(rest, replace(one, checked=0, omitted=(), findings=()).scope)
+    out += rest.text.splitlines()
     out += [f"  {note}" for note in one.notes]
+    out += [f"  to decide: {step}" for step in one.next_steps]
     if window is not None and window.verdict == "rejected" and one.verdict in ("harmful", "rejected"):
         out.append(f"the first step that {system.spec.name} does not allow:")
         out += observing.rejection_lines(window)
@@ -57,7 +64,10 @@ def lines(system: System, one: Comparison, window: observing.Validated | None) -
 
 def _finding_lines(system: System, finding: Finding, about: str) -> list[str]:
     out = [f"{about}{_LABELS.get(finding.verdict, finding.verdict)}: {finding.summary}"]
-    out += [f"  {line}" for line in finding.details]
+    out += [f"  {line}" for line in (*finding.details, *finding.sides)]
+    holders = [", ".join(side.servers) for side in finding.sides if side.count or side.at_least]
+    if holders:
+        out.append(f"  keep a copy of the files of {' and of '.join(holders)}: they may have the only copy of these")
     if finding.suspects and finding.verdict != "unknown":
         out.append(f"  suspects: {', '.join(finding.suspects)}")
     return out + [f"  known flaw {name}: {_flaw_text(system, name)}".rstrip(": ") for name in finding.flaws]
@@ -68,10 +78,6 @@ def _flaw_text(system: System, name: str) -> str:
 
     flaws = load_spec(system.spec).flaws
     return next((" ".join((flaw.doc or "").split()) for flaw in flaws if flaw.name == name), "")
-
-
-def _omission_text(part: Omission) -> str:
-    return part.reason if part.count is None else f"{count(part.count)} {part.reason}"
 
 
 def summary(one: Comparison, window: observing.Validated | None) -> dict[str, Any]:
@@ -93,4 +99,7 @@ def summary(one: Comparison, window: observing.Validated | None) -> dict[str, An
         "findings": [asdict(finding) for finding in one.findings],
         "suspects": one.suspects,
         "notes": list(one.notes),
+        "unseen": [asdict(part) for part in one.unseen],
+        "to_decide": one.next_steps,
+        "scope": one.scope.to_json(),
     }

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import error
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 
 if TYPE_CHECKING:
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 
 SHOWN = 6  #: events shown before the rejected one
 STEPS = 12  #: steps in a chart
+MORE_TIME = "run it again with a higher --max-seconds, or on a shorter recording"
 
 
 @dataclass(frozen=True)
@@ -188,7 +190,18 @@ def summary(one: Validated) -> dict[str, Any]:
         "omitted": [],
         "findings": [],
         "suspects": [],
+        "unseen": [],
+        "to_decide": [MORE_TIME] if one.verdict == "unknown" else [],
+        "scope": _scope(one).to_json(),
     }
+
+
+def _scope(one: Validated) -> VerdictScope:
+    extent = f"{count(_accepted(one))} of {count(len(one.events))}"
+    skipped = [SkippedClaim(f"whether {promise}", "time ran out") for promise in one.undecided]
+    if one.result.verdict == "unknown":
+        skipped.append(SkippedClaim(f"the events from {count(_accepted(one) + 1)} on", "the search was incomplete"))
+    return VerdictScope((CheckedClaim("events", "bounded", extent),), (), tuple(skipped))
 
 
 def draw(system: System, one: Validated, verdict: Sequence[str], target: Path) -> None:
