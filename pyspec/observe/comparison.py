@@ -96,7 +96,7 @@ class Comparison:
 
     @property
     def verdict(self) -> Verdict:
-        """The verdict of the worst finding. It is "unknown" at best if nothing was checked, or a skip is not excused."""
+        """The verdict of the worst finding. It is "unknown" at best if nothing was checked, or too little."""
         is_complete = self.checked > 0 and all(claim.excused for claim in self.scope.skipped)
         return worst(["accepted" if is_complete else "unknown", *(finding.verdict for finding in self.findings)])
 

@@ -78,6 +78,11 @@ class Inventory:
             yield from self._unnoted(os.path.join(path, name), is_irrelevant, above | {real})
 
 
+def is_litter(path: str) -> bool:
+    """Whether a file system or an archiver added this file."""
+    return _matcher(_LITTER)(path)
+
+
 def _matcher(patterns: Iterable[str]) -> Callable[[str], bool]:
     """Returns a test of whether a path ends with one of the globs. A `*` stays within one part of the path."""
     by_length: dict[int, list[str]] = {}

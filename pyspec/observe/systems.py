@@ -98,6 +98,11 @@ class System:
         """The module `drive.py`, a `Driver`. Raises SpecError."""
         return self._load("drive", ("PROGRAMS", "SETTINGS", "version", "drive"))
 
+    @property
+    def takes_archives(self) -> bool:
+        """Whether archives are unpacked for it. A reader of a user without `IRRELEVANT` may open them itself."""
+        return self._is_bundled or hasattr(self.observer, "IRRELEVANT")
+
     def compare(self, sources: Sequence[Path], progress: Progress) -> Iterator[Comparison] | None:
         """Compares the servers' data directly. Returns None if the sources are to be validated as traces.
         Raises SpecError or OutOfTime."""

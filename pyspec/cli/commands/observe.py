@@ -29,9 +29,14 @@ from pyspec.observe.systems import systems
 def command(name: str, sources: tuple[Path, ...], **given: Any) -> int:
     """Compare the files of real servers, and name lost or diverging writes.
 
-    SYSTEM is a bundled system, or your own folder with an observe.py and a map.toml. Each SOURCE is a log, recording
-    or data folder of its servers or clients; it is only read. See docs/observing.md.
+    The verdict comes from comparing the files; the specification only illustrates the first finding. Only recordings
+    of clients and .jsonl files of events are validated against it. "accepted" means that every position from the first
+    common one on is accounted for on every server. Files and ranges that were not seen are listed.
 
-    Exit codes: 0 accepted, 1 harmful or rejected, 2 the input is not understood, 3 no verdict.
+    SYSTEM is a bundled system, or your own folder with an observe.py and a map.toml. Each SOURCE is a log, recording
+    or data folder, or an archive of one (.tar, .tar.gz, .tar.zst, .zip); it is only read. See docs/observing.md.
+
+    Exit codes: 0 accepted, 1 harmful or rejected, 2 the input is not understood, 3 no verdict (it says what
+    would decide it).
     """
     return call(run.observe, name, sources, progress=True, **given).exit_code

@@ -1,7 +1,7 @@
 """Records scenarios on real servers, and compares the verdicts of `pyspec observe` with what each scenario knows.
 
 A system's module defines `scenario(random, faulty, installation, cluster)`, which yields cases, and either `PROGRAM`
-or `installations()`.
+or `installations()`. A further module for a system names it in `SYSTEM`.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def cases_in(folder: Path) -> tuple[str, list[Case]]:
 
 def judge(system: str, case: Case) -> tuple[str, str]:
     """The outcome of a case, and the text that `observe` printed."""
-    result = run.observe(system, case.sources)
+    result = run.observe(getattr(module_of(system), "SYSTEM", system), case.sources)
     if result.exit_code == 1 and case.fault is not None:
         return "found" if set(result.suspects) <= set(case.culprits) else "WRONG SUSPECT", result.text
     if case.fault is not None and not case.shown:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import itertools
+import json
 import tempfile
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, closing, nullcontext
+from contextlib import ExitStack, closing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -31,8 +32,10 @@ from pyspec.run.verbs.observe import comparing, observing
 from pyspec.run.verbs.results import Result, failing_as
 
 if TYPE_CHECKING:
+    from pyspec.observe.comparison import Comparison
     from pyspec.observe.progress import Progress
     from pyspec.observe.systems import System
+    from pyspec.observe.unpacked import Unpacked
 
 #: The exit code of each verdict, from the best verdict to the worst.
 _EXITS = {"accepted": exits.OK, "unknown": exits.BUDGET, "harmful": exits.FAILED, "rejected": exits.FAILED}
@@ -71,11 +74,11 @@ def observe(
     on_line: OnLine | None = None,
     progress: bool = False,
 ) -> ObserveRun:
-    """Checks the logs or data files of real servers, as `pyspec observe` does.
+    """Compares the logs or data files of real servers, as `pyspec observe` does.
 
     `system` is a bundled one, such as "etcd", or a folder with an `observe.py` and a `map.toml`.
-    A `demo` starts real servers on this machine instead. It passes if they ran, whatever their verdicts.
-    With `progress`, a terminal shows how much has been read.
+    A source may be a tar or zip archive. A `demo` starts real servers on this machine instead.
+    It passes if they ran, whatever their verdicts. With `progress`, a terminal shows how much has been read.
     """
     from pyspec.observe import systems
 
@@ -134,13 +137,21 @@ class _Checked:
 
 def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options) -> JsonObject:
     """Reads the sources and writes each verdict. Only the events of the worst stay in memory, for the chart."""
+    from pyspec.observe.unpacked import Unpacked
+
     found: list[JsonObject] = []
     worst = None
-    for one in _until_time_is_up(out, chosen, sources, folder, options):
-        found.append(one.summary)
-        worst = max(worst or one, one, key=lambda checked: list(_EXITS).index(checked.summary["verdict"]))
-        for line in one.lines:
-            out.print(plain(line))
+    with Unpacked() as unpacked:
+        for checked in _until_time_is_up(out, chosen, sources, unpacked, folder, options):
+            one = _Checked(unpacked.rename(checked.summary), unpacked.rename(checked.lines), checked.events)
+            found.append(one.summary)
+            worst = max(worst or one, one, key=lambda checked: list(_EXITS).index(checked.summary["verdict"]))
+            for line in one.lines:
+                out.print(plain(line))
+    if unpacked and options.keeps:
+        for file in folder.glob("trace*/*.jsonl"):
+            events = map(json.loads, file.read_text(encoding="utf-8").splitlines())
+            file.write_text("".join(json.dumps(unpacked.rename(event)) + "\n" for event in events), encoding="utf-8")
     if len(found) > 1:
         tally = Counter(one["verdict"] for one in found)
         out.print("total: " + ", ".join(f"{number} {verdict}" for verdict, number in tally.items()))
@@ -158,7 +169,7 @@ def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Pa
 
 
 def _until_time_is_up(
-    out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options
+    out: Printer, chosen: System, sources: Sequence[Path], unpacked: Unpacked, folder: Path, options: _Options
 ) -> Iterator[_Checked]:
     """Yields the results. If the time limit ends the work, the last one says so."""
     from pyspec.observe.comparison import Comparison, Omission
@@ -173,7 +184,8 @@ def _until_time_is_up(
     progress = Progress(report, options.max_seconds)
     try:
         with closing(line) if line else nullcontext():
-            for one in _checked(out, chosen, sources, folder, options, progress):
+            readable = unpacked.sources(sources, progress) if chosen.takes_archives else sources
+            for one in _checked(out, chosen, readable, unpacked, folder, options, progress):
                 if line:
                     line.close()
                 yield one
@@ -188,11 +200,17 @@ def _until_time_is_up(
 
 
 def _checked(
-    out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options, progress: Progress
+    out: Printer,
+    chosen: System,
+    sources: Sequence[Path],
+    unpacked: Unpacked,
+    folder: Path,
+    options: _Options,
+    progress: Progress,
 ) -> Iterator[_Checked]:
     """Compares the servers' data directly if the system can, and else validates the sources as traces."""
     places = (folder / (f"trace-{number}" if number > 1 else "trace") for number in itertools.count(1))
-    comparisons = chosen.compare(sources, progress)
+    comparisons = _compare(chosen, sources, bool(unpacked), progress)
     if comparisons is not None:
         for one in comparisons:
             wanted = one.verdict in ("harmful", "rejected") or options.keeps or options.chart is not None
@@ -203,12 +221,27 @@ def _checked(
 
     seen = chosen.observe(sources)
     for note in seen.notes:
-        out.print(plain(note))
+        out.print(plain(unpacked.rename(note)))
     mapping = load_mapping(chosen.spec, chosen.mapping)
     for trace, place in zip(observing.traces_in(seen), places):
         progress.advance(0)
         result = observing.validate(chosen, mapping, trace, seen.sizes, place, progress.seconds_left)
         yield _Checked(observing.summary(result), observing.lines(chosen, result), result)
+
+
+def _compare(
+    chosen: System, sources: Sequence[Path], is_unpacked: bool, progress: Progress
+) -> Iterator[Comparison] | None:
+    """A single archive that is refused as one server's folder may hold a folder for each server."""
+    from pyspec.observe.unpacked import servers_in
+
+    try:
+        return chosen.compare(sources, progress)
+    except SpecError:
+        if is_unpacked and len(sources) == 1 and len(servers := servers_in(sources[0], progress)) > 1:
+            with suppress(SpecError):
+                return chosen.compare(servers, progress)
+        raise
 
 
 def _demonstrate(out: Transcript, chosen: System, folder: Path, seconds: float, options: _Options) -> ObserveRun:

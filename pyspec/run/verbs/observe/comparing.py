@@ -58,6 +58,7 @@ def lines(system: System, one: Comparison, window: observing.Validated | None) -
     out += [f"  to decide: {step}" for step in one.next_steps]
     if window is not None and window.verdict == "rejected" and one.verdict in ("harmful", "rejected"):
         out.append(f"the first step that {system.spec.name} does not allow:")
+        out.append("  (an illustration: the verdict comes from comparing the files)")
         out += observing.rejection_lines(window)
     return out
 
