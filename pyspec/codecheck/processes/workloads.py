@@ -91,6 +91,8 @@ class LinearizableKeyValue:
         verdict = check_history(history, MODELS["register"](), seconds)
         if verdict.failure is not None:
             return "violated", explanation(verdict, history)
+        if verdict.is_vacuous:
+            return "unknown", ["no completed operation returned a result that can be checked"]
         return ("holds", []) if verdict.linearizable else ("unknown", ["the search for an order ran out of time"])
 
 
@@ -125,6 +127,8 @@ class ListAppend:
         """Check against the isolation level `consistency`."""
         history = transactions(make_calls(enumerate(rows, 1), "<history>"))
         verdict = Checker(history).check(consistency, seconds)
+        if verdict.verdict == "holds" and history.is_vacuous:
+            return "unknown", ["no committed transaction read anything"]
         return verdict.verdict, story(history, verdict) if verdict.anomalies else [verdict.why] * bool(verdict.why)
 
 

@@ -34,6 +34,7 @@ class Verdict:
 
     `verdict` is "linearizable", "not linearizable" or "unknown" (time ran out). `evidence` is "witness" if the commit
     order is a linearization, and otherwise "search". `order` maps operation ids to positions in the linearization.
+    It `is_vacuous` if no completed operation returned a result that the model constrains: that is no pass.
     """
 
     verdict: str
@@ -44,6 +45,7 @@ class Verdict:
     failure: Failure | None = None
     order: dict[int, int] = field(default_factory=dict)
     unknown_keys: tuple[Hashable, ...] = ()
+    is_vacuous: bool = False
 
     @property
     def linearizable(self) -> bool:
@@ -58,6 +60,7 @@ def check_history(history: History, model: Model, max_seconds: float = 60.0) -> 
         run = _Run(history, model)
         run.without_search()
         run.search(started + max_seconds)
+        is_vacuous = run.failure is None and not run.has_constrained_result()
     except _MISFITS:
         if isinstance(model, Table):
             _refuse_misfit(history, model)
@@ -66,7 +69,7 @@ def check_history(history: History, model: Model, max_seconds: float = 60.0) -> 
     seconds = time.monotonic() - started
     count = len(history.operations)
     unknown = tuple(run.searches) if run.failure is None else ()
-    return Verdict(verdict, run.evidence, count, len(run.parts), seconds, run.failure, run.order, unknown)
+    return Verdict(verdict, run.evidence, count, len(run.parts), seconds, run.failure, run.order, unknown, is_vacuous)
 
 
 def _refuse_misfit(history: History, model: Table) -> None:
@@ -128,6 +131,12 @@ class _Run:
                 if time.monotonic() > deadline:
                     return
             steps = min(2 * steps, 64 * SLICE)
+
+    def has_constrained_result(self) -> bool:
+        """Whether any result could have been wrong. Of a model that is no table, every completed one counts."""
+        if isinstance(self.model, Table):
+            return any(map(self.model.has_constrained_result, self.parts.values()))
+        return any(one.outcome == "ok" for one in self.originals.values())
 
     def _explained(self, failure: Failure) -> Failure:
         """Adds the possible states to a failure, if the search did not record them."""

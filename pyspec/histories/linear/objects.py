@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from pyspec.histories.linear.history import FOREVER, UNKNOWN, Operation
-from pyspec.histories.linear.table import Rule, State, Table, done, freeze, maybe, refused, seen, when
+from pyspec.histories.linear.table import OTHER, Rule, State, Table, done, freeze, maybe, refused, seen, when
 from pyspec.histories.operations.events import whole
 
 # -------------------------------------------------------------------------------------------------- locks
@@ -75,6 +75,11 @@ class Lock(Table):
         "acquire": _acquire, "lock": _acquire, "release": _release, "unlock": _release,
         "extend": _extend, "renew": _extend,
     }  # fmt: skip
+    samples = ((None, -1), (OTHER, FOREVER))
+
+    def states_to_try(self, operation: Operation) -> Iterable[State]:
+        """Includes that its owner holds the lock."""
+        return (*self.samples, (_owner(operation), -1))
 
     def state_of(self, value: Any) -> State:
         """Takes the initial holder."""
@@ -120,6 +125,7 @@ class Mutex(Table):
     name = "mutex"
     start = False
     rules = {"acquire": _take, "release": _give, "lock": _take, "unlock": _give}
+    samples = (False, True)
 
 
 # --------------------------------------------------------------------------------------------------- sets
@@ -156,6 +162,11 @@ class Set(Table):
         "sadd": insert, "srem": _remove, "sismember": _contains, "smembers": members,
     }  # fmt: skip
     looking = (_contains, members)
+    samples = (frozenset(), frozenset({OTHER}))
+
+    def states_to_try(self, operation: Operation) -> Iterable[State]:
+        """Includes the set of its element."""
+        return (*self.samples, frozenset({freeze(operation.value)}))
 
     def state_of(self, value: Any) -> State:
         """The elements."""
@@ -181,6 +192,7 @@ class Queue(Table):
     name = "queue"
     start: State = ()
     rules = {"enqueue": _enqueue, "dequeue": _dequeue, "push": _enqueue, "pop": _dequeue, "drain": _dequeue}
+    samples = ((), (OTHER,))
 
     def state_of(self, value: Any) -> State:
         """The elements, the first to leave first."""

@@ -7,7 +7,20 @@ from dataclasses import replace
 from typing import Any, Final
 
 from pyspec.histories.linear.history import UNKNOWN, Operation
-from pyspec.histories.linear.table import GONE, Growth, Rule, State, Table, done, freeze, number, refused, seen, when
+from pyspec.histories.linear.table import (
+    GONE,
+    OTHER,
+    Growth,
+    Rule,
+    State,
+    Table,
+    done,
+    freeze,
+    number,
+    refused,
+    seen,
+    when,
+)
 
 
 def read(state: Any, op: Operation) -> Iterable[State]:
@@ -36,7 +49,8 @@ def cas(state: Any, op: Operation) -> Iterable[State]:
 
 
 def _delete(state: Any, op: Operation) -> Iterable[State]:
-    return when(op.result in (True, None, "OK") or seen(op.result, int(state is not None)), None)
+    is_acknowledged = op.result is True or op.result in (None, "OK")  # 1 is a count, although it equals True
+    return when(is_acknowledged or seen(op.result, int(state is not None)), None)
 
 
 def _set_if_absent(state: Any, op: Operation) -> Iterable[State]:
@@ -83,6 +97,11 @@ class Values(Table):
 
     looking = (read, _exists)
     refusing = (cas, _set_if_absent)
+    samples = (None, OTHER, 1)
+
+    def states_to_try(self, operation: Operation) -> Iterable[State]:
+        """Includes the value that a compare-and-set expects."""
+        return (*self.samples, pair(operation)[0])
 
     def growth(self, operations: list[Operation]) -> Growth | None:
         """Returns the limits for a counter that only increases or a string that is only appended to; else None."""
@@ -216,6 +235,11 @@ class MultiRegister(Table):
     name = "multi-register"
     start = ()
     rules = {"txn": _transaction, "read": _transaction, "write": _transaction}
+    samples = ((),)
+
+    def states_to_try(self, operation: Operation) -> Iterable[State]:
+        """Includes another value in each of its registers."""
+        return (*self.samples, tuple((str(key), OTHER) for _, key, *_ in operation.value or operation.result or ()))
 
     def state_of(self, value: Any) -> State:
         """A map from names to values."""
@@ -252,6 +276,12 @@ class Bank(Table):
     name = "bank"
     start = (False, ())
     rules = {"transfer": _transfer, "read": _balances}
+    samples = ((True, ((OTHER, 0),)),)
+
+    def has_constrained_result(self, operations: list[Operation]) -> bool:
+        """Without initial balances, the first read may return anything."""
+        reads = sum(one.outcome == "ok" and self._is_constrained(one) for one in operations)
+        return reads > (self.start == Bank.start)
 
     def state_of(self, value: Any) -> State:
         """A map from accounts to balances."""

@@ -99,6 +99,8 @@ def number(state: Any) -> int | None:
 GONE: Final = "a text that nobody got"
 """Stands for any state that no later read observes."""
 
+OTHER: Final = "a value that no client wrote"
+
 ARGUMENTS: Final = ("value", "old", "new", "owner")
 """The arguments that rules look at."""
 
@@ -120,7 +122,7 @@ class Growth:
 
 class Table:
     """A model with a table of operations. `looking` lists the read-only rules, and `refusing` those that are read-only
-    when they return false, null or 0.
+    when they return false, null or 0. `samples` are states that between them refuse every result that some state does.
     """
 
     name = ""
@@ -128,6 +130,7 @@ class Table:
     rules: Mapping[str, Rule] = {}
     looking: tuple[Rule, ...] = ()
     refusing: tuple[Rule, ...] = ()
+    samples: tuple[State, ...] = ()
 
     def __init__(self, initial: Any = UNKNOWN) -> None:
         """`initial` is the initial value, in the form that histories use."""
@@ -167,6 +170,18 @@ class Table:
         """Whether an operation with this result is read-only in every state."""
         rule = self.rules[operation.f]
         return rule in self.looking or (rule in self.refusing and operation.result in (False, None, 0))
+
+    def states_to_try(self, operation: Operation) -> Iterable[State]:
+        """Returns the `samples`, and the states that matter for this operation's arguments."""
+        return self.samples
+
+    def has_constrained_result(self, operations: list[Operation]) -> bool:
+        """Whether a completed operation returned what some state forbids. If not, every order is a linearization."""
+        completed = (one for one in operations if one.outcome == "ok")
+        return any(not self.samples or self._is_constrained(one) for one in completed)
+
+    def _is_constrained(self, operation: Operation) -> bool:
+        return any(not tuple(self.step(state, operation)) for state in self.states_to_try(operation))
 
     def growth(self, operations: list[Operation]) -> Growth | None:
         """Returns the bounds for one key if its state is monotonic; else None."""

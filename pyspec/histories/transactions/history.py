@@ -86,6 +86,11 @@ class Transactions:
     all: list[Transaction] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether no committed transaction read anything. Every level then holds, and that is no pass."""
+        return not any(one.committed and any(step.f == "r" for step in one.steps) for one in self.all)
+
 
 def show(value: Any) -> str:
     """Formats a value for messages."""

@@ -52,6 +52,11 @@ def observe(sources: Sequence[Path]) -> Observation:
     return Observation({"": [list(steps)]}, nodes, notes, {"MAX": max(1, len(order))})
 
 
+def is_result(event: Event) -> bool:
+    """Whether an event has a result that the specification constrains: the rows that a transaction read."""
+    return bool(event.get("reads"))
+
+
 def _unfit(event: Event, problem: str, hint: str) -> SpecError:
     file, _, line = event["at"].rpartition(":")
     return unfit(f"this transaction {problem}", Path(file), hint, int(line))

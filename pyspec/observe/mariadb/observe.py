@@ -10,7 +10,7 @@ from pyspec.observe.binlog import events, log, window
 from pyspec.observe.binlog.compare import compare_logs, observe_logs
 from pyspec.observe.comparison import Comparison
 from pyspec.observe.progress import Progress
-from pyspec.observe.sources import Observation
+from pyspec.observe.sources import Event, Observation
 
 SPEC = "binlog"
 SOURCES = "the folder with the binary logs (the data folder) of each server, or a recording of clients (.jsonl)"
@@ -32,6 +32,11 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
 def observe(sources: Sequence[Path]) -> Observation:
     """Returns the events around the first finding, or the last common transactions."""
     return observe_logs(sources)
+
+
+def is_result(event: Event) -> bool:
+    """Whether an event of a recording of clients shows a commit."""
+    return event.get("event") in ("answered", "read", "applied") or bool(event.get("count"))
 
 
 # Names of an earlier release.

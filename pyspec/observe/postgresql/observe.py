@@ -43,6 +43,11 @@ def observe(sources: Sequence[Path]) -> Observation:
     return Observation({str(path) if len(sources) > 1 else "": [_events(path)] for path in sources})
 
 
+def is_result(event: Event) -> bool:
+    """Whether an event of a client's log shows a commit."""
+    return event.get("event") == "answered" or (event.get("event") == "promoted" and bool(event.get("row")))
+
+
 def _events(path: Path) -> list[Event]:
     events = [_event(line.split(), path, number) for number, line in text_lines(path) if line.strip()]
     if not events:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.reports import diagnostics, outcomes
+from pyspec.base.scope import VerdictScope
+from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.report import of_errors
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.verbs.arguments import Paths, UsageError, as_paths
 from pyspec.run.verbs.results import Result
@@ -30,6 +32,7 @@ class CheckedHistory:
     lines: list[str]
     exit_code: int
     line: int = 1  # of the first operation that cannot be explained
+    scope: VerdictScope = field(default_factory=VerdictScope)
 
 
 def history_files(histories: Paths) -> tuple[str, ...]:
@@ -51,6 +54,7 @@ def check_files(
     out = Transcript(on_line)
     reports: list[dict[str, Any]] = []
     checks: list[Outcome] = []
+    scopes: list[tuple[str, VerdictScope]] = []
     for file in files:
         try:
             history = check(file)
@@ -64,14 +68,19 @@ def check_files(
             continue
         for text in history.lines:
             out.print(plain(text))
-        reports.append(history.report)
+        if history.exit_code != exits.FAILED:
+            write_scope(out, history.scope)
+        reports.append({**history.report, **history.scope.to_json()})
+        scopes.append((file, history.scope))
         checks.append(_outcome(file, claim, history))
     result = RunResult(tuple(checks))
+    scope = scopes[0][1] if len(files) == 1 else VerdictScope.join(scopes)
     return HistoriesRun(
         exit_code=result.exit_code,
         text=out.text,
         outcomes=result.outcomes,
-        _json=to_json(reports) | result.to_json(),
+        _json=to_json(reports) | result.to_json() | scope.to_json(),
+        scope=scope,
         verdicts=tuple(report["verdict"] for report in reports),
     )
 

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.histories.linear import History, Verdict, check_history, read_history
 from pyspec.histories.linear.explain import explanation
+from pyspec.histories.linear.history import UNKNOWN
 from pyspec.histories.linear.models import ALIASES, MODELS, Table
 from pyspec.histories.linear.timeline import timeline
 from pyspec.histories.operations.formats import read_value
+from pyspec.histories.operations.tables import GETS
 from pyspec.run.reports import exits
 from pyspec.run.reports.text import OnLine
 from pyspec.run.verbs.arguments import PathLike, Paths, UsageError, positive
@@ -43,14 +47,34 @@ def linearizable(
     def check(file: str) -> CheckedHistory:
         history = read_history(file)
         verdict = check_history(history, table, max_seconds)
+        if verdict.is_vacuous:
+            verdict = replace(verdict, verdict="unknown", unknown_keys=())
         if html is not None:
             Path(html).write_text(timeline(history, verdict), encoding="utf-8", errors="backslashreplace")
         code = _EXIT_CODES[verdict.verdict]
         report = {**linear_report(file, model, verdict), "notes": history.notes, "exit_code": code}
         line = 1 if verdict.failure is None else verdict.failure.operation.line
-        return CheckedHistory(report, _format_verdict(file, history, verdict), code, line)
+        return CheckedHistory(
+            report, _format_verdict(file, history, verdict), code, line, _scope(history, verdict, initial)
+        )
 
     return check_files(files, "linearizable", check, _to_json, on_line)
+
+
+def _scope(history: History, verdict: Verdict, initial: str | None) -> VerdictScope:
+    completed = [one for one in history.operations if one.outcome == "ok"]
+    if verdict.is_vacuous:
+        reason = "no completed operation returned a result that the model constrains: record reads that succeed"
+        return VerdictScope(skipped=(SkippedClaim("linearizability", reason),))
+    extent = f"{count(len(completed))} completed, {count(len(history.operations) - len(completed))} of unknown outcome"
+    skipped = [SkippedClaim(f"key {key}" if key else "linearizability", "time ran out") for key in verdict.unknown_keys]
+    checked = () if skipped else (CheckedClaim("linearizability", "exhaustive", extent),)
+    if silent := sum(one.result is UNKNOWN and one.f in GETS for one in completed):
+        skipped.append(SkippedClaim(plural(silent, "read"), "no result was recorded", excused=True))
+    assumed = [] if initial is None else [f"the initial value is {initial[:80]}"]
+    if history.failed:
+        assumed.append("operations that failed had no effect")
+    return VerdictScope(checked, tuple(assumed), tuple(skipped))
 
 
 def _to_json(reports: list[dict[str, Any]]) -> dict[str, Any]:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from typing import Any
 
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.text import TooLarge
-from pyspec.base.words import duration, plural
+from pyspec.base.words import count, duration, plural
 from pyspec.histories.operations import read_calls
 from pyspec.histories.operations.formats import read_value
 from pyspec.histories.transactions import NAMES, Anomaly, Checker, Verdict
@@ -44,15 +46,29 @@ def transactions(
         began = time.monotonic()
         checker = Checker(read_transactions(read_calls(file, lenient=True)), initial_value)
         verdict = checker.check(level, max_seconds)
+        if verdict.verdict != "violated" and checker.history.is_vacuous:
+            verdict = Verdict(level, "unknown", why="no committed transaction read anything")
         weaker = checker.strongest(level, max_seconds) if verdict.verdict == "violated" else []
         seconds = time.monotonic() - began
         report = _verdict_to_json(file, checker, verdict, weaker, seconds)
         lines = _format_verdict(file, checker, verdict, weaker, seconds)
         involved = (checker.history.all[index] for anomaly in verdict.anomalies for index in anomaly.transactions)
         line = next((transaction.line for transaction in involved), 1)
-        return CheckedHistory(report, lines, _EXIT_CODES[verdict.verdict], line)
+        return CheckedHistory(report, lines, _EXIT_CODES[verdict.verdict], line, _scope(checker, verdict, initial))
 
     return check_files(files, level, check, lambda reports: {"level": level, "histories": reports}, on_line)
+
+
+def _scope(checker: Checker, verdict: Verdict, initial: str | None) -> VerdictScope:
+    history = checker.history
+    if verdict.verdict == "unknown":
+        reason = "no result to check: record reads that commit" if history.is_vacuous else verdict.why
+        return VerdictScope(skipped=(SkippedClaim(verdict.level, reason),))
+    outcomes = Counter(one.outcome for one in history.all)
+    extent = f"{count(outcomes['ok'])} committed, {count(outcomes['fail'])} aborted, "
+    extent += f"{count(outcomes['info'])} of unknown outcome"
+    assumed = () if initial is None else (f"the initial value is {initial[:80]}",)
+    return VerdictScope((CheckedClaim(verdict.level, "exhaustive", extent),), assumed)
 
 
 def _read_initial(text: str | None) -> Any:

@@ -226,7 +226,9 @@ def _checked(
     for trace, place in zip(observing.traces_in(seen), places):
         progress.advance(0)
         result = observing.validate(chosen, mapping, trace, seen.sizes, place, progress.seconds_left)
-        yield _Checked(observing.summary(result), observing.lines(chosen, result), result)
+        result = observing.require_result(chosen, result)
+        advice = [f"  to decide: {step}" for step in observing.next_steps(result)]
+        yield _Checked(observing.summary(result), [*observing.lines(chosen, result), *advice], result)
 
 
 def _compare(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import html
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 SHOWN = 6  #: events shown before the rejected one
 STEPS = 12  #: steps in a chart
 MORE_TIME = "run it again with a higher --max-seconds, or on a shorter recording"
+NO_RESULT = "no operation in this recording completed with a result that can be checked"
+MORE_RESULTS = "record clients while their transactions commit"
 
 
 @dataclass(frozen=True)
@@ -37,11 +39,14 @@ class Validated:
     sizes: Mapping[str, Any]
     harm: tuple[tuple[str, Event], ...] = ()  # each broken promise, with the event that breaks it
     undecided: tuple[str, ...] = ()  # promises whose check ran out of time
+    is_vacuous: bool = False  # a recording of clients in which no operation has a result
 
     @property
     def verdict(self) -> str:
         """ "accepted", "harmful" (allowed, but a promise is broken), "rejected" or "unknown"."""
-        return "harmful" if self.harm else "unknown" if self.undecided else self.result.verdict
+        if self.harm:
+            return "harmful"
+        return "unknown" if self.undecided or self.is_vacuous else self.result.verdict
 
 
 def traces_in(seen: Observation) -> Iterable[tuple[str, Streams]]:
@@ -79,6 +84,14 @@ def validate(
     return Validated(name, files, whole, result, known, mapping, sizes, *harm)
 
 
+def require_result(system: System, one: Validated) -> Validated:
+    """Takes the pass from a recording of clients in which nothing could have been wrong."""
+    if one.verdict != "accepted" or not hasattr(system.observer, "is_result"):
+        return one
+    with system.user_errors("observe.py"):
+        return replace(one, is_vacuous=not any(map(system.observer.is_result, one.events)))
+
+
 def _broken_promises(
     system: System,
     mapping: TraceMapping,
@@ -107,6 +120,8 @@ def lines(system: System, one: Validated) -> list[str]:
     span = _span(one.events)
     if result.rejection is None:
         took = duration(result.seconds)
+        if one.is_vacuous:
+            return [f"{about}no verdict: {NO_RESULT}"]
         if one.verdict == "unknown":
             return [
                 f"{about}no verdict: {spec} allows it, but time ran out checking whether {'; '.join(one.undecided)}"
@@ -191,12 +206,19 @@ def summary(one: Validated) -> dict[str, Any]:
         "findings": [],
         "suspects": [],
         "unseen": [],
-        "to_decide": [MORE_TIME] if one.verdict == "unknown" else [],
+        "to_decide": next_steps(one),
         "scope": _scope(one).to_json(),
     }
 
 
+def next_steps(one: Validated) -> list[str]:
+    """What would decide a trace that has no verdict."""
+    return [MORE_RESULTS if one.is_vacuous else MORE_TIME] if one.verdict == "unknown" else []
+
+
 def _scope(one: Validated) -> VerdictScope:
+    if one.is_vacuous:
+        return VerdictScope(skipped=(SkippedClaim("events", NO_RESULT),))
     extent = f"{count(_accepted(one))} of {count(len(one.events))}"
     skipped = [SkippedClaim(f"whether {promise}", "time ran out") for promise in one.undecided]
     if one.result.verdict == "unknown":
@@ -206,8 +228,6 @@ def _scope(one: Validated) -> VerdictScope:
 
 def draw(system: System, one: Validated, verdict: Sequence[str], target: Path) -> None:
     """Draws the last allowed steps as SVG, or as an HTML page with the verdict. Raises SpecError."""
-    from dataclasses import replace
-
     from pyspec.base.files import write_whole
     from pyspec.draw.api import message_chart
     from pyspec.explorer.logs import follow_log
