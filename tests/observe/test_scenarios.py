@@ -11,6 +11,7 @@ from pyspec.observe.systems import systems
 from tests.observe.scenarios import harness
 
 SYSTEMS = [name for name in systems() if Path(harness.__file__).with_stem(name.replace("-", "_")).exists()]
+SYSTEMS += ["redis-lock-operators", "zookeeper-operators"]
 
 
 @pytest.mark.slow

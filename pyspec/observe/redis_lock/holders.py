@@ -5,11 +5,14 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import dataclass, field
+from itertools import pairwise
 from math import inf
 
 from pyspec.observe.redis_lock.locks import SLACK, Evidence, Grant, Lock
 from pyspec.observe.redis_lock.monitor import Server
 from pyspec.observe.redis_lock.operations import Operation
+
+REGULAR = 10  #: if a plain DEL ends one in so many acquisitions, that is how some clients release
 
 
 @dataclass(slots=True, eq=False)
@@ -54,9 +57,23 @@ def holders(lock: Lock) -> list[Holder]:
     else:
         found = [Holder([one], one.take.time) for one in originals]
         found += _attach_copies(found, [one for one in grants if one.take.is_copy])
+    _learn_plain_releases(lock, found)
     for holder in found:
         _set_end(lock, holder)
     return sorted(found, key=lambda one: one.start)
+
+
+def _learn_plain_releases(lock: Lock, found: list[Holder]) -> None:
+    """Beside clients that release by token, others may release with DEL on any connection of a pool. Their holders
+    are regularly deleted and never seen again, whereas the holder of a stolen lock comes back to release it."""
+    taken = [holder.grants[0] for holder in found if not holder.take.is_copy]
+    silent = [
+        grant.end == "deleted" and grant.ended_by is not None and not grant.has_stopped and grant.retried is None
+        for grant in taken
+    ]
+    lock.silent_deletes = max(lock.silent_deletes, sum(silent))
+    if sum(silent) > 1 and (sum(silent) * REGULAR >= len(taken) or any(map(all, pairwise(silent)))):
+        lock.released_by_delete = True
 
 
 def _redlock_masters(lock: Lock) -> int:
@@ -188,7 +205,7 @@ def _deleted(lock: Lock, holder: Holder) -> float:
     first = holder.grants[0]
     is_foreign = lock.released_by_token and not lock.released_by_delete
     elsewhere = inf if is_foreign and first.value not in lock.constants else first.maybe_released
-    if first.end == "flushed" or (first.end == "deleted" and is_foreign and not first.take.is_copy):
+    if first.end in ("flushed", "overwritten") or (first.end == "deleted" and is_foreign and not first.take.is_copy):
         return elsewhere
     ends = [one.ended_by for one in (*holder.grants, *holder.copies) if one.end in ("deleted", "released")]
     return min([elsewhere, *(one.time for one in ends if one is not None)])

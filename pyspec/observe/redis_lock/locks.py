@@ -21,7 +21,7 @@ SLACK = 0.05
 CONSTANTS = frozenset({"", "0", "1", "true", "lock", "locked", "yes", "(redacted)"})
 SHORT = 20
 
-End = Literal["released", "deleted", "flushed", "expired", "vanished", "gap"]
+End = Literal["released", "deleted", "overwritten", "flushed", "expired", "vanished", "gap"]
 
 
 class Evidence(IntEnum):
@@ -80,6 +80,9 @@ class Lock:
     open: dict[str, list[Grant]] = field(default_factory=dict)  #: by value, the grants that a client may still use
     attempts: dict[str, dict[Server, Operation]] = field(default_factory=dict)  #: the last ones with each value
     connections: dict[str, Grant] = field(default_factory=dict)  #: the grant of each connection's last attempt
+    #: By value, the grants that ended with what was a release unless the holder comes back, such as GET and DEL.
+    presumed_released: dict[str, list[Grant]] = field(default_factory=dict)
+    unknown: Operation | None = None  #: the first command whose effect is not known
     constants: frozenset[str] = CONSTANTS
     requests: int = 0
     masters: int = 1  #: more than one for Redlock
@@ -89,11 +92,15 @@ class Lock:
     is_data: bool = False
     released_by_token: bool = False
     released_by_delete: bool = False
+    is_overwritten: bool = False  #: another connection has replaced the value of a holder
+    silent_deletes: int = 0  #: the holders whose key a plain DEL removed, and that were never seen again
 
     @property
     def is_lock(self) -> bool:
         """Whether clients use the key as a lock, and not as a counter or a cache entry."""
-        return self.is_requested and (self.released_by_token or (self.has_lease and not self.is_data))
+        if not self.is_requested or self.released_by_token:
+            return self.is_requested
+        return self.has_lease and (not self.is_data or (self.is_overwritten and self.released_by_delete))
 
     def apply(self, operation: Operation) -> None:
         """Updates the state for an operation on this key."""
@@ -131,6 +138,7 @@ def _request(lock: Lock, key: Key, operation: Operation) -> None:
     lock.has_lease = lock.has_lease or operation.deadline != inf
     lock.attempts.setdefault(value, {})[operation.server] = operation
     lock.connections.pop(operation.client, None)
+    lock.presumed_released.pop(value, None)
     if holder is not None and holder.value == value and len(value) < SHORT and holder.take.client != operation.client:
         lock.constants = lock.constants if value in lock.constants else lock.constants | {value}
     if value in lock.constants or value not in lock.open:
@@ -221,8 +229,29 @@ def _put(lock: Lock, key: Key, operation: Operation) -> None:
         _grant(lock, key, operation, Evidence.CERTAIN)
     else:
         lock.is_data = True
-        _end(key, "deleted", operation)
-        key.evidence = Evidence.DOUBTFUL
+        is_held = holder is not None and operation.time < holder.deadline - SLACK
+        if holder is not None and is_held and holder.take.client == operation.client and not _is_shared(operation):
+            _presume_release(lock, key, holder, operation)  # the holder changes its own value
+        else:
+            lock.is_overwritten |= is_held
+            _end(key, "overwritten" if is_held else "expired", operation)
+        # SET without NX always succeeds, so its client takes itself for the holder.
+        _grant(lock, key, operation, Evidence.CERTAIN)
+
+
+def _is_shared(operation: Operation) -> bool:
+    """MONITOR shows the same address for all clients of a Unix socket."""
+    return operation.client.startswith("unix:")
+
+
+def _replace(lock: Lock, key: Key, operation: Operation) -> None:
+    """SET XX compares no value: it extends the client's own lease, or overwrites that of another."""
+    holder = key.holder
+    if holder is None or holder.value == operation.tokens[0] or operation.time > holder.deadline:
+        _conditional(lock, key, operation)
+    else:
+        _use(lock, key, operation)
+        _put(lock, key, operation)
 
 
 def _owner(lock: Lock, key: Key, operation: Operation) -> Grant:
@@ -319,6 +348,10 @@ def _conditional(lock: Lock, key: Key, operation: Operation) -> None:
 def _use(lock: Lock, key: Key, operation: Operation) -> None:
     """A client tried to release or extend the lock and changed nothing, or it looked at its lease."""
     for token in operation.tokens:
+        if operation.kind != "check" and token in lock.presumed_released:
+            _undo_release(lock, token)
+        if any(grant.end == "overwritten" for grant in lock.open.get(token, ())) and operation.kind != "replace":
+            lock.released_by_token = True  # it tried: a cache entry has no such script
         for grant in lock.open.get(token, ()) if token not in lock.constants else ():
             if not grant.has_stopped:
                 grant.used, grant.has_stopped = operation, operation.kind != "check"
@@ -326,6 +359,22 @@ def _use(lock: Lock, key: Key, operation: Operation) -> None:
                 grant.is_missed = True
                 if grant is key.holder and grant.evidence < Evidence.CERTAIN and operation.time < grant.deadline:
                     grant.evidence = key.evidence = Evidence.DOUBTFUL
+
+
+def _presume_release(lock: Lock, key: Key, holder: Grant, operation: Operation) -> None:
+    """Takes a command for the holder's release, until the holder comes back with its token."""
+    if holder.value not in lock.constants:
+        lock.presumed_released.setdefault(holder.value, []).extend(_same_holder(lock, holder))
+    _give_back(lock, key, holder, operation)
+
+
+def _undo_release(lock: Lock, token: str) -> None:
+    """The holder is back, so it was another client that deleted or overwrote the key."""
+    lock.open[token] = grants = list(dict.fromkeys(lock.presumed_released.pop(token)))
+    for grant in grants:
+        grant.has_stopped = grant.is_released = False
+        if grant.end == "released" and grant.ended_by is not None:
+            grant.end = "deleted" if grant.ended_by.kind == "delete" else "overwritten"
 
 
 def _delete(lock: Lock, key: Key, operation: Operation) -> None:
@@ -339,11 +388,11 @@ def _delete(lock: Lock, key: Key, operation: Operation) -> None:
     if own is not None and own is not holder:
         own.own_delete = operation
     if holder is not None and operation.time <= holder.deadline + SLACK:
-        is_own = own is holder and not (client.startswith("unix:") and lock.released_by_token)
+        is_own = own is holder and not (_is_shared(operation) and lock.released_by_token)
         if is_own or key.reader == client:
             lock.released_by_delete = True
             holder.evidence = Evidence.CERTAIN if is_own else holder.evidence
-            _give_back(lock, key, holder, operation)
+            (_give_back if is_own else _presume_release)(lock, key, holder, operation)
             return
     elif key.evidence == Evidence.CERTAIN and key.last is not None:
         key.last.surplus_delete = operation
@@ -362,6 +411,11 @@ def _read(lock: Lock, key: Key, operation: Operation) -> None:
     key.reader = operation.client
 
 
+def _unknown(lock: Lock, key: Key, operation: Operation) -> None:
+    lock.unknown = lock.unknown or operation
+    _end(key, "gap", operation)
+
+
 def _data(lock: Lock, key: Key, operation: Operation) -> None:
     lock.is_data = True
     _end(key, "gap", operation)
@@ -372,6 +426,8 @@ STEPS: dict[Kind, Callable[[Lock, Key, Operation], None]] = {
     "acquire": _acquire,
     "refused": _refused,
     "put": _put,
+    "replace": _replace,
+    "unknown": _unknown,
     "extend": _extend,
     "release": _release,
     "release if": _conditional,

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 from math import inf
 from pathlib import Path
 from typing import NamedTuple
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import text_lines, unfit
 
@@ -82,6 +84,7 @@ class Server:
     last_replicated: float = -inf
     last_written: float = -inf  #: when a client last worked on a lock
     has_releases: bool = False
+    has_started: bool = False  #: the server has answered MONITOR
     first_request: int = 0  #: the line of the first attempt to take a lock
 
     def covers(self, start: float, end: float) -> bool:
@@ -99,6 +102,7 @@ def commands(server: Server, progress: Progress) -> Iterator[list[Command]]:
         for number, text in texts:
             if not (match := LINE.match(text)):
                 is_interrupted |= _is_interruption(server.path, number, text)
+                server.has_started |= text.lstrip("+").startswith("OK")
                 continue
             stamp, database, client, rest = match.groups()
             time = float(stamp)
@@ -116,9 +120,25 @@ def commands(server: Server, progress: Progress) -> Iterator[list[Command]]:
             yield batch
 
 
+def recordings(source: Path) -> list[Path]:
+    """A file itself, or the files below a folder that begin like MONITOR's output. Raises SpecError if it has none."""
+    if not source.is_dir():
+        return [source]
+    found = [path for path in sorted(source.rglob("*")) if path.is_file() and _is_recording(path)]
+    if not found:
+        raise unfit("this is a folder without MONITOR output", source, f"expected {SOURCES}")
+    return found
+
+
+def _is_recording(path: Path) -> bool:
+    with suppress(SpecError):
+        for _, text in islice(text_lines(path), 10):
+            if LINE.match(text) or INTERRUPTION.match(text):
+                return True
+    return False
+
+
 def _check_kind(path: Path) -> None:
-    if path.is_dir():
-        raise unfit("this is a folder", path, f"expected {SOURCES}")
     if path.suffix in (".aof", ".rdb", ".manifest"):
         raise unfit("Redis's data files do not show who asked for a lock, or when", path, f"expected {SOURCES}")
 

@@ -13,22 +13,26 @@ from pyspec.observe.progress import Progress
 from pyspec.observe.redis_lock.events import events, title
 from pyspec.observe.redis_lock.holders import Holder
 from pyspec.observe.redis_lock.locks import Key, Lock
-from pyspec.observe.redis_lock.monitor import LINE, SOURCES, WORD, Command, Server
+from pyspec.observe.redis_lock.monitor import LINE, SOURCES, WORD, Command, Server, recordings
 from pyspec.observe.redis_lock.operations import Name
 from pyspec.observe.redis_lock.overlaps import Overlap
 from pyspec.observe.redis_lock.replay import replay
 from pyspec.observe.redis_lock.report import comparisons
 from pyspec.observe.sources import Observation, server_names, unfit
 
-__all__ = ["LINE", "SOURCES", "SPEC", "WORD", "Command", "Key", "Lock", "compare", "observe"]
+__all__ = ["EVIDENCE", "IRRELEVANT", "LINE", "SOURCES", "SPEC", "WORD", "Command", "Key", "Lock", "compare", "observe"]
 
 SPEC = "redis_lock"
+#: Data files do not show who asked for a lock, or when.
+IRRELEVANT = ("*.rdb", "*.aof", "*.manifest", "*.conf", "*.acl", "*.pid")
+EVIDENCE = ("*monitor*", "*.gz", "*.zst", "*.xz", "*.bz2")
 
 
 def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
     """Returns a comparison for each lock, or one for all if there are many. Raises SpecError."""
     servers = _servers(sources)
-    progress.expect(sum(path.stat().st_size for path in sources))
+    progress.expect(sum(server.path.stat().st_size for server in servers))
+    progress.files.read(*(server.path for server in servers))
     was_collecting = gc.isenabled()
     gc.disable()  # the replay makes no cycles, and the collector would scan its many small objects again and again
     try:
@@ -56,7 +60,8 @@ def observe(sources: Sequence[Path]) -> Observation:
 
 
 def _servers(sources: Sequence[Path]) -> list[Server]:
-    return [Server(name, path) for name, path in zip(server_names(sources), sources, strict=True)]
+    files = [file for source in sources for file in recordings(source)]
+    return [Server(name, path) for name, path in zip(server_names(files), files, strict=True)]
 
 
 def _no_lock(servers: Sequence[Server]) -> SpecError:

@@ -6,7 +6,7 @@ A script counts by the commands that it ran, which MONITOR shows on the lines af
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 from typing import Literal
@@ -19,6 +19,7 @@ Kind = Literal[
     "acquire",  # a script found no key, and wrote it
     "refused",  # a script that would have acquired the lock found the key
     "put",  # SET without a condition
+    "replace",  # SET XX
     "extend",  # a new time to live; with tokens, after a check of the owner
     "release",  # a script checked the owner and deleted the key
     "release if",  # DELEX IFEQ, DELIFEQ
@@ -30,6 +31,7 @@ Kind = Literal[
     "wait",
     "data",  # a write that no lock gets, such as INCR
     "forget",  # the key may have changed in a way that is not modelled
+    "unknown",  # a command whose effect is not known
     "flush",
     "gap",  # any key may have changed
 ]
@@ -42,6 +44,15 @@ EXPIRES = {"PEXPIRE": "PX", "EXPIRE": "EX", "PEXPIREAT": "PXAT", "EXPIREAT": "EX
 THREAD = re.compile(r"[0-9a-f-]{36}:-?\d+$")
 #: Redisson's scripts that release a lock also use a key with this prefix.
 UNLOCK_LATCH = "redisson_unlock_latch"
+#: Commands that leave a lock as it is, although their first argument may be its name.
+HARMLESS = frozenset({
+    "EXISTS", "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "TYPE", "TOUCH", "WATCH", "DUMP", "DIGEST", "KEYS", "SCAN",
+    "MGET", "STRLEN", "GETRANGE", "SUBSTR", "LCS", "GETBIT", "BITCOUNT", "BITPOS", "HGET", "HMGET", "HGETALL",
+    "HEXISTS", "HKEYS", "HVALS", "HLEN", "HSTRLEN", "HSCAN", "HRANDFIELD", "HTTL", "HPTTL", "LLEN", "SCARD", "ZCARD",
+    "XLEN", "PUBLISH", "SPUBLISH", "SUBSCRIBE", "SSUBSCRIBE", "PSUBSCRIBE", "UNSUBSCRIBE", "SUNSUBSCRIBE",
+    "PUNSUBSCRIBE", "PING", "ECHO", "SELECT", "AUTH", "HELLO", "INFO", "CLIENT", "CLUSTER", "COMMAND", "FUNCTION",
+    "SCRIPT", "OBJECT", "MEMORY", "PUBSUB",
+})  # fmt: skip
 #: The words of a lock's name: the database and the key.
 Name = tuple[str, str]
 
@@ -70,13 +81,13 @@ class Operation:
 Effect = tuple[Kind, str, Sequence[str], float | None]
 
 
-def operations(server: Server, progress: Progress) -> Iterator[Operation]:
-    """Yields the operations of one server in order. Raises SpecError."""
+def operations(server: Server, progress: Progress, locks: Container[Name]) -> Iterator[Operation]:
+    """Yields the operations of one server in order. `locks` has the keys that are followed by now. Raises SpecError."""
     script: list[Command] = []
     is_master = False
     for batch in commands(server, progress):
         for command in batch:
-            time, database, client, name, _, line = command
+            time, database, client, name, words, line = command
             if client == "lua":
                 script.append(command)
                 continue
@@ -96,6 +107,8 @@ def operations(server: Server, progress: Progress) -> Iterator[Operation]:
                 for kind, key, tokens, deadline in translate(command):
                     is_master = is_master or (kind == "attempt" and not is_copy)
                     yield Operation(time, server, client, line, kind, (database, key), tokens, deadline, is_copy)
+            elif name not in HARMLESS and len(words) > 1 and (database, words[1]) in locks:
+                yield Operation(time, server, client, line, "unknown", (database, words[1]), [name], None, is_copy)
     if script:
         yield from _of_script(server, script)
 
@@ -139,6 +152,8 @@ def _script_effects(steps: list[Command], key: str, arguments: Sequence[str], is
     tokens = threads or arguments
     effects = [one for step in steps if step.name in COMMANDS for one in COMMANDS[step.name](step) if one[0] != "read"]
     is_checked = bool(tokens) and ("GET" in names or ("HEXISTS" in names and bool(threads)))
+    for name in sorted(names.difference(COMMANDS, HARMLESS)):
+        yield "unknown", key, [name], None
     if not effects:
         if "EXISTS" in names:
             yield "fail" if is_unlock else "refused", key, tokens, None
@@ -147,7 +162,7 @@ def _script_effects(steps: list[Command], key: str, arguments: Sequence[str], is
     for kind, target, values, deadline in effects:
         if kind == "put" and "EXISTS" in names:
             yield "acquire", target, values, deadline
-        elif kind == "put" and is_checked and values[0] in tokens:
+        elif kind in ("put", "replace") and is_checked and values[0] in tokens:
             yield "extend", target, values, deadline
         elif kind == "delete" and is_checked:
             yield "release", target, tokens, None
@@ -188,7 +203,7 @@ def _set(command: Command) -> list[Effect]:
         elif option == "KEEPTTL":
             deadline = None
         elif option != "GET":
-            kind = "extend if" if option == "XX" else "forget"
+            kind = "replace" if option == "XX" else "forget"
     return [(kind, words[1], words[2:3], deadline)]
 
 
@@ -233,6 +248,7 @@ def _on_keys(kind: Kind, keys: slice, deadline: float | None = None) -> Callable
     return lambda command: [(kind, key, (), deadline) for key in command.words[keys]]
 
 
+_READ_AND_DELETE: tuple[Kind, ...] = ("read", "delete")
 COMMANDS: dict[str, Callable[[Command], list[Effect]]] = {
     "SET": _set,
     "SETNX": lambda one: [("attempt", one.words[1], one.words[2:], inf)] if len(one.words) == 3 else [],
@@ -243,15 +259,19 @@ COMMANDS: dict[str, Callable[[Command], list[Effect]]] = {
     "FLUSHDB": lambda _: [("flush", "", (), None)],
     **dict.fromkeys(("SETEX", "PSETEX"), _setex),
     **dict.fromkeys(EXPIRES, _expire),
-    **dict.fromkeys(("DEL", "UNLINK", "GETDEL"), _on_keys("delete", slice(1, None))),
+    **dict.fromkeys(("DEL", "UNLINK"), _on_keys("delete", slice(1, None))),
+    "GETDEL": lambda one: [(kind, key, (), None) for key in one.words[1:2] for kind in _READ_AND_DELETE],
+    "GETSET": lambda one: [("put", one.words[1], one.words[2:], inf)] if len(one.words) == 3 else [],
+    "MSET": lambda one: [("put", key, [value], inf) for key, value in zip(one.words[1::2], one.words[2::2])],
+    "BITOP": _on_keys("forget", slice(2, 3)),
     **dict.fromkeys(("DELEX", "DELIFEQ"), _delex),
     **dict.fromkeys(("HINCRBY", "HSET"), _hash),
     **dict.fromkeys(("WAIT", "WAITAOF"), _wait),
     **dict.fromkeys(
         ["INCR", "INCRBY", "INCRBYFLOAT", "DECR", "DECRBY", "APPEND", "SETRANGE"], _on_keys("data", slice(1, 2))
     ),
-    **dict.fromkeys(("GETSET", "MOVE", "RESTORE"), _on_keys("forget", slice(1, 2))),
+    **dict.fromkeys(("MOVE", "RESTORE", "HDEL"), _on_keys("forget", slice(1, 2))),
     **dict.fromkeys(("RENAME", "RENAMENX", "COPY"), _on_keys("forget", slice(1, 3))),
-    **dict.fromkeys(("MSET", "MSETNX"), _on_keys("forget", slice(1, None, 2))),
+    "MSETNX": _on_keys("forget", slice(1, None, 2)),
     **dict.fromkeys((GAP, "SWAPDB", "MIGRATE"), lambda _: [("gap", "", (), None)]),
 }

@@ -22,7 +22,7 @@ CLOCK_TOLERANCE = 0.1
 REPLICATION = 0.25
 #: The most unreleased earlier holders that a new one is compared with.
 ACTIVE = 64
-Cause = Literal["failover", "two_masters", "expired", "flushed", "deleted", "vanished"]
+Cause = Literal["failover", "two_masters", "expired", "flushed", "deleted", "overwritten", "vanished"]
 
 
 @dataclass(frozen=True)
@@ -83,6 +83,8 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         return None
     used = first.used
     is_proven = used is not None and used.time > second.start + clocks.tolerance(used.server, second.take.server)
+    if first.take.kind != "attempt" and first.take.kind != "acquire" and not first.take.is_copy and not is_proven:
+        return None  # a plain SET may be an operator's, who holds nothing
     common = [(own, one) for one in second.grants if (own := first.on(one.take.server)) is not None]
     if common or lock.masters > 1:
         results = [_on_one_server(first, second, own, later, is_proven) for own, later in common]
@@ -95,6 +97,10 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         return _doubt(found, "the last DEL is the second holder's, which released the lock twice")
     if first.evidence == Evidence.DOUBTFUL and not is_proven:
         return _doubt(found, "the first attempt failed because the lock was already held")
+    if not is_proven and found.cause == "deleted" and lock.silent_deletes > 1:
+        return _doubt(found, "some clients release this lock with a plain DEL")
+    if not is_proven and found.cause == "overwritten" and not (lock.released_by_token and first.deadline < inf):
+        return _doubt(found, "the clients hand this key over with SET, or it is not a lock")
     if not is_proven and _may_be_no_lock(lock, first):
         return _doubt(found, "this key, which nobody releases, is not a lock")
     return found
@@ -121,8 +127,13 @@ def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_p
         if first.deadline > second.start + 5 * SLACK and own is not origin and own.take.is_copy:
             return Overlap(first, second, "failover", server)  # the replica lacks an extension
         return _expired(first, second, server) if is_proven else None
-    if own.end in ("flushed", "deleted"):
-        return Overlap(first, second, "flushed" if own.end == "flushed" else "deleted", server, own.ended_by)
+    if own.end in ("flushed", "deleted", "overwritten"):
+        return Overlap(first, second, own.end, server, own.ended_by)
+    if (command := own.ended_by) is not None and own.end == "gap" and _may_remove(command):
+        if not is_proven and not (own.successor is later and later.take.client and _is_confirmed(second)):
+            return None
+        doubt = "" if is_proven else "that command was the first holder's release"
+        return Overlap(first, second, "deleted", server, command, doubt)
     others = (one for one in first.grants if one is not own and one.end in (None, "expired", "released"))
     if is_proven or any(one.take.server.covers(one.take.time, second.start) for one in others if not own.take.is_copy):
         return Overlap(first, second, "vanished", server, own.ended_by)
@@ -131,6 +142,13 @@ def _on_one_server(first: Holder, second: Holder, own: Grant, later: Grant, is_p
     return Overlap(
         first, second, "vanished", server, own.ended_by, "the first holder's release is missing from the recording"
     )
+
+
+def _may_remove(operation: Operation) -> bool:
+    """Whether a command, such as RENAME or SWAPDB, explains that a key is gone. The server is then no suspect."""
+    if operation.kind == "gap":
+        return bool(operation.client) and not operation.is_copy
+    return operation.kind in ("forget", "data", "unknown") or (operation.kind == "put" and operation.is_copy)
 
 
 def _may_have_restarted(grant: Grant, before: float) -> bool:

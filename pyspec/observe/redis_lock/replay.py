@@ -39,7 +39,7 @@ def replay(servers: Sequence[Server], progress: Progress) -> Iterator[Checked]:
     clocks = Clocks()
     granted: dict[tuple[Server, str], Grant] = {}  # the last grant of each connection, for WAIT
     countdown = SWEEP
-    for operation in heapq.merge(*(operations(one, progress) for one in servers), key=attrgetter("time")):
+    for operation in heapq.merge(*(operations(one, progress, locks) for one in servers), key=attrgetter("time")):
         kind, server = operation.kind, operation.server
         if kind in ("flush", "gap"):
             _apply_to_all(locks, operation)
@@ -121,6 +121,7 @@ def _drop(lock: Lock, boundary: float) -> None:
             grant.successor = None  # or one old grant would keep all later ones in memory
     still_open = ((value, [one for one in grants if one in kept]) for value, grants in lock.open.items())
     lock.open = {value: grants for value, grants in still_open if grants}
+    lock.presumed_released = {value: same for value, same in lock.presumed_released.items() if same[0] in kept}
     lock.connections = {client: one for client, one in lock.connections.items() if one in kept}
     lock.attempts = {value: by for value, by in lock.attempts.items() if max(one.time for one in by.values()) >= before}
 

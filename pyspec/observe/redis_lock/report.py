@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from typing import Any, Literal
 
-from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
+from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission, Unseen
 from pyspec.observe.redis_lock.events import events, short, title
 from pyspec.observe.redis_lock.holders import Holder
 from pyspec.observe.redis_lock.monitor import Server
-from pyspec.observe.redis_lock.operations import Name
+from pyspec.observe.redis_lock.operations import Name, Operation
 from pyspec.observe.redis_lock.overlaps import Cause, Overlap
 from pyspec.observe.redis_lock.replay import Checked
 from pyspec.observe.sources import Observation, utc
@@ -26,6 +26,8 @@ FLAWS: dict[Cause, tuple[str, ...]] = {
     "expired": ("lease_is_exclusion",),
     "deleted": ("deletes_any_lock",),
 }
+PLAIN_RELEASE = "a DEL without a token is the holder's release, unless the holder uses the lock later"
+RECORD_AGAIN = "record MONITOR on every server, from before the clients take the lock until after they release it"
 #: The specification forbids these. It has no step for a key that is removed from outside the protocol.
 REJECTED = frozenset({"failover", "two_masters", "expired"})
 
@@ -42,6 +44,8 @@ class Summary:
     counts: Counter[tuple[Cause, bool]] = field(default_factory=Counter)  #: by cause, and whether there is a doubt
     examples: dict[tuple[Cause, bool], list[Overlap]] = field(default_factory=dict)
     affected: dict[tuple[Cause, bool], dict[Name, None]] = field(default_factory=dict)
+    unknown: Operation | None = None
+    has_plain_releases: bool = False
     recent: deque[Holder] = field(default_factory=lambda: deque(maxlen=6))
 
     def add(self, part: Checked) -> None:
@@ -50,6 +54,8 @@ class Summary:
         self.undecided += part.undecided
         self.acquisitions += len(part.holders) - part.undecided
         self.masters = max(self.masters, part.lock.masters)
+        self.unknown = self.unknown or part.lock.unknown
+        self.has_plain_releases |= part.lock.released_by_delete
         if len(self.names) < NAMES:
             self.names.add(part.lock.name)
         if part.holders and self.recent and self.recent[0].take.name != part.lock.name:
@@ -86,13 +92,6 @@ def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Compa
     notes = [f"acquisitions: {summary.acquisitions:,}"]
     if summary.masters > 1:
         notes[0] += f", by Redlock with a majority of the {summary.masters} recorded masters"
-    for server in servers:
-        if server.first == inf:
-            notes.append(f"{server.name} shows no command")
-        elif server.gaps:
-            start, end = server.gaps[0]
-            more = f", and {len(server.gaps) - 1:,} more times" if len(server.gaps) > 1 else ""
-            notes.append(f"{server.name} was not recorded for up to {end - start:,.3f} s after {utc(start)}{more}")
 
     def window() -> Observation | None:
         overlap = summary.examples[groups[0]][0] if groups else None
@@ -111,7 +110,32 @@ def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Compa
         findings=[_finding(summary, group) for group in groups],
         notes=notes,
         window=window,
+        unseen=list(_unseen(summary, servers)),
+        assumed=[PLAIN_RELEASE] if summary.has_plain_releases else [],
+        to_decide=RECORD_AGAIN,
     )
+
+
+def _unseen(summary: Summary, servers: Sequence[Server]) -> Iterator[Unseen]:
+    """A break in a recording is harmless here, because an overlap that it may hide is a finding with a doubt."""
+    if (command := summary.unknown) is not None:
+        what = f"the effect of {command.tokens[0][:40]} on {title(command.name)} ({command.at})"
+        step = "look up whether that command changes the key; if it does not, remove its lines from the recording"
+        yield Unseen(what, "it is not a known command of a lock", to_decide=step)
+    for server in servers:
+        if server.first == inf and not server.has_started:
+            yield Unseen(f"all of {server.name}", "MONITOR never started", to_decide=RECORD_AGAIN)
+        elif server.first == inf:
+            yield Unseen(f"the time of {server.name}", "it shows no command", harmless=True)
+        elif server.gaps:
+            start, end = server.gaps[0]
+            more = f", and {len(server.gaps) - 1:,} more times" if len(server.gaps) > 1 else ""
+            what = f"up to {end - start:,.3f} s after {utc(start)} on {server.name}{more}"
+            yield Unseen(what, "not recorded", harmless=True)
+    recorded = [server for server in servers if server.first < inf]
+    start, end = max(server.first for server in recorded), min(server.last for server in recorded)
+    what = f"before {utc(start)} and after {utc(end)}" if start <= end else "the time between the recordings"
+    yield Unseen(what, "not recorded on every server" if len(servers) > 1 else "not recorded", harmless=True)
 
 
 def _finding(summary: Summary, group: tuple[Cause, bool]) -> Finding:
@@ -134,6 +158,10 @@ def _finding(summary: Summary, group: tuple[Cause, bool]) -> Finding:
         suspects=sorted(lost_data),
         flaws=() if overlap.doubt else FLAWS.get(overlap.cause, ()),
         facts={"count": count, "locks": len(affected), "overlaps": [_facts(one) for one in (overlap, *others)]},
+        to_decide=f"look in the log of the client {overlap.first.take.client or 'that held it first'} for when it "
+        f"stopped using the lock; or {RECORD_AGAIN}"
+        if overlap.doubt
+        else "",
     )
 
 
@@ -161,7 +189,8 @@ def _cause(overlap: Overlap) -> str:
         return f"the first holder's lease had ended at {utc(overlap.first.deadline)}"
     if overlap.cause == "vanished" or removal is None:
         return f"{new} lost the key without a command, as in a restart without persistence or an eviction"
-    what = "flushed the database" if overlap.cause == "flushed" else "deleted or overwrote the key"
+    deeds = {"flushed": "flushed the database", "overwritten": "overwrote the key with a SET without NX"}
+    what = deeds.get(overlap.cause, "deleted the key" if removal.kind == "delete" else "removed or changed the key")
     return f"{'its master' if removal.is_copy else removal.client} {what} on {new} ({removal.at})"
 
 

@@ -35,10 +35,11 @@ def tails(evidence: Evidence) -> Iterator[Tail]:
         later = [start for start in evidence.starts if start.epoch > epoch and start.base < last]
         if later:
             start = min(later, key=lambda one: (not one.is_certain, one.base, one.epoch))
-            yield _judged(evidence, max(start.base, epoch << 32) + 1, last, start)
+            yield judged(evidence, max(start.base, epoch << 32) + 1, last, start)
 
 
-def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
+def judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
+    """Decides whether the transactions that `start` dropped were committed."""
     read = [reader(first, last, start) for reader in evidence.readers]
     contents = max(read, key=lambda one: one.write_count)
     proofs = [commit for commit in (*evidence.commits, *(one.commit for one in read)) if commit]
@@ -61,7 +62,8 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
         named = f", first {contents.writes[0]}" if contents.writes else ""
         return Tail(first, last, start, note=f"epoch {start.epoch} dropped {what}{named}; no file shows a commit")
     is_lost = start.is_certain and bool(commit or forgetful)
-    details = [*_listed(contents), f"epoch {start.epoch} began after {show(start.base)}: {start.where}"]
+    began = f"began after {show(start.base)}" if start.is_exact else f"has a snapshot without {show(first)}"
+    details = [*_listed(contents), f"epoch {start.epoch} {began}: {start.where}"]
     details += [f"committed at least up to {show(commit.zxid)}: {commit.why}"] if commit else doubts
     details += {one.server: one.why for one in reversed(forgetful)}.values()
     if not start.is_certain:
@@ -74,7 +76,11 @@ def _judged(evidence: Evidence, first: int, last: int, start: Start) -> Tail:
     facts |= {"epoch": start.epoch, "committed": commit and show(commit.zxid)}
     suspects = sorted({one.server for one in forgetful})
     if not is_lost:
-        return Tail(first, last, start, Finding("unknown", "dropped", summary, details, facts=facts))
+        step = f"add the data and the text logs of every server that took part in epoch {start.epoch}"
+        if start.is_certain:
+            step = "look in the clients' own logs for an answer to one of these writes; the text log of their leader "
+            step += "also tells, if it is at level TRACE"
+        return Tail(first, last, start, Finding("unknown", "dropped", summary, details, facts=facts, to_decide=step))
     flaws = ["blank_restart"] * bool(suspects)
     return Tail(first, last, start, Finding("rejected", "lost", summary, details, suspects, flaws, facts))
 

@@ -17,6 +17,7 @@ from pyspec.observe.zookeeper.txnlog import WITHOUT_PATH, show_path, transaction
 from pyspec.observe.zookeeper.zxids import epoch_of, show, size_within
 
 PROPOSAL = re.compile(rf"Proposing:: sessionid:\S+ type:(\S+) cxid:\S+ zxid:0x{X} txntype:(\S+) reqpath:(.*)")
+ALL_DATA = "add the dataDir and dataLogDir of every server, also of former members"
 READABLE = re.compile(r"/[^\x00-\x1f\ud800-\udfff]*")
 
 
@@ -162,7 +163,15 @@ class Elections:
             summary += f" ({show(zxid)} and later) that its ensemble did not commit"
             details = [line.at] + ["a deliberate change to a single server would also explain it"] * (not is_split)
             verdict: Literal["harmful", "unknown"] = "harmful" if is_split else "unknown"
-            yield Finding(verdict, "standalone", summary, details, [journal.name], facts={"first": show(zxid)})
+            yield Finding(
+                verdict,
+                "standalone",
+                summary,
+                details,
+                [journal.name],
+                facts={"first": show(zxid)},
+                to_decide="" if is_split else ALL_DATA,
+            )
 
     def suspicions(self, disks: Sequence[Disk]) -> Iterator[Finding]:
         """Yields the signs of a loss whose zxids the logs do not show."""
@@ -182,19 +191,28 @@ class Elections:
                     f"no log shows the last zxid of {servers(absent)}: the data would tell",
                 ]
                 yield Finding(
-                    "unknown", "forgetful_vote", f"{about}: its quorum counted a server that had lost data", details
+                    "unknown",
+                    "forgetful_vote",
+                    f"{about}: its quorum counted a server that had lost data",
+                    details,
+                    to_decide=f"add the data of {servers(absent)}",
                 )
             elif one.has_fixed_members and one.supporters == {one.leader} and len(before.supporters) > 1:
                 details = [where, "a deliberate change to a single server would also explain it"]
                 yield Finding(
-                    "unknown", "alone", f"server {self.name(one.leader)} established epoch {one.epoch} alone", details
+                    "unknown",
+                    "alone",
+                    f"server {self.name(one.leader)} established epoch {one.epoch} alone",
+                    details,
+                    to_decide=ALL_DATA,
                 )
             else:
                 yield from self._missed_session(before, one, disks)
         for journal in self.journals.values():
             if line := journal.mismatch:
                 summary = f"server {journal.name} reports at {line.time} that its tree differs from its leader's"
-                yield Finding("unknown", "digest_mismatch", summary, [line.at])
+                step = "add each server's data; if that is here, read all znodes from each server and compare them"
+                yield Finding("unknown", "digest_mismatch", summary, [line.at], to_decide=step)
 
     def _missed_session(self, before: Leadership, one: Leadership, disks: Sequence[Disk]) -> Iterator[Finding]:
         """Checks the last session of an epoch, if the next began with the log of a server that was down by then."""
@@ -220,7 +238,9 @@ class Elections:
             details.append(
                 "a stop between storing and committing the session would also explain it: the data would tell"
             )
-            yield Finding("unknown", "missed_commit", f"epoch {one.epoch} may have lost {what}", details)
+            yield Finding(
+                "unknown", "missed_commit", f"epoch {one.epoch} may have lost {what}", details, to_decide=ALL_DATA
+            )
         elif all(f"{stored.session:#x}" != session for stored in transactions(whole[0].blocks, first, one.base)):
             details.append(f"the transactions of server {whole[0].name} up to there do not have the session")
             yield Finding("rejected", "lost", f"epoch {one.epoch} lost {what}", details, facts={"epoch": one.epoch})

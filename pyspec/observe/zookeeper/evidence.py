@@ -18,6 +18,7 @@ class Start(NamedTuple):
     base: int
     where: str
     is_certain: bool = True  #: False if a missing file could explain it
+    is_exact: bool = True  #: False if `where` is a snapshot, which only shows that the base is no higher
 
 
 class Commit(NamedTuple):

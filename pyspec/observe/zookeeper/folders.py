@@ -36,9 +36,9 @@ class Disk:
             blocks, damage = txnlog.index(path, progress)
             self.blocks += blocks
             if damage is not None:
-                self.damage.append(
-                    Omission(None, f"{path} is damaged at byte {damage:,}, and was read up to there", True)
-                )
+                what = f"{path} is damaged at byte {damage:,}, and was read up to there"
+                self.damage.append(Omission(None, what, True, f"copy {path.name} from server {name} again"))
+        self.restores_from = 0  # the zxid of its newest valid snapshot, once that is read
         self.spans = merged((block.first, block.last) for block in self.blocks)
         self.last = max([0, *folder.snapshots, *(last for _, last in self.spans)])
 
@@ -88,7 +88,7 @@ def gather(disks: Sequence[Disk], evidence: Evidence, progress: Progress) -> Non
 
 def gather_quorums(disks: Sequence[Disk], configs: Collection[bytes], evidence: Evidence) -> None:
     """Adds what follows from the ensemble's members, which `configs` list as /zookeeper/config does."""
-    voters, observers = _members(configs)
+    voters, observers = members(configs)
     evidence.starts += _empty_epochs(disks, voters)
     evidence.commits += _commits_by_members(disks, voters, observers)
     for start in evidence.starts:
@@ -124,14 +124,14 @@ def _add_starts(epoch: int, claims: list[_Claim], evidence: Evidence) -> None:
             evidence.commits.append(Commit(base, f"epoch {epoch} continues from it in {where}"))
 
 
-def _members(configs: Collection[bytes]) -> tuple[set[int], set[int]]:
+def members(configs: Collection[bytes]) -> tuple[set[int], set[int]]:
     """The voters and the observers. None are known if the snapshots disagree, or if votes have weights."""
     lists = {frozenset(re.findall(rb"server\.(\d{1,19})=.*:(participant|observer)", one)) for one in configs if one}
     if len(lists) != 1 or any(b"group." in one for one in configs):
         return set(), set()
-    (members,) = lists
-    voters = {int(number) for number, role in members if role == b"participant"}
-    return voters, {int(number) for number, _ in members} - voters
+    (listed,) = lists
+    voters = {int(number) for number, role in listed if role == b"participant"}
+    return voters, {int(number) for number, _ in listed} - voters
 
 
 def _empty_epochs(disks: Sequence[Disk], voters: set[int]) -> Iterator[Start]:
@@ -209,10 +209,11 @@ def _contents(disks: Sequence[Disk], progress: Progress, first: int, last: int, 
 def gaps(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
     """Finds transactions that a server needs after its newest snapshot, and that its log lacks."""
     for disk in disks:
-        if not disk.folder.snapshots or disk.damage:
+        if disk.damage:
             continue
-        have = max(disk.folder.snapshots)
-        for first, last in (span for span in disk.spans if span[1] > max(disk.folder.snapshots)):
+        step = f"copy all log.* and snapshot.* files of server {disk.name} again; if it has no others, it lacks writes"
+        have = disk.restores_from if disk.folder.snapshots else disk.spans[0][1] if disk.spans else 0
+        for first, last in [span for span in disk.spans if span[1] > have]:
             bases = [one.base for one in evidence.starts if one.epoch == epoch_of(first) and counter_of(one.base)]
             needed = first - 1 if counter_of(first) > 1 else min(bases, default=0)
             if needed > have:
@@ -223,9 +224,18 @@ def gaps(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
                     "no snapshot covers the gap: if the server starts from this folder, it lacks those transactions",
                     "a file that was left out of the copy would also explain it",
                 ]
-                yield Finding("unknown", "gap", summary, details, facts={"after": show(have), "before": show(first)})
+                facts = {"after": show(have), "before": show(first)}
+                yield Finding("unknown", "gap", summary, details, facts=facts, to_decide=step)
                 break
             have = last
+        # A server writes currentEpoch once it has the history with which that epoch began.
+        joined = [one for one in evidence.starts if one.epoch == disk.folder.current_epoch and one.is_certain]
+        base = min((one.base for one in joined), default=0)
+        if counter_of(base) and base > disk.last and disk.folder.logs:
+            summary = f"server {disk.name} has joined epoch {joined[0].epoch}, which began after {show(base)}"
+            summary += f", but its data ends at {show(disk.last)}"
+            details = ["a file that was left out of the copy, or a stop while it joined, would also explain it"]
+            yield Finding("unknown", "behind", summary, details, to_decide=step)
 
 
 def reversals(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
@@ -236,5 +246,6 @@ def reversals(disks: Sequence[Disk], evidence: Evidence) -> Iterator[Finding]:
         if is_reversed and not ahead.has(low.zxid) and not evidence.is_dropped(low.zxid):
             summary = f"server {behind.name} has {low}, which is later than {high} of server {ahead.name}"
             details = ["a quorum that lost its data begins again with lower zxids; a wrong clock would also explain it"]
-            yield Finding("unknown", "zxids_went_back", summary, details)
+            step = f"add the text logs of servers {behind.name} and {ahead.name}, from before both times"
+            yield Finding("unknown", "zxids_went_back", summary, details, to_decide=step)
             return

@@ -48,6 +48,7 @@ class Layout:
     named: list[Path]
     found: list[Path]
     empty: list[Path]  #: data folders with no data
+    copies: list[Path]  #: of a folder `version-2`, beside it
 
 
 def _number(path: Path) -> int | None:
@@ -61,8 +62,9 @@ def find(sources: Sequence[Path]) -> Layout:
     named: list[Path] = []
     found: list[Path] = []
     empty: list[Path] = []
+    copies: list[Path] = []
     for source in sources:
-        files = list(_files(source, DEPTH)) if source.is_dir() else [source]
+        files = list(_files(source, DEPTH, copies)) if source.is_dir() else [source]
         known = len(folders), len(found)
         for file in files:
             if match := DATA_FILE.fullmatch(file.name):
@@ -85,17 +87,19 @@ def find(sources: Sequence[Path]) -> Layout:
         ):
             raise unfit("this folder has no transaction log, snapshot or text log of ZooKeeper", source)
     servers = _paired(list(folders.values()))
-    return Layout(dict(zip(server_names([folder.place for folder in servers]), servers)), named, found, empty)
+    return Layout(dict(zip(server_names([folder.place for folder in servers]), servers)), named, found, empty, copies)
 
 
-def _files(folder: Path, depth: int) -> Iterator[Path]:
-    """The files below a folder. Beside a folder `version-2`, operators' copies such as `version-2.bak` are skipped."""
+def _files(folder: Path, depth: int, copies: list[Path]) -> Iterator[Path]:
+    """The files below a folder. Beside a folder `version-2`, a copy such as `version-2.bak` goes into `copies`."""
     for path in sorted(folder.iterdir()):
         is_copy = path.name.startswith("version-2") and path.name != "version-2" and (folder / "version-2").exists()
         if path.is_file():
             yield path
-        elif path.is_dir() and depth and not is_copy and os.access(path, os.R_OK | os.X_OK):
-            yield from _files(path, depth - 1)
+        elif path.is_dir() and is_copy:
+            copies.append(path)
+        elif path.is_dir() and depth and os.access(path, os.R_OK | os.X_OK):
+            yield from _files(path, depth - 1, copies)
 
 
 def _paired(folders: list[Folder]) -> list[Folder]:

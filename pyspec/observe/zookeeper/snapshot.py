@@ -11,6 +11,7 @@ import struct
 import zlib
 from bisect import bisect
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
@@ -51,6 +52,7 @@ class Tree:
         self.packed: dict[bytes, bytes] = {}  # a tuple for each znode would take three times the memory
         self.config = b""
         self.newest = 0  # the highest zxid in any znode
+        self.digest: tuple[int, bytes] | None = None  # a zxid, and the server's own digest of its tree after it
         with path.open("rb") as file:
             try:
                 self._read(_Stream(file, progress))
@@ -93,6 +95,11 @@ class Tree:
                 )  # fmt: skip
         if stream.checksum() != int.from_bytes(stream.take(8)):
             raise ValueError("its checksum is wrong")
+        with suppress(EOFError, ValueError):  # there is no digest before 3.6, nor with digest.enabled=false
+            stream.buffer()
+            zxid, version, digest = struct.unpack(">qi8s", stream.take(20))
+            if stream.checksum() == int.from_bytes(stream.take(8)) and zxid and version == 2:
+                self.digest = (zxid, digest)
 
 
 class _Stream:

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.text import Undecodable, lines_in
+from pyspec.observe.inventory import Inventory
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import unfit
 
@@ -106,33 +107,35 @@ def _identify(path: Path) -> tuple[Line | None, int | None]:
     return first, None
 
 
-def logs(named: Sequence[Path], found: Sequence[Path]) -> tuple[list[Log], list[str]]:
-    """Groups files by server. Returns notes on the files that were found in folders and skipped. Raises SpecError."""
+def logs(named: Sequence[Path], found: Sequence[Path], files: Inventory) -> list[Log]:
+    """Groups files by server. Those that were found in folders may be skipped. Raises SpecError."""
     known: list[tuple[Line, int | None]] = []
-    notes = []
     for path in (*named, *found):
         try:
             first, myid = _identify(path)
             if first is None and path.stat().st_size:
                 raise unfit("this is not the log of a ZooKeeper server", path, HINT)
             known += [(first, myid)] if first else []
+            files.read(path)
         except SpecError as wrong:
             if path in named:
                 raise
-            notes.append(f"{path} was skipped: {wrong.diagnostics[0].message}")
+            problem = wrong.diagnostics[0]
+            is_foreign = problem.hint == HINT or not path.name.startswith("zookeeper")
+            files.skip(path, problem.message, excused=is_foreign)
     servers: dict[int, Log] = {}
     for first, myid in sorted(known, key=lambda one: one[0].moment):
         if myid is None and (myid := _of_neighbours(first.path, known)) is None:
             if first.path in named:
                 raise unfit("this log does not say which server of an ensemble wrote it", first.path)
-            notes.append(f"{first.path} was skipped: it does not say which server wrote it")
+            files.skip(first.path, "it does not say which server wrote it", excused=True)
             continue
         log = servers.setdefault(myid, Log(myid, []))
         if log.starts and log.starts[-1][:3] == first[:3] and first.path in named:
             raise unfit(f"two logs are from the same server and time: see also {log.starts[-1].path}", first.path)
         if not log.starts or log.starts[-1][:3] != first[:3]:
             log.starts.append(first)
-    return [servers[myid] for myid in sorted(servers)], notes
+    return [servers[myid] for myid in sorted(servers)]
 
 
 def _of_neighbours(path: Path, known: Sequence[tuple[Line, int | None]]) -> int | None:

@@ -16,14 +16,16 @@ from pyspec.observe.sources import utc
 from pyspec.observe.zookeeper import txnlog
 from pyspec.observe.zookeeper.evidence import KEPT, Evidence
 from pyspec.observe.zookeeper.folders import Disk
-from pyspec.observe.zookeeper.snapshot import Damaged, Tree, Znode
+from pyspec.observe.zookeeper.snapshot import PACKED, Damaged, Tree, Znode
 from pyspec.observe.zookeeper.txnlog import Transaction, show_path
 from pyspec.observe.zookeeper.zxids import counter_of, epoch_of, merged, show, size_within
 
 SHOWN = 8  #: znodes that a finding lists
 
 
-class _Snapshot(NamedTuple):
+class Snapshot(NamedTuple):
+    """The snapshot from which a server would start."""
+
     disk: Disk
     zxid: int
     path: Path
@@ -38,6 +40,7 @@ class _Change(NamedTuple):
     source: Path
     how: str = "is missing"
     is_certain: bool = True
+    is_kept: bool = False  #: the source is a snapshot of a later epoch, so this is no proposal that all have dropped
 
 
 class Trees:
@@ -51,15 +54,20 @@ class Trees:
         self._blocks = sorted(block for disk in disks for block in disk.blocks)
         self._spans = merged(span for disk in disks for span in disk.spans)
         self._found: dict[tuple[str, Path], dict[bytes, _Change]] = {}
+        self._mismatches: list[Finding] = []
+        self.confirmed: set[str] = set()  # the servers whose tree has the digest that the leader logged
         newest = None
         for disk in sorted(disks, key=lambda disk: -max(disk.folder.snapshots, default=0)):
             if (one := self._load(disk)) is not None:
                 self.configs.append(one.tree.config)
+                disk.restores_from = one.zxid
                 self._against_logs(one)
+                self._against_digest(one)
                 if (newest := newest or one) is not one:
                     self._against_snapshot(one, newest)
                     self._against_snapshot(newest, one)
             del one
+        self._newest = newest
         if newest is not None and len(self.configs) > 1:
             znodes = plural(len(newest.tree.packed), "znode")
             self.notes.append(f"{len(self.configs)} snapshots were compared; the newest has {znodes}")
@@ -67,7 +75,8 @@ class Trees:
     def findings(self) -> Iterator[Finding]:
         """Yields a finding for each tree that lacks something. What an epoch dropped is reported elsewhere."""
         for (name, file), changes in self._found.items():
-            found = sorted((one, path) for path, one in changes.items() if not self._evidence.is_dropped(one.zxid))
+            is_dropped = self._evidence.is_dropped
+            found = sorted((one, path) for path, one in changes.items() if one.is_kept or not is_dropped(one.zxid))
             if not found:
                 continue
             lines = [
@@ -81,22 +90,69 @@ class Trees:
                 yield Finding("rejected", "tree", f"{summary}: {lines[0]}", details, facts=facts)
             else:
                 details.append("proposals in the snapshot of a leader that found no quorum would also explain it")
-                yield Finding("unknown", "tree", f"{summary}: {lines[0]}", details, facts=facts)
+                step = "add the text logs of all servers, or copy their data again once they serve clients"
+                yield Finding("unknown", "tree", f"{summary}: {lines[0]}", details, facts=facts, to_decide=step)
 
-    def _load(self, disk: Disk) -> _Snapshot | None:
+    def mismatches(self) -> list[Finding]:
+        """The trees whose digest is not their leader's."""
+        return self._mismatches
+
+    def last_kept(self, epoch: int) -> int:
+        """The last zxid of an epoch that the newest tree shows, if that is of a later epoch; else its start."""
+        if (newest := self._later_than(epoch)) is None:
+            return epoch << 32
+        znodes = map(Znode._make, map(PACKED.unpack, newest.tree.packed.values()))
+        zxids = (zxid for znode in znodes for zxid in (znode.czxid, znode.mzxid, znode.pzxid))
+        return max((zxid for zxid in zxids if epoch_of(zxid) == epoch), default=epoch << 32)
+
+    def lacking(self, transaction: Transaction) -> Snapshot | None:
+        """Returns the newest snapshot, if it is of a later epoch and was certainly made without a transaction."""
+        if (newest := self._later_than(epoch_of(transaction.zxid))) is None:
+            return None
+        for operation, path in transaction.changes():
+            znode = newest.tree.get(path)
+            if path.startswith(b"/zookeeper/") or not operation.startswith(("create", "delete", "setData")):
+                continue
+            # These zxids only grow, and removing a znode sets that of its parent.
+            changed = znode.mzxid if znode else _children_changed(newest.tree, path)
+            if changed < transaction.zxid:
+                return newest
+        return None
+
+    def _later_than(self, epoch: int) -> Snapshot | None:
+        """Only an epoch with a transaction is certain to have had a quorum."""
+        newest = self._newest
+        return newest if newest and epoch_of(newest.zxid) > epoch and counter_of(newest.zxid) else None
+
+    def _against_digest(self, one: Snapshot) -> None:
+        """A snapshot ends with the digest of the server's own tree, and a transaction with that of the leader's."""
+        if one.tree.digest is None:
+            return
+        zxid, digest = one.tree.digest
+        logged = {logged.tree_digest for logged in txnlog.transactions(self._blocks, zxid, zxid)} - {None}
+        if digest in logged:
+            self.confirmed.add(one.disk.name)
+        elif logged:
+            summary = f"the tree of server {one.disk.name} at {show(zxid)} has another digest than its leader logged"
+            details = [str(one.path), "either of the two may lack writes; a wrong digest would also explain it"]
+            step = "read all znodes from each server and compare them; keep a copy of every server's data until then"
+            self._mismatches.append(Finding("unknown", "digest_mismatch", summary, details, to_decide=step))
+
+    def _load(self, disk: Disk) -> Snapshot | None:
         """Reads the snapshot from which the server would start."""
         for zxid, path in sorted(disk.folder.snapshots.items(), reverse=True):
             try:
-                return _Snapshot(disk, zxid, path, Tree(path, self._progress))
+                return Snapshot(disk, zxid, path, Tree(path, self._progress))
             except Damaged as wrong:
                 self.notes.append(f"{path} was skipped, as ZooKeeper would skip it: {wrong}")
         if disk.folder.snapshots:
-            self.omitted.append(Omission(None, f"the tree of server {disk.name}, which has no valid snapshot", True))
+            what = f"the tree of server {disk.name}, which has no valid snapshot"
+            self.omitted.append(Omission(None, what, True, f"copy the dataDir of server {disk.name} again"))
         else:
             self.notes.append(f"server {disk.name} has no snapshot: name its dataDir as well as its dataLogDir")
         return None
 
-    def _against_logs(self, one: _Snapshot) -> None:
+    def _against_logs(self, one: Snapshot) -> None:
         """Checks a snapshot against the committed transactions before it that only other servers' logs have."""
         found = self._found.setdefault((one.disk.name, one.path), {})
         committed = {epoch_of(zxid): zxid for zxid, _ in sorted(self._evidence.commits)}
@@ -106,6 +162,10 @@ class Trees:
         written = one.tree.written(merged((block.first, block.last) for block in lacking))
         for source, transaction in self._transactions(lacking, 0, one.zxid):
             zxid = transaction.zxid
+            if not transaction.is_known:
+                what = f"the tree of server {one.disk.name}: the effect of {transaction} in {source} is not known"
+                self.omitted.append(Omission(None, what, True, f"add the log.* file of {one.disk.name} that has it"))
+                return
             if zxid in written and written[zxid][1] != transaction.milliseconds:
                 how = f"has the zxid of another transaction, of {utc(transaction.milliseconds / 1000)}"
                 found[written[zxid][0]] = _Change(zxid, written[zxid][1], source, how)
@@ -122,7 +182,7 @@ class Trees:
         absent = {path: change for path, change in absent.items() if not path.startswith(b"/zookeeper/")}
         found.update(self._never_deleted(absent, one, None))
 
-    def _against_snapshot(self, one: _Snapshot, other: _Snapshot) -> None:
+    def _against_snapshot(self, one: Snapshot, other: Snapshot) -> None:
         """Checks a snapshot against what another has from before it was begun."""
         found = self._found[one.disk.name, one.path]
         # A server that is elected writes a snapshot with its proposals, and may then find no quorum.
@@ -130,7 +190,8 @@ class Trees:
 
         def change(zxid: int, milliseconds: int, how: str) -> _Change:
             is_certain = is_committed or epoch_of(zxid) < epoch_of(other.zxid) or epoch_of(zxid) == epoch_of(one.zxid)
-            return _Change(zxid, milliseconds, other.path, how, is_certain)
+            is_kept = counter_of(other.zxid) > 0 and epoch_of(zxid) < epoch_of(other.zxid) == epoch_of(one.zxid)
+            return _Change(zxid, milliseconds, other.path, how, is_certain, is_kept)
 
         absent: dict[bytes, _Change] = {}
         for path, packed in other.tree.packed.items():
@@ -145,7 +206,7 @@ class Trees:
                 found.setdefault(path, change(theirs.mzxid, theirs.mtime, "has other contents"))
         found |= self._never_deleted(absent, one, other.zxid) | found
 
-    def _never_deleted(self, absent: Mapping[bytes, _Change], one: _Snapshot, seen: int | None) -> dict[bytes, _Change]:
+    def _never_deleted(self, absent: Mapping[bytes, _Change], one: Snapshot, seen: int | None) -> dict[bytes, _Change]:
         """Returns the znodes that a snapshot lacks and that were surely not deleted before it was finished.
 
         They existed at the zxid `seen`, or if that is None, when they were created.

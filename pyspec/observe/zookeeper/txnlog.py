@@ -63,6 +63,11 @@ class Transaction:
         return _name(self.kind)
 
     @property
+    def is_known(self) -> bool:
+        """Whether its effect on the tree can be read."""
+        return self.kind in OPERATIONS
+
+    @property
     def tree_digest(self) -> bytes | None:
         """The leader's digest of the whole tree after this transaction, which ZooKeeper 3.6 and later append."""
         has_digest = len(self.body) >= 16 and self.body[-12:-8] == b"\0\0\0\2" and self.operation != "error"

@@ -83,6 +83,12 @@ HEALTHY = {
         "1 7 take ann; 2 6 del job; 2 6 copy bob; 3 6 del job; 3 6 copy ann; 4 7 free ann"
     ],
     "token reused in a gap": [BEFORE + "1 7 take ann; gap; 2 7 PING; 2 8 take bob; 3 8 free bob; gap; 5 7 free ann"],
+    "GETDEL in a pool": [BEFORE + "1 7 take ann; 2 9 GETDEL job; 3 8 take bob; 4 8 free bob"],
+    "UNLINK in a pool": [BEFORE + "1 7 take ann; 2 9 UNLINK job; 3 8 take bob; 4 5 UNLINK job; 5 7 take cid"],
+    "the holder changes its value": [BEFORE + "1 7 take ann; 2 7 SET job ann2 XX PX 900; 2.5 7 free ann2"],
+    "an operator blocks a free lock": [BEFORE + "1 9 SET job stop; 2 7 take ann; 3 5 DEL job; 4 8 take bob"],
+    "SET after the lease": [BEFORE + "1 7 take ann; 7 8 SET job bob PX 5000; 8 8 free bob"],
+    "a request that is marked as done": [BEFORE + "1 7 SET r busy NX EX 9; 2 8 SET r done EX 9; 3 8 GET r"],
     "Redlock minority": ["1 7 take ann; 1.2 8 take bob", "1.1 8 take bob; 1.3 7 take ann", "1.1 7 take ann"],
 }
 FAULTS = {
@@ -110,6 +116,22 @@ FAULTS = {
     "cache beside a lock": ("unknown flushed", BEFORE + "1 7 SET c x NX EX 9; 2 9 FLUSHALL; 3 8 SET c y NX EX 9"),
     "late DELEX": ("rejected failover", "1 7 take ann", "2 8 take bob; 3 9 DELEX job IFEQ ann; 4 8 DELEX job IFEQ bob"),
     "one DEL too many": ("unknown failover", "1 7 take ann", "0 5 INFO; gap; 2 8 take bob; 3 9 DEL job; 4 8 DEL job"),
+    "SET": ("harmful overwritten", "1 7 take ann; 2 8 SET job bob PX 5000; 3 7 fail ann"),
+    "SET, and a silent holder": ("harmful overwritten", "1 7 take ann; 2 8 SETEX job 9 bob; 3 8 free bob"),
+    "SET XX": ("harmful overwritten", "1 7 take ann; 2 8 SET job bob XX PX 5000; 3 7 fail ann"),
+    "GETSET": ("harmful overwritten", "1 7 take ann; 2 8 GETSET job bob; 3 7 fail ann"),
+    "MSET": ("harmful overwritten", "1 7 take ann; 2 8 MSET k v job bob; 3 7 fail ann"),
+    "SET on a shared connection": ("harmful overwritten", "1 7 take ann; 2 7 SET job bob EX 9; 3 7 fail ann"),
+    "no NX at all": ("harmful overwritten", BEFORE + "1 7 SET job ann EX 9; 2 8 SET job bob EX 9; 3 7 fail ann"),
+    "SET, released with DEL": ("unknown overwritten", "0 1 take zed; 0 1 DEL job; 1 7 take ann; 2 8 SET job bob EX 9"),
+    "an operator looks and deletes": (
+        "harmful deleted",
+        BEFORE + "1 7 take ann; 2 9 GET job; 2 9 DEL job; 3 8 take bob; 4 7 fail ann",
+    ),
+    "foreign GETDEL": ("harmful deleted", BEFORE + "1 7 take ann; 2 9 GETDEL job; 3 8 take bob; 4 7 fail ann"),
+    "RENAME": ("harmful deleted", BEFORE + "1 7 take ann; 2 9 RENAME job old; 3 8 take bob; 4 7 fail ann"),
+    "SWAPDB": ("unknown deleted", BEFORE + "1 7 take ann; 2 9 SWAPDB 0 1; 3 8 take bob; 4 8 free bob"),
+    "unknown command": ("unknown", BEFORE + "1 7 take ann; 2 9 CAS job ann bob"),
     "perhaps no lock": ("unknown flushed", "1 7 take 1; 2 9 FLUSHALL; 3 8 take 1"),
 }
 
