@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import dataclass, field
-from itertools import pairwise
+from itertools import compress, pairwise
 from math import inf
 
 from pyspec.observe.redis_lock.locks import SLACK, Evidence, Grant, Lock
@@ -72,8 +72,17 @@ def _learn_plain_releases(lock: Lock, found: list[Holder]) -> None:
         for grant in taken
     ]
     lock.silent_deletes = max(lock.silent_deletes, sum(silent))
-    if sum(silent) > 1 and (sum(silent) * REGULAR >= len(taken) or any(map(all, pairwise(silent)))):
+    is_regular = sum(silent) > 1 and (sum(silent) * REGULAR >= len(taken) or any(map(all, pairwise(silent))))
+    if is_regular or any(map(_is_deleted_by_pool, compress(taken, silent))):
         lock.released_by_delete = True
+
+
+def _is_deleted_by_pool(grant: Grant) -> bool:
+    """Whether the DEL came on a connection that also takes locks, which an operator's does not."""
+    delete = grant.ended_by
+    if delete is None or delete.client.startswith("unix:"):
+        return False
+    return delete.client == grant.take.client or (delete.server.is_pooled and delete.client in delete.server.requesters)
 
 
 def _redlock_masters(lock: Lock) -> int:

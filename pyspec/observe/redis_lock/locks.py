@@ -49,6 +49,7 @@ class Grant:
     has_stopped: bool = False  #: the client has released the lock, or was told that it has lost it
     is_released: bool = False
     is_missed: bool = False  #: a script with its token did nothing on this server
+    is_deleted_by_master: bool = False  #: its server became a replica, and then received a DEL
     retried: Operation | None = None  #: its token asked for the lock again, so the client did not count this grant
     own_delete: Operation | None = None  #: a DEL from its connection after the key was gone
     surplus_delete: Operation | None = None  #: a DEL that found no key, after this grant and before the next
@@ -269,6 +270,7 @@ def _owner(lock: Lock, key: Key, operation: Operation) -> Grant:
             _end(key, "gap", operation)
             holder = _earlier_holder(lock, key, operation)
     holder.evidence = key.evidence = Evidence.CERTAIN
+    server.is_pooled |= not holder.take.is_copy and holder.take.client != operation.client
     return holder
 
 
@@ -285,6 +287,7 @@ def _earlier_holder(lock: Lock, key: Key, operation: Operation) -> Grant:
         if grant.evidence == Evidence.PRESUMED and grant.value not in operation.tokens:
             grant.evidence = Evidence.DOUBTFUL
     value = next((one for one in operation.tokens if one in lock.open), operation.tokens[0])
+    operation.server.began_in_use |= value not in lock.open
     copy = Operation(operation.time, operation.server, "", operation.line, "put", lock.name, [value], None, True)
     return _grant(lock, key, copy, Evidence.CERTAIN)
 
@@ -381,6 +384,9 @@ def _delete(lock: Lock, key: Key, operation: Operation) -> None:
     """A DEL that names no holder. With a pool of connections, a holder may send it on any of them."""
     holder, client = key.holder, operation.client
     if operation.is_copy:
+        if key.before_gap is not None:  # a former master learns that its last holder has released the lock
+            key.before_gap.maybe_released = min(key.before_gap.maybe_released, operation.time)
+            key.before_gap.is_deleted_by_master = True
         _end(key, "deleted", operation)
         return
     own = lock.connections.pop(client, None)

@@ -80,10 +80,13 @@ class Server:
     survived: set[int] = field(default_factory=set)  #: the gaps that a connection outlived: those were no restarts
     connections: dict[str, int] = field(default_factory=dict)  #: address -> the number of gaps before it was last seen
     clients: set[str] = field(default_factory=set)  #: the connections that are certainly not from a master
+    requesters: set[str] = field(default_factory=set)  #: the connections that have taken or used a lock
     masters: set[str] = field(default_factory=set)
     last_replicated: float = -inf
     last_written: float = -inf  #: when a client last worked on a lock
     has_releases: bool = False
+    is_pooled: bool = False  #: a holder has used its token on another connection than it took the lock on
+    began_in_use: bool = False  #: a lock turned out to be held from before the recording
     has_started: bool = False  #: the server has answered MONITOR
     first_request: int = 0  #: the line of the first attempt to take a lock
 
@@ -165,6 +168,7 @@ def _note_connections(server: Server, batch: list[Command]) -> None:
     if len(server.connections) > CONNECTIONS:
         server.connections.clear()
         server.clients.clear()
+        server.requesters.clear()
     connections, clients = server.connections, server.clients
     gaps = len(server.gaps) - sum(one.name == GAP for one in batch)
     for _, _, client, name, words, _ in batch:

@@ -63,7 +63,8 @@ def overlaps(lock: Lock, holders: Sequence[Holder], clocks: Clocks) -> Iterator[
     """Yields for each holder the first overlap with a later one; a doubtful overlap only if it has no other."""
     active: list[Holder] = []
     doubtful: dict[Holder, Overlap] = {}
-    for second in holders:
+    copied = [holder for holder in holders if holder.take.is_copy]
+    for second in (holder for holder in holders if not _has_failed(holder, copied)):
         active = [first for first in active[-ACTIVE:] if first.until > second.start]
         for first in list(active):
             if (found := _overlap(lock, first, second, clocks)) is None:
@@ -95,15 +96,31 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         return found
     if first.is_guess:
         return _doubt(found, "the last DEL is the second holder's, which released the lock twice")
-    if first.evidence == Evidence.DOUBTFUL and not is_proven:
+    is_presumed = first.evidence == Evidence.PRESUMED and first.take.server.began_in_use
+    if (first.evidence == Evidence.DOUBTFUL or is_presumed) and not is_proven:
         return _doubt(found, "the first attempt failed because the lock was already held")
-    if not is_proven and found.cause == "deleted" and lock.silent_deletes > 1:
+    if not is_proven and found.cause == "deleted" and _may_be_release(lock, found):
         return _doubt(found, "some clients release this lock with a plain DEL")
     if not is_proven and found.cause == "overwritten" and not (lock.released_by_token and first.deadline < inf):
         return _doubt(found, "the clients hand this key over with SET, or it is not a lock")
     if not is_proven and _may_be_no_lock(lock, first):
         return _doubt(found, "this key, which nobody releases, is not a lock")
     return found
+
+
+def _may_be_release(lock: Lock, found: Overlap) -> bool:
+    """Whether a DEL from another connection may be the holder's own. Redlock's clients always release by token."""
+    if found.removal is None or lock.masters > 1:
+        return False
+    server = found.removal.server
+    return lock.silent_deletes > 1 or server.is_pooled or found.removal.client in server.requesters
+
+
+def _has_failed(holder: Holder, copied: Sequence[Holder]) -> bool:
+    """Whether a first request met a holder that a replica shows from before the recording of its own server."""
+    if holder.evidence != Evidence.PRESUMED:
+        return False
+    return any(other.start < holder.take.server.first and holder.start < other.until for other in copied)
 
 
 def _may_be_no_lock(lock: Lock, holder: Holder) -> bool:
@@ -186,6 +203,8 @@ def _on_two_servers(lock: Lock, first: Holder, second: Holder, is_proven: bool, 
     tolerance = clocks.tolerance(old, new)
     if old is new or (origin.take.is_copy and not is_proven) or (second.on(old) is not None and origin.is_released):
         return None
+    if origin.is_deleted_by_master and not is_proven and not new.covers(first.start, second.start):
+        return None  # the release was on the new master, and its copy may be late
     if len(first.copies) < origin.replicas:
         return None  # WAIT told the first client that it does not have the lock
     is_unreplicated = not first.copies and any(

@@ -49,6 +49,8 @@ def replay(servers: Sequence[Server], progress: Progress) -> Iterator[Checked]:
         elif (lock := locks.get(operation.name)) is not None or _may_be_lock(operation):
             lock = lock or locks.setdefault(operation.name, Lock(operation.name))
             lock.apply(operation)
+            if operation.tokens and kind != "put":
+                server.requesters.add(operation.client)
             if kind in ("attempt", "acquire") and not operation.is_copy:
                 server.first_request = server.first_request or operation.line
                 if grant := lock.connections.get(operation.client):
