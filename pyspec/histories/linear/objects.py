@@ -162,7 +162,7 @@ class Set(Table):
         "sadd": insert, "srem": _remove, "sismember": _contains, "smembers": members,
     }  # fmt: skip
     looking = (_contains, members)
-    samples = (frozenset(), frozenset({OTHER}))
+    samples: tuple[State, ...] = (frozenset(), frozenset({OTHER}))
 
     def states_to_try(self, operation: Operation) -> Iterable[State]:
         """Includes the set of its element."""

@@ -86,7 +86,7 @@ class Server:
     last_written: float = -inf  #: when a client last worked on a lock
     has_releases: bool = False
     is_pooled: bool = False  #: a holder has used its token on another connection than it took the lock on
-    began_in_use: bool = False  #: a lock turned out to be held from before the recording
+    began_in_use: bool = False  #: a lock was held from before the recording, or that begins with a broken connection
     has_started: bool = False  #: the server has answered MONITOR
     first_request: int = 0  #: the line of the first attempt to take a lock
 
@@ -106,6 +106,7 @@ def commands(server: Server, progress: Progress) -> Iterator[list[Command]]:
             if not (match := LINE.match(text)):
                 is_interrupted |= _is_interruption(server.path, number, text)
                 server.has_started |= text.lstrip("+").startswith("OK")
+                server.began_in_use |= server.last == -inf and text.startswith("Error: ")
                 continue
             stamp, database, client, rest = match.groups()
             time = float(stamp)

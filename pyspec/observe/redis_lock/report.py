@@ -93,6 +93,10 @@ def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Compa
     if summary.masters > 1:
         notes[0] += f", by Redlock with a majority of the {summary.masters} recorded masters"
 
+    assumed = [PLAIN_RELEASE] if summary.has_plain_releases else []
+    if any(one.first.evidence.name == "PRESUMED" for group in groups for one in summary.examples[group]):
+        assumed.append("nobody held the lock when the recording began")
+
     def window() -> Observation | None:
         overlap = summary.examples[groups[0]][0] if groups else None
         if overlap is not None and (overlap.doubt or overlap.cause not in REJECTED):
@@ -111,7 +115,7 @@ def _comparison(name: str, summary: Summary, servers: Sequence[Server]) -> Compa
         notes=notes,
         window=window,
         unseen=list(_unseen(summary, servers)),
-        assumed=[PLAIN_RELEASE] if summary.has_plain_releases else [],
+        assumed=assumed,
         to_decide=RECORD_AGAIN,
     )
 
