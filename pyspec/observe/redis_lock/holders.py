@@ -66,6 +66,8 @@ def holders(lock: Lock) -> list[Holder]:
 def _learn_plain_releases(lock: Lock, found: list[Holder]) -> None:
     """Beside clients that release by token, others may release with DEL on any connection of a pool. Their holders
     are regularly deleted and never seen again, whereas the holder of a stolen lock comes back to release it."""
+    if not any(grant.end == "deleted" for grant in lock.grants):
+        return
     taken = [holder.grants[0] for holder in found if not holder.take.is_copy]
     silent = [
         grant.end == "deleted" and grant.ended_by is not None and not grant.has_stopped and grant.retried is None

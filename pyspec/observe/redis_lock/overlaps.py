@@ -64,7 +64,9 @@ def overlaps(lock: Lock, holders: Sequence[Holder], clocks: Clocks) -> Iterator[
     active: list[Holder] = []
     doubtful: dict[Holder, Overlap] = {}
     copied = [holder for holder in holders if holder.take.is_copy]
-    for second in (holder for holder in holders if not _has_failed(holder, copied)):
+    if copied:
+        holders = [holder for holder in holders if not _has_failed(holder, copied)]
+    for second in holders:
         active = [first for first in active[-ACTIVE:] if first.until > second.start]
         for first in list(active):
             if (found := _overlap(lock, first, second, clocks)) is None:
