@@ -84,6 +84,8 @@ class Incarnation(Node):
         outer = self._enter()
         try:
             data = self._execute(data)
+            if machine.rate != 1 and (self.clock_reads or kind == "timer"):
+                machine.effects["drift"] += 1
             causes, self.causes = self.causes, ()
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
@@ -198,23 +200,30 @@ class Incarnation(Node):
             return
         self.report_failed_tasks()
         self.dead = True
-        if self.disk.has_unobserved_writers and not self.is_last:
-            # Writes through a memory map or SQLite cannot be stopped, so the next incarnation gets a copy.
+        self.disk.note_unobserved_writes()
+        has_unobserved_files = bool(self.disk.out_of_reach) and self.machine.version > 1
+        if (self.disk.has_unobserved_writers or has_unobserved_files) and not self.is_last:
+            # Writes by C code cannot be stopped, nor its locks released, so the next incarnation gets a copy.
             with outside():
                 self._saved_folder = shutil.copytree(self.disk.root, self.disk.root + ".saved", symlinks=True)
 
     def kill(self) -> None:
         """Kill the process between two steps."""
         self.die()
+        self.machine.effects["crash"] += 1
         self._run.steps += 1
         self.crash(Step(self._run.steps - 1, self.machine.scheduler.now, self.name, "crash", (), None, None, ()))
 
     def crash(self, step: Step) -> None:
         """Close what the dead process had open, apply a power loss to its disk, and report the step."""
+        self._count_crash()
+        if self.power_loss and self.machine.version > 1:
+            self.machine.reasons.add("off")
         self.release()
         self.machine.scheduler.open(self.machine, "paused")
-        for peer in self.host.peers:
-            self.announce_link(self.machines[peer], False)
+        if not self.machine.is_off:
+            for peer in self.host.peers:
+                self.announce_link(self.machines[peer], False)
         with self.finalizing():
             self.close_tasks()
             gc.collect()
@@ -228,6 +237,17 @@ class Incarnation(Node):
             self.disk.sync_all()
         if self._run.observer is not None:
             self._run.observer(step)
+
+    def _count_crash(self) -> None:
+        machine, effects = self.machine, self.machine.effects
+        if self.writes_left is not None and (self.writes_left < 0 or (self.writes_left == 0 and self.dies_after_step)):
+            effects.update(("crash", "crash_in_write"))
+        # Without files, connections or a reading of the monotonic clock, a power loss is no more than a kill.
+        is_connected = self.links_up or any(found.remote for found in self.sockets.values())
+        if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):
+            effects["power_loss"] += 1
+        if self.power_loss and self.disk.loses_default_commits and self.disk.has_databases:
+            effects["sqlite_rollback"] += 1
 
     def release(self) -> None:
         """Close the files, sockets and real resources of the dead process."""
