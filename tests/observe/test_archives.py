@@ -18,7 +18,6 @@ import pytest
 
 from pyspec import run
 from pyspec.observe import archives
-from tests.observe.redis_lock.test_holders import FAULTS, monitors
 from tests.observe.tickets import make
 from tests.observe.zookeeper.files import create, creates, folder, z
 
@@ -89,7 +88,8 @@ def test_one_archive_with_all_servers_or_one_among_folders() -> None:
 
 def test_recordings_of_redis_in_one_archive() -> None:
     Path("locks").mkdir()
-    monitors(Path("locks"), *FAULTS["two masters"][1:])
+    for second, name in enumerate("ab", 1):
+        Path("locks", name).write_text(f'OK\n{second}.0 [0 h:{second}] "SET" "job" "{name}-token" "NX" "PX" "5000"\n')
     result = run.observe("redis-lock", pack("locks", "tar.gz", ".", "locks"), keep="kept")
     assert result.exit_code == 1 and "(locks.tar.gz/locks/b:2)" in result.text
     assert '"locks.tar.gz/locks/a:2"' in Path("kept/trace/1.jsonl").read_text()
