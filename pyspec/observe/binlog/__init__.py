@@ -2,5 +2,6 @@
 
 Reading: `files` finds the logs, `events`, `gtids` and `rows` decode them, and `log` indexes their transactions.
 Comparing: `pairs` matches two logs, `content` examines transactions with the same GTID, and `causes` those that one
-server lacks. `findings` and `window` describe the result, and `compare` is the entry point.
+server lacks. `purged` and `holes` compare GTIDs whose logs are gone, and `unseen` says what no log shows.
+`findings`, `sides`, `advice` and `window` describe the result, and `compare` is the entry point.
 """

@@ -10,10 +10,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from itertools import islice
+from operator import ne
 
 from pyspec.observe.binlog.content import Difference, Transaction
 from pyspec.observe.binlog.log import Log
 from pyspec.observe.binlog.pairs import LISTED, LOGGED, Pair, Run, Side
+from pyspec.observe.binlog.resets import begins_with_dump
 from pyspec.observe.binlog.rows import table_name
 
 SAMPLE = 50  #: transactions that are decoded to see what many do
@@ -112,7 +114,7 @@ class _View:
             # Between two transactions of the source. A switchover and its reversal look the same, except in MariaDB.
             may_be_errant = run.series.is_anonymous or (self.log.is_mariadb and self._collides_in(self.log, run))
             return Cause.PERHAPS_ERRANT if may_be_errant and not _is_maintenance([run]) else Cause.OLDER
-        if self.log.purged or int(self.log.files[0].path.suffix[1:] or 1) > 1:
+        if self.log.purged or self.log.files[0].number > 1:
             return Cause.OLDER
         # A dump begins with DDL. If the first statement changes rows, the server already had its data.
         first = next((one for one in sample([run]) if not one.is_maintenance), None)
@@ -124,7 +126,8 @@ class _View:
             return Cause.LATER
         same_domain = self.log.is_mariadb and run.series.domain == following.series.domain
         collides = same_domain and following.number <= run.last_number
-        if self.log.is_mariadb and not collides and self.side.marks[following.series][following.start] == LISTED:
+        is_listed = self.side.marks[following.series][following.start] == LISTED
+        if self.log.is_mariadb and not collides and is_listed and not self._has_earlier(run):
             return Cause.OLDER  # a Gtid_list does not say where the other server's history begins
         if self._is_forgotten(run):
             return Cause.FORGOTTEN
@@ -150,7 +153,7 @@ class _View:
         return Cause.LATER
 
     def _skipped(self, run: Run) -> Cause:
-        if self.other.unlogged:
+        if self.other.unlogged or _is_temporary(run):
             return Cause.LOCAL
         is_seeded = self.begin > min(index.places[0] for index in self.log.series.values())
         return Cause.OLDER if is_seeded and run.number < self.other.span(run.series).start else Cause.SKIPPED
@@ -167,6 +170,8 @@ class _View:
         may_be_intended = self.other.span(run.series) or not _share_tables([run], neighbours)
         if self.log.is_mariadb and is_own_domain and may_be_intended:
             return Cause.PERHAPS_ERRANT
+        if begins_with_dump(self.log, run.index.places[run.start : run.stop][:5]):
+            return Cause.PERHAPS_ERRANT  # the replica may have been loaded again from its source
         is_unsure = self._server(run.origin) is None or self._has_two_writers() or self._may_be_unreadable([run])
         return Cause.PERHAPS_ERRANT if is_unsure else Cause.ERRANT
 
@@ -182,7 +187,9 @@ class _View:
         if first.origin == rival.origin and first.series != rival.series:
             return  # parallel workers of different domains
         writer = self._server(rival.origin)
-        if first.series == rival.series and first.origin == self.other.server:
+        if first.series == rival.series and first.origin != rival.origin:
+            yield Absence(self._split(mine, theirs), mine, self.other, theirs)
+        elif first.series == rival.series and first.origin == self.other.server:
             yield Absence(self._lost(mine, theirs, Cause.FORGOTTEN), mine, self.other)
         elif first.series == rival.series and first.origin == self.log.server:
             yield Absence(self._lost(mine, theirs, Cause.FORGOTTEN), theirs, self.log)
@@ -190,6 +197,15 @@ class _View:
             yield Absence(Cause.SKIPPED, mine, self.other)
         else:
             yield Absence(self._lost(mine, theirs, Cause.FORKED), mine, self.other, theirs)
+
+    def _split(self, mine: Sequence[Run], theirs: Sequence[Run]) -> Cause:
+        """Explains members of a group that each have transactions of their own at the end."""
+        if self._may_be_unreadable([*mine, *theirs]):
+            return Cause.PERHAPS_LOST
+        # Members that all take writes may each lag a moment. A block changes hands only when the membership changes.
+        is_lasting = abs(mine[0].decode().time - theirs[0].decode().time) > _LAG_SECONDS
+        is_certain = is_lasting or not self._has_two_writers() or any(map(_takes_over_block, (mine[0], theirs[0])))
+        return Cause.FORKED if is_certain else Cause.PERHAPS_LOST
 
     def _lost(self, runs: Sequence[Run], instead: Sequence[Run], cause: Cause) -> Cause:
         """Returns the cause of a loss, or a milder one if there is another explanation."""
@@ -217,6 +233,11 @@ class _View:
     def _third_has(self, run: Run) -> bool:
         return any(log.has(run.series, run.number) for log in self.logs if log is not self.log)
 
+    def _has_earlier(self, run: Run) -> bool:
+        """Whether the other server has followed the series up to some earlier transaction of this log."""
+        last = self.other.span(run.series).stop - 1
+        return last < run.number and last in run.index and run.origin != self.other.server
+
     def _is_independent(self, run: Run) -> bool:
         """Whether it comes from another source of a multi-source replica."""
         origin = self._server(run.origin)
@@ -238,6 +259,11 @@ class _View:
             return is_parallel and run.number >= self.other.span(run.series).stop > 0
         if theirs is None:
             return False
+        last = self.side.previous_known()
+        if last is None or last.decode().time - run.decode().time > _LAG_SECONDS:
+            return False
+        if run.index.is_shared:  # a member commits its own transactions before those that wait in its queue
+            return not self.other.has(run.series, run.last_number + 1)
         if run.number > theirs.numbers[-1]:
             return run.index.is_reordered
         return theirs.is_reordered and run.number > theirs.numbers[-min(_IN_FLIGHT, len(theirs))]
@@ -287,6 +313,22 @@ class _View:
 
 def _is_maintenance(runs: Sequence[Run]) -> bool:
     return sum(map(len, runs)) <= SAMPLE and all(one.is_maintenance for one in sample(runs))
+
+
+def _is_temporary(run: Run) -> bool:
+    """Whether they only use temporary tables that they create. A replica that logs rows leaves such statements out."""
+    found = list(sample([run])) if len(run) <= SAMPLE else []
+    created = {name for one in found if one.creates_temporary for name in one.tables}
+    return bool(created) and all(one.is_maintenance or (one.tables and created >= set(one.tables)) for one in found)
+
+
+def _takes_over_block(run: Run) -> bool:
+    """Whether a member continues the numbers of another, in a group whose members otherwise keep to their blocks."""
+    index, before = run.index, run.start - 1
+    if before < 0 or index.numbers[before] != run.number - 1 or index.origins[before] == run.origin:
+        return False
+    changes = sum(map(ne, index.origins, islice(index.origins, 1, None)))
+    return 4 * changes <= len(index)
 
 
 def _share_tables(runs: Sequence[Run], others: Sequence[Run]) -> bool:

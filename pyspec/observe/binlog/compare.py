@@ -10,13 +10,13 @@ from itertools import combinations
 from pathlib import Path
 
 from pyspec.base.words import plural
-from pyspec.observe.binlog import causes, files, findings, pairs
+from pyspec.observe.binlog import advice, causes, files, findings, holes, pairs, sides, unseen
 from pyspec.observe.binlog.causes import Absence, Cause
 from pyspec.observe.binlog.content import Difference
 from pyspec.observe.binlog.log import Log, read_log
 from pyspec.observe.binlog.pairs import LISTED, LOGGED, UNLOGGED, Pair, Run, Side
 from pyspec.observe.binlog.purged import purged_findings
-from pyspec.observe.binlog.resets import drop_reloaded
+from pyspec.observe.binlog.resets import agree_before_reset, drop_reloaded
 from pyspec.observe.binlog.window import window
 from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
 from pyspec.observe.progress import Progress
@@ -30,9 +30,10 @@ _REASONS = {
     Cause.LOCAL: "of {} that the others need not log",
     Cause.LATER: "at the end of the log of {}: the others lag, or were copied earlier",
 }
-#: The state of each transaction is a byte: one for each of the reasons, and then these.
+#: The state of each transaction is a bit: one for each of the reasons, and then these.
 _BY_GTID, _CHECKED, _COUNTED_ELSEWHERE = range(len(_REASONS), len(_REASONS) + 3)
 _GALERA = "Galera nodes without wsrep_gtid_mode number transactions on their own, so their GTIDs need not agree"
+_ASSUMED = "every change was logged: tables are not read, so one with sql_log_bin=0 may not show"
 _MAX_SHIFT = 100_000
 _FIRST = 3  # unrelated logs may begin with a few equal transactions, such as CREATE DATABASE
 
@@ -44,14 +45,22 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
     absent = [absence for pair in matched for absence in causes.merged(causes.absences(pair, logs))]
     # Of several reports about the same transactions, the one from the log of their writer is kept.
     absent.sort(key=lambda absence: absence.runs[0].origin != absence.runs[0].log.server)
-    reported = [(finding, one) for one in absent if (finding := findings.of_absence(one, logs))]
+    reported = [
+        (finding, one)
+        for one in absent
+        if (finding := findings.of_absence(one, logs, sides.has_purged_more(one.runs[0].log, one.other)))
+    ]
+    views = {log: [side for pair in matched for side in pair.sides if side.log is log] for log in logs}
     found = [finding for finding, _ in reported]
     found += [finding for pair in matched for finding in _differences(pair, logs)]
     found += [finding for pair in matched for side in pair.sides for finding in purged_findings(side, logs)]
-    found += [findings.of_repeats(log) for log in logs if log.repeated]
-    found = _distinct([*found, *_isolated(logs, matched)])
-    if is_galera or any((log.files[0].path.parent / "grastate.dat").exists() for log in logs):
-        found = [replace(one, verdict="unknown", details=[*one.details, _GALERA], flaws=()) for one in found]
+    found += [finding for log in logs for finding in holes.find_holes(log, logs)]
+    found += [findings.of_repeats(log, logs) for log in logs if log.repeated]
+    found += [finding for log in logs for finding in unseen.report_oddities(log, views[log])]
+    found = [sides.add_sides(one, matched, absent, logs) for one in _distinct([*found, *_isolated(logs, matched)])]
+    clusters = {log.name: files.read_galera_state(log.files[0], progress.files) for log in logs}
+    if is_galera or any(uuid is not None for uuid in clusters.values()):
+        found = _judge_galera(found, clusters)
     counts = {log: _states(log, logs, matched, absent) for log in logs}
     for log, count in counts.items():
         omitted += [Omission(count[at], why.format(log.name)) for at, why in enumerate(_REASONS.values()) if count[at]]
@@ -66,6 +75,8 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
         findings=found,
         notes=[*_depth(matched, total[_BY_GTID]), *map(_state, logs), *_notes(logs, matched, absent)],
         window=partial(_window, matched, found[:1], reported),
+        unseen=[*(part for log in logs for part in unseen.find_missing_files(log, views[log])), *unseen.name_ends(logs)],
+        assumed=[_ASSUMED],
     )
 
 
@@ -82,25 +93,37 @@ def observe_logs(sources: Sequence[Path]) -> Observation:
 def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Log], list[Omission]]:
     if len(sources) < 2:
         raise unfit("at least two servers are needed", sources[0], "give the folder with the binary logs of each")
-    names, found = server_names(sources), [files.binary_logs(source) for source in sources]
-    kinds = ["MariaDB" in logs[-1].version for logs, _ in found]
+    names, found = server_names(sources), [files.binary_logs(source, progress.files) for source in sources]
+    kinds = ["MariaDB" in logs[-1].version for logs in found]
     if len(set(kinds)) > 1:
         raise unfit("the GTIDs of MariaDB and MySQL cannot be compared", sources[kinds.index(not kinds[0])])
-    progress.expect(sum(file.size for logs, _ in found for file in logs))
-    logs = [read_log(name, paths, progress) for name, (paths, _) in zip(names, found)]
-    omitted = [
-        Omission(None, f"the older logs of {name} that are called {base}.*")
-        for name, (_, bases) in zip(names, found)
-        for base in bases
-    ]
+    progress.expect(sum(file.size for logs in found for file in logs))
+    logs = [read_log(name, paths, progress) for name, paths in zip(names, found)]
+    omitted = []
     for log in logs:
         if dropped := drop_reloaded(log, logs):
             omitted.append(Omission(dropped, _REASONS[Cause.SETUP].format(log.name)))
     reset = [log for log in logs if log.before_reset]
+    differ = not all(agree_before_reset(one, other, progress) for one, other in combinations(reset, 2))
     for log in reset:
         why = f"that {log.name} has from before a RESET MASTER on its source"
-        omitted.append(Omission(log.before_reset, why, shared=len(reset) > 1))
+        why += ", where the replicas differ" * differ
+        omitted.append(Omission(log.before_reset, why, differ, advice.advise_checksums(names) * differ))
     return logs, omitted
+
+
+def _judge_galera(found: Sequence[Finding], clusters: dict[str, str | None]) -> list[Finding]:
+    """A difference of GTIDs proves nothing among Galera nodes, and equal ones do not make two clusters one."""
+    step = advice.advise_checksums(list(clusters))
+    judged = [
+        replace(one, verdict="unknown", details=[*one.details, _GALERA], flaws=(), to_decide=one.to_decide or step)
+        for one in found
+    ]
+    if len(set(filter(None, clusters.values()))) > 1:
+        details = [f"{name}: {uuid}" for name, uuid in clusters.items() if uuid]
+        summary = "the nodes are of different Galera clusters, according to grastate.dat"
+        judged.append(Finding("unknown", "unrelated", summary, details, to_decide=step))
+    return judged
 
 
 def _differences(pair: Pair, logs: Sequence[Log]) -> Iterator[Finding]:
@@ -137,17 +160,24 @@ def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
 
 
 def _isolated(logs: Sequence[Log], matched: Sequence[Pair]) -> Iterator[Finding]:
-    """Reports servers that have nothing in common with the others, except those that have changed no rows."""
-    related = {side.log for pair in matched if any(map(_overlaps, pair.sides)) for side in pair.sides}
+    """Reports servers that no chain of common transactions links to the largest group of the others."""
+    groups = {log: {log} for log in logs}
+    for pair in (pair for pair in matched if any(map(_overlaps, pair.sides))):
+        joined = groups[pair.sides[0].log] | groups[pair.sides[1].log]
+        groups |= dict.fromkeys(joined, joined)
+    related = max(groups.values(), key=len)
     why = ["a replica needs log_slave_updates; or its log was purged or reset, or it belongs to another cluster"]
-    if not related:
-        yield Finding("unknown", "unrelated", "the binary logs have no transaction in common", why)
+    step = "start each replica with log_slave_updates, write once on the source, and copy the logs again"
+    if len(related) == 1:
+        yield Finding("unknown", "unrelated", "the binary logs have no transaction in common", why, to_decide=step)
         return
     for log in logs:
         runs = [Run(log, series, 0, len(index)) for series, index in log.series.items()]
-        if log not in related and any(one.changes_rows for one in causes.sample(runs)):
-            summary = f"{log.name} has no transaction in common with the other servers: {findings.described(runs)}"
-            yield Finding("unknown", "unrelated", summary, why, facts={"on": log.name})
+        if log not in related:
+            others = ", ".join(one.name for one in logs if one in related)
+            summary = f"{log.name} has no transaction in common with {others}: "
+            summary += findings.described(runs) if runs else "its log is empty"
+            yield Finding("unknown", "unrelated", summary, why, facts={"on": log.name}, to_decide=step)
 
 
 def _overlaps(side: Side) -> bool:
@@ -205,22 +235,26 @@ def _state(log: Log) -> str:
     )
     if not log.series:
         return text + ("" if log.listed else "; a replica logs what it applies only with log_slave_updates")
-    series = max(log.series, key=lambda one: log.series[one].places[-1])
-    if series.is_anonymous:
+    if max(log.series, key=lambda one: log.series[one].places[-1]).is_anonymous:
         return f"{text} without GTIDs, identified as server_id@original commit timestamp"
-    return f"{text}, up to {series.name(log.series[series].numbers[-1])}"
+    return f"{text}, up to {log.name_last()}"
 
 
 def _notes(logs: Sequence[Log], matched: Sequence[Pair], absent: Sequence[Absence]) -> Iterator[str]:
     for log in logs:
         yield from (f"{file.path} ends within a transaction, which is left out" for file in log.torn)
-        yield from (f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps)
     if twins := [log.name for log in logs if sum(other.server == log.server for other in logs) > 1]:
         yield f"{', '.join(twins)} have the same server_id: they are Galera nodes, or copies of one server"
     forked = {run.log for absence in absent if absence.instead for run in (*absence.runs, *absence.instead)}
     for absence in absent:
         run, other = absence.runs[0], absence.other
-        if absence.cause is Cause.LATER and run.origin == run.log.server != other.server and run.log not in forked:
+        if absence.cause is Cause.MAINTENANCE:
+            yield (
+                f"{other.name} lacks maintenance statements of {run.log.name}, which replicas will ask for after a "
+                f"failover ({findings.described(absence.runs)})"
+            )
+        is_own = run.origin == run.log.server != other.server and not run.index.is_shared
+        if absence.cause is Cause.LATER and is_own and run.log not in forked:
             last = _side(matched, absence).previous_known(run.place)
             if last is not None and last.origin == other.server:
                 yield (

@@ -31,6 +31,13 @@ VALUES = frozenset({5, 13, 14})
 #: MariaDB's compressed event types, and what they expand to.
 UNCOMPRESSED = {165: QUERY, 166: 23, 167: 24, 168: 25, 169: 30, 170: 31, 171: 32}
 COMPRESSED = frozenset({PAYLOAD, *UNCOMPRESSED})
+#: The types that are understood. Besides the named ones: the file of LOAD DATA (9, 11, 17), heartbeats (27, 41), an
+#: ignorable event (28), and the certification data and view changes of Group Replication (36, 37).
+KNOWN = frozenset(
+    {QUERY, STOP, ROTATE, FORMAT, XID, LOAD_QUERY, TABLE_MAP, XA_PREPARE, ROWS_QUERY, PREVIOUS_GTIDS, ANNOTATE_ROWS}
+    | {CHECKPOINT, GTID_LIST, *GTIDS, *ROWS, *VALUES, *COMPRESSED, 9, 11, 17, 27, 28, 36, 37, 41}
+)
+IGNORABLE = 0x80  #: the flag of an event that a replica may pass over if it does not know the type
 #: Where a table map or a rows event continues after the table's number and the flags, which each server sets itself.
 AFTER_TABLE_ID = HEADER.size + 8
 #: What decoding raises for an event that is too short or inconsistent.
@@ -55,6 +62,11 @@ class File:
     is_startup: bool  #: the server has opened it when it started, not by rotation
     is_relay: bool
     has_checksums: bool
+
+    @property
+    def number(self) -> int:
+        """The number in its name, or 1 if it has none."""
+        return int(self.path.suffix[1:]) if self.path.suffix[1:].isdecimal() else 1
 
 
 def damaged(path: Path, offset: int, why: str) -> SpecError:

@@ -9,10 +9,20 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.observe.binlog.events import ENCRYPTED_MAGIC, FORMAT, HEADER, MAGIC, File, damaged
+from pyspec.observe.inventory import Inventory
 from pyspec.observe.sources import unfit
 
 _NUMBERED = re.compile(r".+\.[0-9]{6,}")
 _IN_USE, _RELAY = 0x1, 0x40
+#: The other files of a data folder: tables, the engines' own logs, settings, keys and text logs.
+IRRELEVANT = (
+    *("*.ibd", "*.frm", "*.MYD", "*.MYI", "*.MAD", "*.MAI", "*.CSV", "*.CSM", "*.sdi", "*.par", "*.TRG", "*.TRN"),
+    *("db.opt", "ibdata*", "ib_*", "ibtmp*", "undo*", "#*", "aria_log*", "ddl_recovery*", "tc.log", "*.isl"),
+    *("*.index", "*.idx", "*.state", "*.info", "*_info", "*.cnf", "*.pem", "*.pid", "*.sock", "*.lock", "*.flag"),
+    *("*.err", "*.log", "mysql_upgrade_history", "galera.cache", "gvwstate.dat", "xtrabackup_*", "mariadb_backup_*"),
+)
+#: Files that may be binary logs, also compressed ones.
+EVIDENCE = ("*." + "[0-9]" * 6, "*." + "[0-9]" * 6 + ".*", "*." + "[0-9]" * 7)
 
 
 def encrypted(path: Path) -> SpecError:
@@ -20,8 +30,8 @@ def encrypted(path: Path) -> SpecError:
     return unfit("this binary log is encrypted", path, "pyspec reads only unencrypted binary logs")
 
 
-def binary_logs(source: Path) -> tuple[list[File], list[str]]:
-    """Returns the binary logs in order, and the base names of older logs that the server no longer writes."""
+def binary_logs(source: Path, inventory: Inventory) -> list[File]:
+    """Returns the binary logs in order, and notes in the inventory what becomes of each numbered file."""
     folder = source / "data" if (source / "data").is_dir() and not _numbered(source) else source
     paths = _numbered(folder) if folder.is_dir() else [source]
     files = {path: _described(path) for path in paths}
@@ -37,7 +47,24 @@ def binary_logs(source: Path) -> tuple[list[File], list[str]]:
     for path, file in files.items():
         if file is None and path.stem == newest and _start(path).strip(b"\0")[:4] not in MAGIC:
             raise damaged(path, 0, "it does not begin as a binary log does")
-    return groups[newest], sorted(set(groups) - {newest})
+    inventory.read(*(path for path in files if path.stem == newest))
+    inventory.irrelevant(*(path for path, file in files.items() if file is not None and file.is_relay))
+    for file in (file for name, group in groups.items() if name != newest for file in group):
+        if groups[file.path.stem][-1].time <= groups[newest][0].time:
+            inventory.skip(file.path, f"from before {groups[newest][0].path.name}, under another name", excused=True)
+        else:
+            inventory.skip(file.path, f"a second binary log beside {newest}.*: give each server a folder of its own")
+    return groups[newest]
+
+
+def read_galera_state(log_file: File, inventory: Inventory) -> str | None:
+    """The cluster's UUID in the grastate.dat beside a log: None without that file, and empty if it has no UUID."""
+    path = log_file.path.with_name("grastate.dat")
+    if not path.is_file():
+        return None
+    inventory.read(path)
+    found = re.search(rb"^uuid:\s+([-0-9a-f]{36})", _start(path), re.MULTILINE)
+    return found[1].decode() if found and found[1].strip(b"0-") else ""
 
 
 def _numbered(folder: Path) -> list[Path]:

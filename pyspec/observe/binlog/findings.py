@@ -9,6 +9,7 @@ from itertools import islice
 from typing import Any
 
 from pyspec.base.words import plural
+from pyspec.observe.binlog import advice
 from pyspec.observe.binlog.causes import Absence, Cause, sample
 from pyspec.observe.binlog.content import Difference, Transaction, row_texts
 from pyspec.observe.binlog.gtids import Series
@@ -89,13 +90,24 @@ def _facts(runs: Sequence[Run], **more: Any) -> dict[str, Any]:
     return {"count": _size(runs), "gtids": gtids, "tables": _tables(runs), **times, "on": runs[0].log.name, **more}
 
 
-def of_absence(absence: Absence, logs: Sequence[Log]) -> Finding | None:
-    """Returns the finding for transactions that a server lacks, or None if their cause is normal."""
+def _count(runs: Sequence[Run], at_least: bool) -> str:
+    return "at least " * at_least + plural(_size(runs), "transaction")
+
+
+def _advise(runs: Sequence[Run], other: Log) -> str:
+    return advice.advise_checksums([runs[0].log.name, other.name], _tables(runs))
+
+
+def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool) -> Finding | None:
+    """Returns the finding for transactions that a server lacks, or None if their cause is normal.
+
+    With `at_least`, it also lacks some whose logs are gone.
+    """
     cause, runs = absence.cause, absence.runs
-    if cause in (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL):
+    if cause in (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL, Cause.MAINTENANCE):
         return None
     if absence.instead:
-        return _fork(absence)
+        return _fork(absence, at_least)
     holder, other, size = runs[0].log.name, absence.other.name, _size(runs)
     writers = (log.name for log in (runs[0].log, *logs) if log.server == runs[0].origin)
     writer = next(writers, f"server_id {runs[0].origin}")
@@ -106,39 +118,56 @@ def of_absence(absence: Absence, logs: Sequence[Log]) -> Finding | None:
         )
         return Finding("harmful", "errant", summary, lines, [writer], facts=facts)
     if cause is Cause.REJOINED:
-        summary = f"{other} lacks the last {plural(size, 'transaction')} of the old source {writer}: {what}"
+        summary = f"{other} lacks {'at least ' * at_least}the last {plural(size, 'transaction')} of the old source"
+        summary += f" {writer}: {what}"
         lines.append(f"{holder} has followed the new source since, and keeps them as errant transactions")
         return Finding("harmful", "lost", summary, lines, [holder], ["keeps_errant_transactions"], facts)
     if cause is Cause.FORGOTTEN:
-        summary = f"{other} has lost {plural(size, 'transaction')} of its own that {holder} has: {what}"
-        lines.append(f"{other} has crashed with sync_binlog other than 1, or was restored from a backup")
-        return Finding("harmful", "lost", summary, lines, [other], ["binlog_not_synced"], facts)
+        summary = f"{other} has lost {_count(runs, at_least)} of its own that {holder} has: {what}"
+        crash = _find_crash(absence.other, runs[0].decode().time)
+        lines.append(crash or f"the log of {other} shows no crash since: it was restored or reset, or lacks its end")
+        return Finding("harmful", "lost", summary, lines, [other], ["binlog_not_synced"] if crash else [], facts)
     why = {
         Cause.SKIPPED: f"{other} has later transactions: {_FILTER}",
-        Cause.MAINTENANCE: f"{writer} wrote them; they change no data, but replicas will ask for them after a failover",
         Cause.PERHAPS_ERRANT: f"{writer} wrote them: they are errant, unless it was meant to take writes at that time",
         Cause.PERHAPS_LOST: "they are lost, unless both servers take writes and lag, or a filter drops them",
     }
     lines += [why[cause], *_gaps(absence.other)]
-    summary = f"{other} lacks {plural(size, 'transaction')} that {holder} has: {what}"
-    return Finding("unknown", "missing", summary, lines, facts=facts)
+    summary = f"{other} lacks {_count(runs, at_least)} that {holder} has: {what}"
+    step = advice.COPY_AGAIN if cause is Cause.PERHAPS_LOST else _advise(runs, absence.other)
+    return Finding("unknown", "missing", summary, lines, facts=facts, to_decide=step)
+
+
+def _find_crash(log: Log, since: float) -> str | None:
+    """Says so if the server has started after a time without having closed its log."""
+    for file in log.crashes:
+        if file.time >= int(since):
+            return (
+                f"{log.name} did not close its log before it started at {utc(file.time)} ({file.path}): "
+                "it has crashed with sync_binlog other than 1, or was restored from a snapshot"
+            )
+    return None
 
 
 def _gaps(log: Log) -> list[str]:
     return [f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps[:1]]
 
 
-def _fork(absence: Absence) -> Finding:
+def _fork(absence: Absence, at_least: bool) -> Finding:
     runs, instead = absence.runs, absence.instead
     holder, other = runs[0].log.name, absence.other.name
-    lacks = f"{other} lacks {plural(_size(runs), 'transaction')} that {holder} has: {described(runs)}"
+    lacks = f"{other} lacks {_count(runs, at_least)} that {holder} has: {described(runs)}"
     lines = [*_lines(runs), f"{other} has continued with {plural(_size(instead), 'transaction')} that {holder} lacks: "]
     lines[-1] += described(instead)
     lines += _lines(instead, 2)
     facts = _facts(runs, not_on=other, instead=_facts(instead))
     if absence.cause is not Cause.FORKED:
         lines += ["the logs have diverged, unless both servers take writes and lag, or a filter drops these"]
-        return Finding("unknown", "missing", lacks, [*lines, *_gaps(absence.other)], facts=facts)
+        lines += _gaps(absence.other)
+        return Finding("unknown", "missing", lacks, lines, facts=facts, to_decide=advice.COPY_AGAIN)
+    if runs[0].series == instead[0].series:
+        lines.append("different servers wrote them under one UUID, as the members of a group do: the group has split")
+        return Finding("harmful", "diverged", lacks, lines, facts=facts)
     if runs[-1].decode(-1).time > instead[0].decode().time:
         lines.append("both have taken writes at the same time: a split brain, or writes on a replica that lags")
         return Finding("harmful", "diverged", lacks, lines, facts=facts)
@@ -162,21 +191,30 @@ def of_difference(kind: Difference, mine: Sequence[Run], theirs: Sequence[Run], 
     if kind is Difference.PARTIAL:
         logged = plural(size, "transaction")
         summary = f"{b} has logged {logged} without some or all of the changes that {a} has: {described(mine)}"
-        return Finding("unknown", "missing", summary, [*lines, _FILTER], facts=facts)
+        # A filter keeps the server_id of the writer.
+        is_by_hand = other.is_empty and other.origin != one.origin
+        lines.append(f"server_id {other.origin} wrote the empty one, as is done to skip it" if is_by_hand else _FILTER)
+        return Finding("unknown", "missing", summary, lines, facts=facts, to_decide=_advise(mine, other.log))
     if kind is Difference.DRIFT:
         summary = (
             f"{a} and {b} have different rows in {plural(size, 'transaction')} that both applied: {described(mine)}"
         )
         lines = list(_different_rows(one, other))
     if doubt:
-        return Finding("unknown", "diverged", summary, [*lines, doubt], facts=facts)
+        return Finding("unknown", "diverged", summary, [*lines, doubt], facts=facts, to_decide=_advise(mine, other.log))
     if kind is Difference.DRIFT:
         lines.append("the data had diverged before, as after a write with sql_log_bin=0")
         return Finding("harmful", "diverged", summary, lines, facts=facts)
+    if one.origin != other.origin:
+        who = f"the servers with server_id {one.origin} and {other.origin}"
+        lines.append(f"{who} have both used these GTIDs: a group has split, or they share a UUID, or gtid_next was set")
+        return Finding("rejected", "diverged", summary, lines, facts=facts)
+    writers = [run.log for run in (mine[0], theirs[0]) if run.origin == run.log.server]
+    crash = _find_crash(writers[0], min(one.time, other.time)) if len(writers) == 1 else None
     lines.append("their source has lost the end of its log, or was reset or restored, and has used the GTIDs again")
-    writers = [run.log.name for run in (mine[0], theirs[0]) if run.origin == run.log.server]
-    suspects = writers if len(writers) == 1 and one.origin == other.origin else []
-    return Finding("rejected", "diverged", summary, lines, suspects, ["binlog_not_synced"], facts)
+    lines += [crash] if crash else []
+    suspects = [writers[0].name] if len(writers) == 1 else []
+    return Finding("rejected", "diverged", summary, lines, suspects, ["binlog_not_synced"] if crash else [], facts)
 
 
 def _different_rows(one: Transaction, other: Transaction) -> Iterator[str]:
@@ -185,11 +223,11 @@ def _different_rows(one: Transaction, other: Transaction) -> Iterator[str]:
         yield f"on {trx.log.name}: {_short(next(iter(own), trx.first))}  ({trx.at})"
 
 
-def of_repeats(log: Log) -> Finding:
+def of_repeats(log: Log, logs: Sequence[Log]) -> Finding:
     """Returns the finding for transactions that a log has twice."""
     gtids = [series.name(number) for series, number in log.repeated[:_LISTED]]
     summary = f"{log.name} has logged {plural(len(log.repeated), 'transaction')} twice: {_some(gtids)}"
     why = "it has applied them twice, unless it was restored from a backup in between"
-    return Finding(
-        "unknown", "repeated", summary, [why], facts={"count": len(log.repeated), "gtids": gtids, "on": log.name}
-    )
+    facts = {"count": len(log.repeated), "gtids": gtids, "on": log.name}
+    step = advice.advise_checksums([one.name for one in logs])
+    return Finding("unknown", "repeated", summary, [why], facts=facts, to_decide=step)

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import heapq
 import zlib
 from array import array
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from itertools import islice, pairwise
-from operator import lt
+from functools import cached_property
+from itertools import compress, count, islice, pairwise
+from operator import gt, lt
+from typing import NamedTuple
 
-from pyspec.observe.binlog import events, files, gtids
+from pyspec.observe.binlog import events, files, gtids, ranges
 from pyspec.observe.binlog.events import AFTER_TABLE_ID, COMPRESSED, GTIDS, QUERY, ROWS, TABLE_MAP, File
 from pyspec.observe.binlog.gtids import Series
 from pyspec.observe.progress import Progress
@@ -24,12 +28,23 @@ _BLOCK = 1 << 20
 _ENDS = frozenset({events.XID, events.XA_PREPARE, events.PAYLOAD, events.INCIDENT, events.CHECKPOINT})
 _CLOSES = frozenset({events.ROTATE, events.STOP})
 _STANDALONE = 0x1
+_MAX_ODDITIES = 1000
+_MAX_BLOCKS = 64
 
 
 class _Ending(Enum):
     CLOSED = auto()
     OPEN = auto()
     TORN = auto()
+
+
+class Oddity(NamedTuple):
+    """An Incident event, or an event of an unknown type."""
+
+    place: int
+    kind: int
+    time: int
+    message: str
 
 
 @dataclass
@@ -48,6 +63,27 @@ class Index:
     def __contains__(self, number: int) -> bool:
         at = bisect_left(self.numbers, number)
         return at < len(self) and self.numbers[at] == number
+
+    def find_digest(self, number: int) -> int | None:
+        """The checksum of a transaction's content, if the log has it."""
+        return self.digests[bisect_left(self.numbers, number)] if number in self else None
+
+    @cached_property
+    def is_shared(self) -> bool:
+        """Whether several servers have written the series, as the members of a MySQL group do."""
+        return self.origins.count(self.origins[0]) < len(self)
+
+    @cached_property
+    def blocks(self) -> list[tuple[int, int]]:
+        """The bounds of the parts whose places increase with the numbers, apart from the commits of parallel workers.
+
+        Each member of a group numbers its transactions from a block of its own, and the log interleaves the blocks.
+        """
+        if not self.is_reordered or not self.is_shared:
+            return [(0, len(self))]
+        drops = compress(count(1), map(gt, self.places, islice(self.places, 1, None)))
+        starts = heapq.nlargest(_MAX_BLOCKS, drops, key=lambda at: self.places[at - 1] - self.places[at])
+        return list(pairwise([0, *sorted(starts), len(self)]))
 
     def keep(self, indexes: Sequence[int]) -> None:
         """Keeps only these transactions, in this order."""
@@ -71,6 +107,8 @@ class Log:
     repeated: list[tuple[Series, int]] = field(default_factory=list)  #: transactions that it has twice
     tables: set[bytes] = field(default_factory=set)  #: as in table maps
     before_reset: int = 0  #: transactions left out because their numbers were used again after a RESET MASTER
+    earlier: Log | None = None  #: those transactions
+    oddities: list[Oddity] = field(default_factory=list)  #: the last ones
     torn: list[File] = field(default_factory=list)  #: files that end within a transaction
     crashes: list[File] = field(default_factory=list)  #: the files that it has opened after a crash
     gaps: list[File] = field(default_factory=list)  #: files before which a part of the log is missing
@@ -89,6 +127,29 @@ class Log:
     def has_checksums(self) -> bool:
         """Whether damage would have been noticed in every file."""
         return all(file.has_checksums for file in self.files)
+
+    @property
+    def known_series(self) -> list[Series]:
+        """The series that it has logged, in these files or in earlier ones."""
+        return list(dict.fromkeys([*self.series, *(series for series, parts in self.listed.items() if parts)]))
+
+    def filed(self, series: Series) -> list[range]:
+        """The numbers of a series that these files have."""
+        index = self.series.get(series, Index())
+        return list(ranges.group(sorted(set(index.numbers)) if index.is_reordered else index.numbers))
+
+    def numbers(self, series: Series) -> list[range]:
+        """The numbers of a series that it has logged, in these files or in earlier ones."""
+        return ranges.join([*self.listed.get(series, ()), *self.filed(series)])
+
+    def name_last(self) -> str:
+        """The GTID of the last transaction in the files, if there is one."""
+        ends = [
+            (index.places[stop - 1], series.name(index.numbers[stop - 1]))
+            for series, index in self.series.items()
+            for _, stop in index.blocks
+        ]
+        return max(ends, default=(0, ""))[1]
 
     def has(self, series: Series, number: int) -> bool:
         """Whether the server has logged a transaction, in these files or in earlier ones."""
@@ -121,7 +182,7 @@ def read_log(name: str, found: Sequence[File], progress: Progress) -> Log:
     """Indexes a server's files. Raises SpecError."""
     log, ending = Log(name, found), _Ending.CLOSED
     for number, file in enumerate(found):
-        follows = not number or int(file.path.suffix[1:]) == int(found[number - 1].path.suffix[1:]) + 1
+        follows = not number or file.number == found[number - 1].number + 1
         # After a crash, MySQL cuts off a torn tail, and MariaDB leaves it.
         has_crashed = file.is_startup and (ending is _Ending.OPEN or (ending is _Ending.TORN and log.is_mariadb))
         if has_crashed:
@@ -161,11 +222,11 @@ def _scan(log: Log, file_number: int, progress: Progress) -> _Ending:
                     progress.advance(offset - reported)
                     reported = offset
             elif index is None:
-                _before_transactions(log, file_number, event)
+                _before_transactions(log, base + offset, event)
             elif kind in ROWS:
                 digest = crc32(event[AFTER_TABLE_ID:], digest + kind)
             elif kind != events.XID:
-                digest = _digest(log, file, event, digest)
+                digest = _digest(log, base + offset, event, digest)
         if index is not None:
             index.digests.append(digest)
             if kind not in _ENDS and kind not in _CLOSES and not _is_complete(log, index.places[-1]):
@@ -179,7 +240,7 @@ def _scan(log: Log, file_number: int, progress: Progress) -> _Ending:
     return _Ending.CLOSED if kind in _CLOSES else _Ending.OPEN
 
 
-def _digest(log: Log, file: File, event: bytes, digest: int) -> int:
+def _digest(log: Log, place: int, event: bytes, digest: int) -> int:
     """Adds to a checksum those parts of an event that a replica logs as its source does."""
     kind = event[4]
     if kind == TABLE_MAP:
@@ -194,19 +255,33 @@ def _digest(log: Log, file: File, event: bytes, digest: int) -> int:
     if kind in ROWS:
         return zlib.crc32(event[AFTER_TABLE_ID:], digest + kind)
     if kind in COMPRESSED:
-        for inner in events.expanded(event, file.path):
+        for inner in events.expanded(event, log.locate(place)[0].path):
             if inner[4] in COMPRESSED:
                 raise ValueError("compressed twice")
-            digest = _digest(log, file, inner, digest)
+            digest = _digest(log, place, inner, digest)
+    elif kind not in events.KNOWN:
+        _note_oddity(log, place, event)
     return zlib.crc32(event[events.HEADER.size :], digest) if kind in events.VALUES else digest
 
 
-def _before_transactions(log: Log, file_number: int, event: bytes) -> None:
-    path = log.files[file_number].path
+def _note_oddity(log: Log, place: int, event: bytes) -> None:
+    time, kind, *_, flags = events.HEADER.unpack_from(event)
+    if kind == events.INCIDENT:  # two bytes of its type, and a message after its length
+        text = event[events.HEADER.size + 3 :].decode(errors="replace")[:255]
+        log.oddities.append(Oddity(place, kind, time, "".join(filter(str.isprintable, text))))
+    elif not flags & events.IGNORABLE:
+        log.oddities.append(Oddity(place, kind, time, ""))
+    del log.oddities[:-_MAX_ODDITIES]
+
+
+def _before_transactions(log: Log, place: int, event: bytes) -> None:
+    path = log.locate(place)[0].path
     if event[4] == events.START_ENCRYPTION:
         raise files.encrypted(path)
     if event[4] in (QUERY, TABLE_MAP):
         raise unfit("this binary log has transactions without GTID events", path, "MySQL 8.0 and MariaDB 10 write them")
+    if event[4] not in events.KNOWN:
+        _note_oddity(log, place, event)
     if event[4] not in (events.GTID_LIST, events.PREVIOUS_GTIDS):
         return
     for series, numbers in gtids.earlier(event):
@@ -268,6 +343,12 @@ def _drop_before_reset(log: Log) -> None:
     ]
     if not restarts:
         return
+    log.earlier = Log(log.name, log.files, deepcopy(log.series))
+    for series, index in list(log.earlier.series.items()):
+        index.keep(range(bisect_left(index.places, max(restarts))))
+        _sort(log.earlier, series, index)
+        if not index:
+            del log.earlier.series[series]
     log.purged.clear()
     log.listed.clear()
     log.before_reset = log.drop_before(max(restarts))

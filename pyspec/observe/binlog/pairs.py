@@ -22,6 +22,7 @@ from pyspec.observe.progress import Progress
 #: an earlier file, or all of it.
 ABSENT, UNLOGGED, LISTED, LOGGED = range(4)
 _BLOCK = 4096
+_ABSENT = re.compile(b"\0+")
 
 
 @dataclass(frozen=True)
@@ -82,7 +83,16 @@ class Side:
     def absent(self) -> Iterator[Run]:
         """Yields the transactions that the other server lacks."""
         for series, marks in self.marks.items():
-            yield from (Run(self.log, series, *match.span()) for match in re.finditer(b"\0+", marks))
+            index = self.log.series[series]
+            for match in (match for block in index.blocks for match in _ABSENT.finditer(marks, *block)):
+                start, stop = match.span()
+                if not index.is_shared:
+                    yield Run(self.log, series, start, stop)
+                    continue
+                for _, same in groupby(index.origins[start:stop]):
+                    size = sum(1 for _ in same)
+                    yield Run(self.log, series, start, start + size)
+                    start += size
 
     @cached_property
     def _known(self) -> dict[Series, bytearray]:
@@ -92,16 +102,20 @@ class Side:
         """The first transaction after a place that the other server has."""
         found = []
         for series, known in self._known.items():
-            if (at := known.find(1, bisect_right(self.log.series[series].places, place))) >= 0:
-                found.append(Run(self.log, series, at, at + 1))
+            index = self.log.series[series]
+            for start, stop in index.blocks:
+                if (at := known.find(1, bisect_right(index.places, place, start, stop), stop)) >= 0:
+                    found.append(Run(self.log, series, at, at + 1))
         return min(found, key=lambda run: run.place, default=None)
 
     def previous_known(self, place: int = 1 << 63) -> Run | None:
         """The last transaction before a place that the other server has."""
         found = []
         for series, known in self._known.items():
-            if (at := known.rfind(1, 0, bisect_left(self.log.series[series].places, place))) >= 0:
-                found.append(Run(self.log, series, at, at + 1))
+            index = self.log.series[series]
+            for start, stop in index.blocks:
+                if (at := known.rfind(1, start, bisect_left(index.places, place, start, stop))) >= 0:
+                    found.append(Run(self.log, series, at, at + 1))
         return max(found, key=lambda run: run.place, default=None)
 
     @cached_property
@@ -116,7 +130,9 @@ class Side:
         columns = []
         for series, marks in self.marks.items():
             index = self.log.series[series]
-            columns.append(compress(zip(index.places, index.origins), marks.translate(b"\0\0\0" + b"\1" * 253)))
+            logged = marks.translate(b"\0\0\0" + b"\1" * 253)
+            for start, stop in index.blocks:
+                columns.append(compress(zip(index.places[start:stop], index.origins[start:stop]), logged[start:stop]))
         return [(origin, sum(1 for _ in group)) for origin, group in groupby(heapq.merge(*columns), itemgetter(1))]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from pyspec.observe.binlog import advice
 from pyspec.observe.binlog.causes import are_related
 from pyspec.observe.binlog.content import decode
 from pyspec.observe.binlog.gtids import Series
@@ -66,4 +67,6 @@ def _finding(side: Side, series: Series, first: int, last: int, kind: str) -> Fi
         summary = f"{other} has continued without transactions that {log} has: {gtids}"
         return Finding("harmful", kind, summary, details, facts=facts)
     details.append(f"they may be errant or lost, or {other} lags behind the purged logs, or a dump was loaded on {log}")
-    return Finding("unknown", "missing", f"{other} lacks transactions that {log} has: {gtids}", details, facts=facts)
+    summary = f"{other} lacks transactions that {log} has: {gtids}"
+    step = f"{advice.advise_older_logs(side.log)}; or {advice.advise_checksums([log, other])}"
+    return Finding("unknown", "missing", summary, details, facts=facts, to_decide=step)

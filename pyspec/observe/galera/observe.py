@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.observe.binlog import files
 from pyspec.observe.binlog.compare import compare_logs
 from pyspec.observe.comparison import Comparison
 from pyspec.observe.progress import Progress
@@ -24,6 +25,8 @@ from pyspec.observe.sources import Event, Observation, recorded, unfit
 SPEC = "galera"
 SOURCES = "a recording of clients (.jsonl): what each transaction read and wrote; or each node's binary logs"
 RECORDED = True  #: reads JSON lines itself
+IRRELEVANT = files.IRRELEVANT
+EVIDENCE = files.EVIDENCE
 
 FIELDS = ("trx", "node", "reads", "writes", "gtid")
 

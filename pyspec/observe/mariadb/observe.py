@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.observe.binlog import events, log, window
+from pyspec.observe.binlog import events, files, log, window
 from pyspec.observe.binlog.compare import compare_logs, observe_logs
 from pyspec.observe.comparison import Comparison
 from pyspec.observe.progress import Progress
@@ -14,6 +14,8 @@ from pyspec.observe.sources import Observation
 
 SPEC = "binlog"
 SOURCES = "the folder with the binary logs (the data folder) of each server, or a recording of clients (.jsonl)"
+IRRELEVANT = files.IRRELEVANT
+EVIDENCE = files.EVIDENCE
 #: What should not happen, whatever the settings allow -> what holds as long as it has not.
 PROMISES = {
     "a transaction that another session had read is lost": "up(source) implies all x in read: x in source.whole()",

@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from pyspec.observe.mariadb.observe import PROMISES, SOURCES, SPEC, compare, observe
+from pyspec.observe.mariadb.observe import EVIDENCE, IRRELEVANT, PROMISES, SOURCES, SPEC, compare, observe
 
-__all__ = ["PROMISES", "SOURCES", "SPEC", "compare", "observe"]
+__all__ = ["EVIDENCE", "IRRELEVANT", "PROMISES", "SOURCES", "SPEC", "compare", "observe"]

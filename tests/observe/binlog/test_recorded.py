@@ -60,7 +60,7 @@ def find_dump_tool(vendor: str) -> str:
 def test_gtids_and_rows_agree_with_the_dump_tool(runs: Path) -> None:
     tool = find_dump_tool(runs.name)
     for folder in runs.glob("*/*/db?"):
-        log = read_log("", files.binary_logs(folder)[0], Progress())
+        log = read_log("", files.binary_logs(folder, Progress().files), Progress())
         options = ["--skip-gtid-strict-mode"] * log.is_mariadb
         command = [tool, "--no-defaults", "-v", "--base64-output=decode-rows", *options, *(f.path for f in log.files)]
         dump = subprocess.run(command, capture_output=True, check=False).stdout.decode(errors="replace")
