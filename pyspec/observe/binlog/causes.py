@@ -312,7 +312,7 @@ class _View:
 
 
 def _is_maintenance(runs: Sequence[Run]) -> bool:
-    return sum(map(len, runs)) <= SAMPLE and all(one.is_maintenance for one in sample(runs))
+    return all(one.is_maintenance for one in sample(runs, sum(map(len, runs))))
 
 
 def _is_temporary(run: Run) -> bool:

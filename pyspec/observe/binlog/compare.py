@@ -75,7 +75,10 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
         findings=found,
         notes=[*_depth(matched, total[_BY_GTID]), *map(_state, logs), *_notes(logs, matched, absent)],
         window=partial(_window, matched, found[:1], reported),
-        unseen=[*(part for log in logs for part in unseen.find_missing_files(log, views[log])), *unseen.name_ends(logs)],
+        unseen=[
+            *(part for log in logs for part in unseen.find_missing_files(log, views[log])),
+            *unseen.name_ends(logs),
+        ],
         assumed=[_ASSUMED],
     )
 

@@ -56,16 +56,11 @@ def _find_purged_in_domain(log: Log, example: Series, other: Log) -> list[str]:
     gtids = []
     for hole in ranges.find_holes(taken):
         reaching = [series for series, last in listed.items() if last >= hole.start]
-        if reaching and not _is_jump_of_writer(hole, example, other):
+        if reaching:
             series = min(reaching, key=listed.__getitem__)
             last = min(hole[-1], max(listed.values()))
             gtids.append(series.name(hole.start, last) if len(reaching) == 1 else _name_in_domain(series, hole))
     return gtids
-
-
-def _is_jump_of_writer(hole: range, example: Series, other: Log) -> bool:
-    """Whether the other server's numbers make the same jump."""
-    return any(hole == part for part in ranges.find_holes(_take_all(other, example)))
 
 
 def _find_unclaimed(log: Log, example: Series, logs: Sequence[Log]) -> Iterator[str]:

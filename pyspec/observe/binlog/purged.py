@@ -34,6 +34,13 @@ def purged_findings(side: Side, logs: Sequence[Log]) -> Iterator[Finding]:
             is_alone = not any(third.span(series) for third in logs if third is not log)
             is_certain = has_moved_on and is_alone and not log.is_mariadb
             yield _finding(side, series, last if log.is_mariadb else parts[0][0], last, "errant" if is_certain else "")
+        elif _may_be_fork(log, other):
+            yield _finding(side, series, parts[0][0], last, "")
+
+
+def _may_be_fork(log: Log, other: Log) -> bool:
+    """Whether the purged transactions may be the last of one server, while the other ends with some that it lacks."""
+    return not log.series and any(not log.has(series, index.numbers[-1]) for series, index in other.series.items())
 
 
 def _collides(other: Log, series: Series, number: int) -> bool:

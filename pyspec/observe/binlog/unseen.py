@@ -24,7 +24,7 @@ def report_oddities(log: Log, sides: Sequence[Side]) -> Iterator[Finding]:
             kinds[one.kind].append(one)
     servers = [log.name, *(side.other.name for side in sides)]
     for kind, found in kinds.items():
-        places = ["{0.path}:{1}".format(*log.locate(one.place)) for one in found]
+        places = [f"{file.path}:{offset}" for file, offset in (log.locate(one.place) for one in found)]
         facts = {"count": len(found), "on": log.name, "places": places}
         first = f"at {utc(found[0].time)} ({places[0]})" + f", and {len(found) - 1:,} more" * (len(found) > 1)
         step = advice.advise_checksums(servers)

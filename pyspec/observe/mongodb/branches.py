@@ -55,6 +55,7 @@ class Branch:
     shared_term: int | None = None  #: a term of which both histories have entries of their own
     writes: Writes | None = None
     has_entries: bool = False  #: `writes` are from oplog entries, so they are complete
+    may_be_retried: bool = False  #: each write may have been in flight, and no dump shows what came after
     late: set[int] = field(default_factory=set)  #: the seconds with entries after the other history began
 
     @property
@@ -81,6 +82,7 @@ class Branches:
         for branch in self.found:
             self._find_rival(branch)
             self._read_writes(branch)
+            branch.may_be_retried = branch.may_be_retried and not self._shows_later_write(branch)
         self._add_elections()
 
     def _branch(self, common: Optime | None, last: Optime | None) -> Branch:
@@ -175,7 +177,12 @@ class Branches:
             return
         branch.writes, retries = Writes(), set(map(_retry_id, self._retryable(branch)))
         began = None if branch.rival is None else branch.rival.first.seconds + 1
+        in_flight: dict[str, int] = {}
+        branch.may_be_retried = True
         for entry in entries:
+            if branch.may_be_retried and writes_in(entry):
+                retry = _retry_id(entry)
+                branch.may_be_retried = retry is not None and in_flight.setdefault(*retry) == retry[1]
             branch.terms.add(optime_of(entry).term)
             if began is not None and time_of(entry) > began and len(branch.late) < MANY:
                 branch.late.add(int(time_of(entry)))
@@ -190,11 +197,27 @@ class Branches:
 
     def _retryable(self, branch: Branch) -> Iterator[Document]:
         """The retryable writes soon after the election. A client that retried had no reply from the old primary."""
-        if branch.rival is None or branch.common is None:
-            return iter(())
-        end = branch.rival.first.seconds + RETRY_SECONDS
-        soon = takewhile(lambda entry: optime_of(entry).seconds <= end, self.entries(branch.winner, branch.common.ts))
-        return filter(_retry_id, soon)
+        return filter(_retry_id, self._soon_after_election(branch))
+
+    def _soon_after_election(self, branch: Branch) -> Iterator[Document]:
+        """The first entries of the other history in every dump, or of every term if no file dates the branch."""
+        for name, terms in self._survivors.items():
+            for term in terms:
+                is_undated = branch.common is None and branch.last is None and term.is_after_election
+                if is_undated or (branch.rival is not None and term.first == branch.rival.first):
+                    for entry in self.entries(name, term.first.ts - 1):
+                        if optime_of(entry).seconds > term.first.seconds + RETRY_SECONDS:
+                            break
+                        yield entry
+
+    def _shows_later_write(self, branch: Branch) -> bool:
+        """Whether the dumps go on long enough after the election to show a retry."""
+        if branch.rival is None:
+            return False
+        end = max((terms[-1].last.seconds for terms in self._survivors.values() if terms), default=0)
+        if end > branch.rival.first.seconds + RETRY_SECONDS:
+            return True
+        return not self._merged.damage and any(map(writes_in, self._soon_after_election(branch)))
 
     def _read_documents(self, branch: Branch) -> None:
         """A rollback file has the last version of each document that was inserted or updated."""
@@ -216,14 +239,18 @@ class Branches:
                     writes.add([Write("insert or update", namespace, (document.get("_id"),))])
                 if len(seen) < MANY:
                     seen.add(key)
+        # A session has one write in flight at most.
+        sessions = {session for one in branch.rollbacks.values() for session in one.sessions}
+        logged_writes = max((sum(one.counts.values()) for one in branch.rollbacks.values()), default=0)
+        branch.may_be_retried = 0 < logged_writes <= len(sessions)
 
     def _inserted_again(self, branch: Branch) -> set[bytes]:
-        """The retryable inserts soon after the election by the sessions that the rollbacks affected."""
+        """The retryable inserts soon after the election by the sessions that the rollbacks affected, if a log says."""
         sessions = {session for one in branch.rollbacks.values() for session in one.sessions}
         return {
             _fingerprint(str(one.get("ns")), one.get("o"))
-            for entry in (self._retryable(branch) if sessions else ())
-            if _session(entry) in sessions
+            for entry in (self._retryable(branch) if sessions or not branch.rollbacks else ())
+            if not sessions or _session(entry) in sessions
             for one in _operations(entry)
             if one.get("op") == "i"
         }

@@ -71,6 +71,10 @@ class Evidence:
         during = [one for one in configs if optime.seconds <= one.place.time < optime.seconds + 1]
         return max(before + during, key=lambda one: one.needed, default=None)
 
+    def find_last_config(self, name: str, time: float) -> Config | None:
+        """The last configuration that a member had before a time."""
+        return next((one for one in reversed(self.logs[name].configs) if one.place.time < time), None)
+
     def went_on(self, branch: Branch) -> str | None:
         """Says so if the branch grew after the other began: after a forced reconfiguration, or for much longer than a
         deposed primary can stay."""

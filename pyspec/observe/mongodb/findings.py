@@ -8,7 +8,8 @@ from itertools import islice
 from typing import Any, Literal
 
 from pyspec.base.words import plural
-from pyspec.observe.comparison import Finding
+from pyspec.observe.comparison import Finding, Side
+from pyspec.observe.mongodb.advice import ADD_FILES, DUMP_AGAIN, advise_hashes
 from pyspec.observe.mongodb.branches import KEPT, Branch, Branches, Writes
 from pyspec.observe.mongodb.documents import Document, shown
 from pyspec.observe.mongodb.evidence import Evidence
@@ -36,9 +37,11 @@ def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding
         return f"{who} {did} only {what}{_period(branch)}{', which the driver retried' if retried else ''}"
     proofs = [*filter(None, [went_on, evidence.majority(branch)]), *commits]
     causes = list(evidence.causes(branch))
-    what = "oplog entries" if not count else plural(count, "write")
+    what = "oplog entries" if not count else "at least " * _is_lower_bound(branch) + plural(count, "write")
     what += f" to {_listed(namespaces)}" if namespaces else ""
     verdict: Literal["unknown", "harmful", "rejected"] = "rejected" if proofs else "harmful" if count else "unknown"
+    if verdict == "harmful" and branch.may_be_retried:
+        verdict = "unknown"
     if went_on:
         kind, summary = "diverged", f"{who} and {branch.winner} have two histories that both went on"
         summary += f": only {who} has {what}{_period(branch)}"
@@ -49,14 +52,39 @@ def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding
     else:
         kind, summary = "rolled_back", f"{who} rolled back {what}{_period(branch)}"
     details = [*_lost_lines(branch), *_where_lines(branch), *proofs, *(sentence for _, sentence in causes)]
-    if proofs and branch.dumped and branch.common:
-        details += _rival_lines(branch, branches)
+    sides = [
+        Side(sorted(branch.holders), count or 0, f"write{'s' * (count != 1)}", _is_lower_bound(branch) or not count)
+    ]
+    if branch.dumped and branch.common:
+        theirs, is_partial = _read_rival(branch, branches)
+        details += _rival_lines(branch, theirs) if proofs else []
+        sides.append(Side([branch.winner], theirs.count, f"write{'s' * (theirs.count != 1)}", is_partial))
+    if verdict == "unknown" and count:
+        details.append(
+            "the driver may have retried them on the next primary: no dump shows the time after the election"
+        )
     if verdict == "harmful" and causes:
         details.append("so these writes may have been majority-committed, but the files do not show it")
     elif verdict == "harmful":
         details.append("w:1 allows this; the files do not show that a majority had these writes, or a client a reply")
     suspects = sorted({name for name, _ in causes}) if proofs else []
-    return Finding(verdict, kind, summary, details, suspects, facts=_facts(branch, count))
+    facts = _facts(branch, count)
+    step = ADD_FILES if verdict == "unknown" else ""
+    return Finding(
+        verdict, kind, summary, details, suspects, facts=facts, sides=sides * _has_copy(branch), to_decide=step
+    )
+
+
+def _has_copy(branch: Branch) -> bool:
+    """Whether any file still has the lost writes."""
+    return bool(branch.dumped or branch.files)
+
+
+def _is_lower_bound(branch: Branch) -> bool:
+    """Rollback files have no deletes, and one version of each document. A dump may begin after the fork."""
+    if branch.has_entries:
+        return bool(branch.dumped) and branch.common is None
+    return all(one.namespaces is None for one in branch.rollbacks.values())
 
 
 def _extent(branch: Branch) -> tuple[int | None, list[str]]:
@@ -90,7 +118,9 @@ def _vanished(branch: Branch, commits: Sequence[str], evidence: Evidence) -> Fin
     )
     details = [*_where_lines(branch), *commits, *(sentence for _, sentence in causes)]
     verdict: Literal["unknown", "rejected"] = "rejected" if len(commits) + len(causes) > 1 else "unknown"
-    return Finding(verdict, "lost", summary, details, sorted({name for name, _ in causes}), facts=_facts(branch, None))
+    suspects = sorted({name for name, _ in causes})
+    step = ADD_FILES if verdict == "unknown" else ""
+    return Finding(verdict, "lost", summary, details, suspects, facts=_facts(branch, None), to_decide=step)
 
 
 def _listed(names: Sequence[str]) -> str:
@@ -137,11 +167,17 @@ def _where_lines(branch: Branch) -> list[str]:
     return lines
 
 
-def _rival_lines(branch: Branch, branches: Branches) -> list[str]:
+def _read_rival(branch: Branch, branches: Branches) -> tuple[Writes, bool]:
+    """The first writes of the other history, and whether it has more entries."""
     assert branch.common is not None
     theirs = Writes()
-    for entry in islice(branches.entries(branch.winner, branch.common.ts), KEPT):
+    entries = branches.entries(branch.winner, branch.common.ts)
+    for entry in islice(entries, KEPT):
         theirs.add(writes_in(entry))
+    return theirs, next(entries, None) is not None
+
+
+def _rival_lines(branch: Branch, theirs: Writes) -> list[str]:
     return [f"only on the side of {branch.winner}: {write}" for write in theirs.first[:3]] + (
         [f"and more on the side of {branch.winner}"] if theirs.count > 3 else []
     )
@@ -168,7 +204,9 @@ def of_conflict(conflict: Conflict) -> Finding:
     summary = f"{' and '.join(conflict.names)} have different entries at {optime}, {utc(optime.seconds)}"
     details = [f"{name}: {_entry(entry)}" for name, entry in zip(conflict.names, conflict.entries, strict=True)]
     if conflict.may_be_damage:
-        return Finding("unknown", "differs", summary, [*details, "a damaged dump would explain it: dump both again"])
+        return Finding(
+            "unknown", "differs", summary, [*details, "a damaged dump would explain it"], to_decide=DUMP_AGAIN
+        )
     return Finding("rejected", "diverged", summary, details, flaws=["two_votes"], facts={"optime": str(optime)})
 
 
@@ -182,8 +220,8 @@ def of_gaps(differences: Sequence[Difference], merged: Merged, branches: Branche
                 first, count = min(part.first for part in missing), sum(part.count for part in missing)
                 summary = f"the dump of {name} lacks {plural(count, 'entry', 'entries')} of {other}, but has later ones"
                 details = [f"at {first}: {_entry(entry)}" for entry in islice(branches.entries(other, first.ts - 1), 1)]
-                details.append("a filtered or damaged dump would explain it: dump the whole oplog again")
-                yield Finding("unknown", "gap", summary, details)
+                details.append("a filtered or damaged dump would explain it")
+                yield Finding("unknown", "gap", summary, details, to_decide=DUMP_AGAIN)
 
 
 def of_unclear_fork(fork: Difference) -> Finding:
@@ -194,8 +232,8 @@ def of_unclear_fork(fork: Difference) -> Finding:
         why = "they are of different replica sets, or they diverged before the shorter one begins"
     else:
         summary = f"the dumps of {names} differ after {fork.common}, {utc(fork.common.seconds)}"
-        why = "a filtered or damaged dump would explain it: dump the whole oplogs again"
-    return Finding("unknown", "differs", summary, [why])
+        why = "a filtered or damaged dump would explain it"
+    return Finding("unknown", "differs", summary, [why], to_decide=ADD_FILES)
 
 
 def of_logs(evidence: Evidence) -> Iterator[Finding]:
@@ -206,10 +244,11 @@ def of_logs(evidence: Evidence) -> Iterator[Finding]:
             won[election.set_id, election.term][election.place.time] = name, election
         for rollback in [one for one in log.rollbacks[-1:] if one.has_aborted and one.common is None]:
             summary = f"{name} aborted a rollback at {utc(rollback.place.time)}, and the log does not show its extent"
-            yield Finding("unknown", "rollback_failed", summary, [rollback.place.at])
+            yield Finding("unknown", "rollback_failed", summary, [rollback.place.at], to_decide=ADD_FILES)
     twice = [(term, list(wins.values())) for (set_id, term), wins in won.items() if set_id and len(wins) > 1]
     for term, wins in twice[:1]:
         details = [f"{name} at {utc(one.place.time)} ({one.place.at})" for name, one in wins]
         details += [f"and in {plural(len(twice) - 1, 'more term')}"] if len(twice) > 1 else []
         details.append("a forced reconfiguration or a member that forgot its vote causes this")
-        yield Finding("unknown", "two_primaries", f"term {term} was won more than once", details)
+        summary = f"term {term} was won more than once"
+        yield Finding("unknown", "two_primaries", summary, details, to_decide=advise_hashes())

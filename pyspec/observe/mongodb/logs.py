@@ -42,7 +42,7 @@ class Config:
     voters: frozenset[str]
     needed: int
     election_seconds: float
-    has_arbiter: bool
+    arbiters: frozenset[str]
 
 
 @dataclass(frozen=True)
@@ -85,6 +85,8 @@ class Log:
     forced: list[Place] = field(default_factory=list)
     resets: list[tuple[str, Place]] = field(default_factory=list)  #: starts with less data than before, in words
     standalone: list[Place] = field(default_factory=list)
+    #: What it did outside the set, in words, and in which database.
+    unreplicated: list[tuple[str, str, Place]] = field(default_factory=list)
     unread: list[str] = field(default_factory=list)
 
 
@@ -144,6 +146,7 @@ class _Reader:
         self.term: int | None = None
         self.is_stable_committed = True
         self.is_asked_to_reconfigure = False
+        self.is_standalone = False
         self.reached = 0
 
     def take(self, place: Place, kind: str, attributes: Attributes) -> None:
@@ -158,8 +161,22 @@ class _Reader:
     def listed_options(self, place: Place, attributes: Attributes) -> None:
         replication = attributes["options"].get("replication", {})
         self.is_stable_committed = replication.get("enableMajorityReadConcern") is not False
-        if self.log.configs and not {"replSet", "replSetName"} & set(replication):
+        self.is_standalone = bool(self.log.configs) and not {"replSet", "replSetName"} & set(replication)
+        if self.is_standalone:
             self.log.standalone.append(place)
+
+    def created(self, place: Place, attributes: Attributes) -> None:
+        self._changed("created", place, attributes)
+
+    def dropped(self, place: Place, attributes: Attributes) -> None:
+        self._changed("dropped", place, attributes)
+
+    def _changed(self, verb: str, place: Place, attributes: Attributes) -> None:
+        if self.is_standalone:
+            namespace = str(attributes["namespace"])
+            database, _, collection = namespace.partition(".")
+            if database not in ("local", "config") and not collection.startswith("system."):
+                self.log.unreplicated.append((f"{verb} {namespace[:255]}", database, place))
 
     def found_no_config(self, place: Place, _: Attributes) -> None:
         self.log.resets.append(("started without data", place))
@@ -198,8 +215,8 @@ class _Reader:
             self.log.forced.append(place)
         self.is_asked_to_reconfigure = False
         if set_id:  # or else mongod has cut a long line
-            has_arbiter = len(voters) < len(voting)
-            self.log.configs.append(Config(place, str(config["_id"]), set_id, voters, needed, timeout, has_arbiter))
+            arbiters = frozenset(str(member["host"]) for member in voting) - voters
+            self.log.configs.append(Config(place, str(config["_id"]), set_id, voters, needed, timeout, arbiters))
 
     def rotated(self, place: Place, attributes: Attributes) -> None:
         self.is_asked_to_reconfigure = False
@@ -208,6 +225,7 @@ class _Reader:
 
     def found_itself(self, _: Place, attributes: Attributes) -> None:
         self.log.host = str(attributes["hostAndPort"])
+        self.log.is_arbiter = any(self.log.host in config.arbiters for config in self.log.configs[-1:])
 
     def changed_state(self, _: Place, attributes: Attributes) -> None:
         self.log.is_arbiter = attributes["newState"] == "ARBITER"
@@ -271,6 +289,8 @@ class _Reader:
 _HANDLERS: dict[str, Callable[[_Reader, Place, Attributes], None]] = {
     "4615611": _Reader.started,
     "21951": _Reader.listed_options,
+    "20320": _Reader.created,
+    "518070": _Reader.dropped,
     "20722": _Reader.rotated,
     "21313": _Reader.found_no_config,
     "21544": _Reader.recovered,

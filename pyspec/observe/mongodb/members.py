@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 
 from pyspec.base.text import Undecodable, lines_in
+from pyspec.observe.inventory import Inventory
 from pyspec.observe.mongodb.documents import Damaged, batches, decode
 from pyspec.observe.mongodb.logs import LINE, Log
 from pyspec.observe.mongodb.oplog import optime_of
@@ -18,6 +19,12 @@ from pyspec.observe.sources import server_names, unfit
 DUMP_COMMAND = "mongodump --host HOST:PORT --db local --collection oplog.rs --out FOLDER"
 HINT = f"dump the oplog of each member: {DUMP_COMMAND}"
 
+#: The storage engine's files, what mongodump writes beside a dump, and settings.
+IRRELEVANT = (
+    *("WiredTiger*", "*.wt", "mongod.lock", "storage.bson", "journal", "diagnostic.data", "_tmp"),
+    *("*.metadata.json", "*.metadata.json.gz", "prelude.json", "prelude.json.gz", "*.conf", "*.pid", "*.sock"),
+)
+EVIDENCE = ("*oplog*", "removed.*", "rollback/*", "rollback/*/*", "mongod*.log*")
 _STORAGE = re.compile(r"WiredTiger.*|.*\.wt|mongod\.lock|storage\.bson|journal|diagnostic\.data|_tmp")
 _METADATA = re.compile(r"(.*\.metadata|prelude)\.json(\.gz)?")
 _REMOVED = re.compile(r"removed\.\d{4}-.*\.bson(\.gz)?")
@@ -40,7 +47,7 @@ class Member:
     log: Log = field(default_factory=Log)
 
 
-def find_members(sources: Sequence[Path]) -> list[Member]:
+def find_members(sources: Sequence[Path], inventory: Inventory) -> list[Member]:
     """Groups the files. A folder is one member unless it has the files of several. Raises SpecError."""
     server_names(sources)  # refuses a source that is named twice
     members: list[Member] = []
@@ -58,7 +65,19 @@ def find_members(sources: Sequence[Path]) -> list[Member]:
             member.path = member.path if member.path in sources else member.dump
     for member, name in zip(members, _names([member.path for member in members]), strict=True):
         member.name = name
+        _note_files(member, inventory)
     return members
+
+
+def _note_files(member: Member, inventory: Inventory) -> None:
+    inventory.read(*member.logs, *member.removed, *filter(None, [member.dump]))
+    for file in member.unread:
+        if file.name.startswith("mongod") and file.stat().st_size:
+            inventory.skip(file, "not a JSON log, which mongod writes since version 4.4: unpack it, or remove it")
+        elif file.stat().st_size:
+            inventory.skip(file, "not a JSON log of mongod", excused=True)
+        else:
+            inventory.irrelevant(file)
 
 
 def _names(paths: Sequence[Path]) -> list[str]:
@@ -127,7 +146,7 @@ def _kind(file: Path, is_named: bool) -> str | None:
     if _is_log(file):
         return "log"
     if _LOG_NAME.fullmatch(file.name) and not file.stat().st_size:
-        return None
+        return "other log"
     is_expected = is_named or ("oplog" in file.name and not _LOG_NAME.fullmatch(file.name))
     try:
         first = next(batches(file), None)

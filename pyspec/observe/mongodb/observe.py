@@ -8,28 +8,33 @@ from functools import partial
 from pathlib import Path
 
 from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
-from pyspec.observe.mongodb import findings
+from pyspec.observe.mongodb import coverage, findings
+from pyspec.observe.mongodb.advice import DUMP_AGAIN, advise_dump
 from pyspec.observe.mongodb.branches import Branch, Branches
 from pyspec.observe.mongodb.documents import Damaged, batches, decode
 from pyspec.observe.mongodb.evidence import Evidence
 from pyspec.observe.mongodb.forks import Forks
 from pyspec.observe.mongodb.logs import read_log
-from pyspec.observe.mongodb.members import HINT, Member, find_members
+from pyspec.observe.mongodb.members import EVIDENCE, HINT, IRRELEVANT, Member, find_members
 from pyspec.observe.mongodb.merging import Merged, merge
 from pyspec.observe.mongodb.window import window
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import Observation, is_recorded, recorded, unfit, utc
 
+__all__ = ["EVIDENCE", "IRRELEVANT", "RECORDED", "SOURCES", "SPEC", "compare", "observe"]
+
 SPEC = "replica_set"
 SOURCES = "a folder or file for each member, with a dump of local.oplog.rs, mongod's log and its rollback folder"
 RECORDED = True  # mongoexport writes JSON lines
+_ASSUMED = "every change is in an oplog: collections are not read"
+_OLD_SET = "name only members of the new set; to find what a backup did not restore, read the end of the old oplog"
 
 
 def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison] | None:
     """Compares the members' files. Returns None for files of the mapping's events."""
     if all(map(_has_events, sources)):
         return None
-    members = find_members(sources)
+    members = find_members(sources, progress.files)
     if not members:
         raise unfit("there is no oplog dump, JSON log of mongod or rollback file in the sources", sources[0], HINT)
     dumps = {member.name: member.dump for member in members if member.dump}
@@ -49,6 +54,7 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison] | N
         *findings.of_gaps(forks.differences, merged, branches),
         *map(findings.of_unclear_fork, forks.unclear),
         *findings.of_logs(evidence),
+        *coverage.report_standalone(members),
         *(other_sets or _new_sets(members, merged)),
     ]
     if all(one.verdict == "unknown" for one in found):
@@ -61,8 +67,11 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison] | N
         servers=[member.name for member in members],
         omitted=[*_unshared(merged), *_unread(members, merged, branches)],
         findings=found,
-        notes=[*(one for _, one in judged if isinstance(one, str)), *_notes(members)],
+        notes=[one for _, one in judged if isinstance(one, str)],
         window=partial(window, first, merged, evidence),
+        unseen=list(coverage.find_unseen(members, merged)),
+        assumed=[_ASSUMED, *_assume_idle(members)],
+        to_decide=f"name at least two members, and {DUMP_AGAIN}",
     )
     return [comparison]
 
@@ -109,7 +118,9 @@ def _other_sets(members: Sequence[Member]) -> Iterator[Finding]:
             message = f"{first.name} and {member.name} are of different replica sets: {expected.name}, {config.name}"
             raise unfit(message, member.logs[0], "give the members of one replica set or shard at a time")
         summary = f"{first.name} and {member.name} have different replicaSetIds: the set was initiated again"
-        yield Finding("unknown", "initiated_again", summary, ["what a backup did not restore is lost"])
+        yield Finding(
+            "unknown", "initiated_again", summary, ["what a backup did not restore is lost"], to_decide=_OLD_SET
+        )
         return
 
 
@@ -120,7 +131,7 @@ def _new_sets(members: Sequence[Member], merged: Merged) -> Iterator[Finding]:
     for name in [name for name, first in starts.items() if first.term == -1 and first != starts[earliest]][:1]:
         summary = f"the oplog of {name} begins with a new replica set at {utc(starts[name].seconds)}"
         details = [f"{earliest} has older entries: it is of another set, or what a backup did not restore is lost"]
-        yield Finding("unknown", "initiated_again", summary, details)
+        yield Finding("unknown", "initiated_again", summary, details, to_decide=_OLD_SET)
 
 
 def _unshared(merged: Merged) -> Iterator[Omission]:
@@ -134,19 +145,17 @@ def _unshared(merged: Merged) -> Iterator[Omission]:
 
 
 def _unread(members: Sequence[Member], merged: Merged, branches: Branches) -> Iterator[Omission]:
-    yield from (Omission(None, f"the rest of {file}: {why}", shared=True) for file, why in branches.unread.items())
+    for file, why in branches.unread.items():
+        yield Omission(None, f"the rest of {file}: {why}", True, f"copy {file} again")
     for member in members:
         if member.name in merged.damage:
-            yield Omission(None, f"the rest of {member.dump}: {merged.damage[member.name]}", shared=True)
-        elif not merged.terms(member.name) and not member.log.is_arbiter:
-            yield Omission(None, f"the oplog of {member.name}: {'its dump is empty' if member.dump else 'no dump'}")
-        yield from (Omission(None, why, shared=True) for why in member.log.unread[:3])
-        yield from (Omission(None, f"{file}: it is not a JSON log of mongod") for file in member.unread[:3])
+            yield Omission(
+                None, f"the rest of {member.dump}: {merged.damage[member.name]}", True, advise_dump([member])
+            )
+        yield from (Omission(None, why, True, f"copy the log of {member.name} again") for why in member.log.unread[:3])
 
 
-def _notes(members: Sequence[Member]) -> Iterator[str]:
-    if unlogged := [member.name for member in members if member.dump and not member.logs]:
-        yield f"no log of {', '.join(unlogged)}: a rollback that is over leaves no trace in the oplog"
+def _assume_idle(members: Sequence[Member]) -> Iterator[str]:
     for member in members:
         for place in member.log.standalone[-1:]:
-            yield f"{member.name} ran outside the set at {utc(place.time)}: writes made then are in no oplog"
+            yield f"no client changed documents on {member.name} when it ran outside the set at {utc(place.time)}"

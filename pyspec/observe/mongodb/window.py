@@ -39,20 +39,23 @@ class _Trace:
 
 
 def window(branch: Branch | None, merged: Merged, evidence: Evidence) -> Observation | None:
-    """Returns None unless the logs name the primaries, and the configuration has no arbiter."""
+    """Returns None unless the logs name the primaries, and the voters at the election explain the verdict."""
     if branch is None:
         return _last_term(merged, evidence)
     common, last, rival = branch.common, branch.last, branch.rival
     if common is None or last is None or rival is None or branch.terms != {common.term}:
         return None
     old, new = evidence.primary(common.term), evidence.primary(rival.first.term)
-    trace = _Trace(_voters(old, common, evidence))
+    trace = _Trace(_voters(old, max(last.seconds, rival.first.seconds), evidence))
     if old is None or new is None or old == new or not {old, new} <= set(trace.voters):
         return None
+    is_committed = evidence.logged_commits(branch) or evidence.majority(branch)
+    ahead = [name for name, theirs in branch.holders.items() if theirs == last]
+    if not is_committed and 2 * len(set(trace.voters) - {old, *ahead}) <= len(trace.voters):
+        return None  # the specification has no reconfiguration, so it would forbid an election that took place
     trace.elect(old, common.term)
     trace.write(old, common, [new, *branch.holders])
-    trace.write(old, last, [name for name, theirs in branch.holders.items() if theirs == last])
-    is_committed = evidence.logged_commits(branch) or evidence.majority(branch)
+    trace.write(old, last, ahead)
     if is_committed:
         trace.add(old, "commit", "has committed entries after the common point", term=1, index=2)
     trace.elect(new, rival.first.term, 1, ", without the entries after the common point")
@@ -70,7 +73,7 @@ def _last_term(merged: Merged, evidence: Evidence) -> Observation | None:
     newest = max((one.last for one in merged.segments), default=None)
     if newest is None or (primary := evidence.primary(newest.term)) is None:
         return None
-    trace = _Trace(_voters(primary, newest, evidence))
+    trace = _Trace(_voters(primary, newest.seconds, evidence))
     if primary not in trace.voters:
         return None
     trace.elect(primary, newest.term)
@@ -79,10 +82,10 @@ def _last_term(merged: Merged, evidence: Evidence) -> Observation | None:
     return trace.observation()
 
 
-def _voters(primary: str | None, optime: Optime, evidence: Evidence) -> list[str]:
-    """The voting members by name, or by host if no log is theirs. Empty if an arbiter changes the majority."""
-    config = evidence.config(primary, optime) if primary else None
-    if config is None or config.has_arbiter:
+def _voters(primary: str | None, second: int, evidence: Evidence) -> list[str]:
+    """The voting members by name, or by host if no log is theirs. An arbiter is a node whose oplog stays empty."""
+    config = evidence.find_last_config(primary, second + 1) if primary else None
+    if config is None:
         return []
     names = {log.host: name for name, log in evidence.logs.items()}
-    return [names.get(host, host) for host in config.voters]
+    return [names.get(host, host) for host in config.voters | config.arbiters]

@@ -82,9 +82,14 @@ class History:
         self.is_mariadb = program.name == "mariadbd"
         self.has_gtids = self.is_mariadb or random.random() < 0.6
         self.past = [] if self.has_gtids else ["gtid_mode=OFF"]
-        has_own_domains = self.is_mariadb and random.random() < 0.15
         self.nodes: list[Node] = []
         self.leaf: Node | None = None  #: a replica whose log is incomplete, so that no server follows it
+        self.create_nodes(program, faulty)
+        self.source = self.nodes[0]
+
+    def create_nodes(self, program: Path, faulty: bool) -> None:
+        random, cluster = self.random, self.cluster
+        has_own_domains = self.is_mariadb and random.random() < 0.15
         for number in range(1, random.choice((2, 2, 3)) + 1):
             choices = (*OPTIONS, *(MARIADB_OPTIONS if self.is_mariadb else MYSQL_OPTIONS))
             options = [option for option in choices if random.random() < 0.2]
@@ -95,7 +100,6 @@ class History:
             self.past += [f"db{number} {option}" for option in options]
             self.nodes.append(Node(cluster, program, number, self.has_gtids, ["--log-slave-updates", *options]))
             self.leaf = self.nodes[-1] if is_leaf else None
-        self.source = self.nodes[0]
 
     def begin(self) -> None:
         for node in self.nodes:

@@ -78,6 +78,8 @@ class Node:
         else:
             command += [*MYSQL, "--skip-replica-start", "--local-infile"]
             command += ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"] if has_gtids else ["--gtid-mode=OFF"]
+        if any("group_replication" in option for option in options):
+            command.remove("--performance-schema=OFF")  # only it shows the state of the members
         self.server = cluster.server(self.name, command)
 
     def connect(self) -> None:
@@ -139,6 +141,16 @@ class Node:
             if self.ask(f"SELECT {wait}('{file}', {offset}, 30)")[0][0] in ("NULL", "-1"):
                 status = [field for field in self.ask("SHOW REPLICA STATUS")[0] if len(field) > 40]
                 raise DemoError(f"{self.name} does not catch up: {status}")
+
+    def purge(self) -> None:
+        """Rotates the log and purges the earlier files. MariaDB keeps a file until its checkpoint is written."""
+
+        def is_purged() -> bool:
+            self.ask(f"PURGE BINARY LOGS TO '{self.position()[0]}'")
+            return len(self.ask("SHOW BINARY LOGS")) == 1
+
+        self.ask("FLUSH BINARY LOGS")
+        until(is_purged, f"{self.name} purges its logs")
 
     def reset_log(self) -> None:
         """Deletes the binary logs, and with them the record of what the server has."""

@@ -15,6 +15,7 @@ from bson.datetime_ms import DatetimeMS
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.observe.mongodb import documents
+from pyspec.observe.inventory import Inventory
 from pyspec.observe.mongodb.members import find_members
 from tests.observe.mongodb.files import COMMON, LATER, LOST, compared, configured, entry, outcome, rollback, save
 
@@ -74,7 +75,7 @@ def test_layouts(tmp_path, layout):
             file.parent.mkdir(exist_ok=True)
             file.write_text("about to fork child process\n" + configured(0, name))
     for sources in ([tmp_path], files, sorted(tmp_path.iterdir())):
-        found = [(one.name, one.dump is not None, len(one.logs)) for one in find_members(sources)]
+        found = [(one.name, one.dump is not None, len(one.logs)) for one in find_members(sources, Inventory())]
         assert sorted(found) == [("n1", True, 2), ("n2", True, 2)]
 
 
