@@ -37,6 +37,7 @@ class Cause(Enum):
     MAINTENANCE = auto()  #: a replica wrote them, but they change no data
     PERHAPS_ERRANT = auto()
     PERHAPS_LOST = auto()
+    PERHAPS_FORGOTTEN = auto()
     ERRANT = auto()  #: a replica wrote them
     REJOINED = auto()  #: an old source wrote them last, and then followed the new source
     FORKED = auto()  #: it has continued with other transactions
@@ -146,6 +147,8 @@ class _View:
     def _later(self, run: Run) -> Cause:
         if self._is_forgotten(run):
             return Cause.FORGOTTEN
+        if self._may_be_forgotten(run):
+            return Cause.PERHAPS_FORGOTTEN
         # Without log_slave_updates, a later gap in its own numbers shows that the server still followed its source.
         has_followed = any(part.start > run.number for part in self.log.unlogged.get(run.series.domain, ()))
         if has_followed and self._collides_in(self.other, run):
@@ -155,6 +158,8 @@ class _View:
     def _skipped(self, run: Run) -> Cause:
         if self.other.unlogged or _is_temporary(run):
             return Cause.LOCAL
+        if _is_maintenance([run]) and not any(one.is_empty for one in sample([run])):
+            return Cause.MAINTENANCE
         is_seeded = self.begin > min(index.places[0] for index in self.log.series.values())
         return Cause.OLDER if is_seeded and run.number < self.other.span(run.series).start else Cause.SKIPPED
 
@@ -250,6 +255,14 @@ class _View:
         has_later = run.place < self.end and run.number < self.other.span(run.series).stop
         restart = max((file.time for file in self.other.files if file.is_startup), default=0)
         return has_later or restart > run.decode().time
+
+    def _may_be_forgotten(self, run: Run) -> bool:
+        """Whether the other server wrote it in the second of its last start, and has logged nothing since that start."""
+        last = self.other.files[-1]
+        if run.origin != self.other.server or self.log.server == self.other.server or not last.is_startup:
+            return False
+        is_idle = all(self.other.locate(max(index.places))[0] is not last for index in self.other.series.values())
+        return is_idle and last.time >= int(run.decode().time)
 
     def _is_in_flight(self, run: Run, following: Run) -> bool:
         """Whether parallel workers may have committed later transactions first. MariaDB keeps the order in a domain."""

@@ -41,6 +41,8 @@ _FIRST = 3  # unrelated logs may begin with a few equal transactions, such as CR
 def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = False) -> Comparison:
     """Compares the binary logs in the servers' folders. Raises SpecError."""
     logs, omitted = _read(sources, progress)
+    clusters = {log.name: files.read_galera_state(log.files[0], progress.files) for log in logs}
+    is_galera = is_galera or any(uuid is not None for uuid in clusters.values())
     matched = [pairs.match(one, other, progress) for one, other in combinations(logs, 2)]
     absent = [absence for pair in matched for absence in causes.merged(causes.absences(pair, logs))]
     # Of several reports about the same transactions, the one from the log of their writer is kept.
@@ -48,7 +50,7 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
     reported = [
         (finding, one)
         for one in absent
-        if (finding := findings.of_absence(one, logs, sides.has_purged_more(one.runs[0].log, one.other)))
+        if (finding := findings.of_absence(one, logs, sides.has_purged_more(one.runs[0].log, one.other), is_galera))
     ]
     views = {log: [side for pair in matched for side in pair.sides if side.log is log] for log in logs}
     found = [finding for finding, _ in reported]
@@ -58,8 +60,7 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
     found += [findings.of_repeats(log, logs) for log in logs if log.repeated]
     found += [finding for log in logs for finding in unseen.report_oddities(log, views[log])]
     found = [sides.add_sides(one, matched, absent, logs) for one in _distinct([*found, *_isolated(logs, matched)])]
-    clusters = {log.name: files.read_galera_state(log.files[0], progress.files) for log in logs}
-    if is_galera or any(uuid is not None for uuid in clusters.values()):
+    if is_galera:
         found = _judge_galera(found, clusters)
     counts = {log: _states(log, logs, matched, absent) for log in logs}
     for log, count in counts.items():

@@ -98,7 +98,7 @@ def _advise(runs: Sequence[Run], other: Log) -> str:
     return advice.advise_checksums([runs[0].log.name, other.name], _tables(runs))
 
 
-def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool) -> Finding | None:
+def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool, is_galera: bool) -> Finding | None:
     """Returns the finding for transactions that a server lacks, or None if their cause is normal.
 
     With `at_least`, it also lacks some whose logs are gone.
@@ -107,7 +107,7 @@ def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool) -> Finding
     if cause in (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL, Cause.MAINTENANCE):
         return None
     if absence.instead:
-        return _fork(absence, at_least)
+        return _fork(absence, at_least, is_galera)
     holder, other, size = runs[0].log.name, absence.other.name, _size(runs)
     writers = (log.name for log in (runs[0].log, *logs) if log.server == runs[0].origin)
     writer = next(writers, f"server_id {runs[0].origin}")
@@ -130,11 +130,12 @@ def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool) -> Finding
     why = {
         Cause.SKIPPED: f"{other} has later transactions: {_FILTER}",
         Cause.PERHAPS_ERRANT: f"{writer} wrote them: they are errant, unless it was meant to take writes at that time",
+        Cause.PERHAPS_FORGOTTEN: f"{other} wrote them: it has lost them, unless it was copied just after it started",
         Cause.PERHAPS_LOST: "they are lost, unless both servers take writes and lag, or a filter drops them",
     }
     lines += [why[cause], *_gaps(absence.other)]
     summary = f"{other} lacks {_count(runs, at_least)} that {holder} has: {what}"
-    step = advice.COPY_AGAIN if cause is Cause.PERHAPS_LOST else _advise(runs, absence.other)
+    step = advice.COPY_AGAIN if cause in (Cause.PERHAPS_LOST, Cause.PERHAPS_FORGOTTEN) else _advise(runs, absence.other)
     return Finding("unknown", "missing", summary, lines, facts=facts, to_decide=step)
 
 
@@ -153,7 +154,7 @@ def _gaps(log: Log) -> list[str]:
     return [f"a part of the log of {log.name} is missing before {file.path.name}" for file in log.gaps[:1]]
 
 
-def _fork(absence: Absence, at_least: bool) -> Finding:
+def _fork(absence: Absence, at_least: bool, is_galera: bool) -> Finding:
     runs, instead = absence.runs, absence.instead
     holder, other = runs[0].log.name, absence.other.name
     lacks = f"{other} lacks {_count(runs, at_least)} that {holder} has: {described(runs)}"
@@ -165,6 +166,8 @@ def _fork(absence: Absence, at_least: bool) -> Finding:
         lines += ["the logs have diverged, unless both servers take writes and lag, or a filter drops these"]
         lines += _gaps(absence.other)
         return Finding("unknown", "missing", lacks, lines, facts=facts, to_decide=advice.COPY_AGAIN)
+    if is_galera:  # it has no failover
+        return Finding("harmful", "diverged", lacks, lines, facts=facts)
     if runs[0].series == instead[0].series:
         lines.append("different servers wrote them under one UUID, as the members of a group do: the group has split")
         return Finding("harmful", "diverged", lacks, lines, facts=facts)

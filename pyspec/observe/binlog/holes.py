@@ -53,10 +53,12 @@ def _find_purged_in_domain(log: Log, example: Series, other: Log) -> list[str]:
         own = ranges.subtract(log.numbers(series), _find_setup(log, series))
         # A write of its own that the other lacks takes a number, but does not stand for the other's transaction.
         taken += ranges.intersect(own, [other.span(series)]) if series.server == log.server else own
+    writes = [series for series in _find_siblings(log, example) if series.server == log.server]
     gtids = []
     for hole in ranges.find_holes(taken):
         reaching = [series for series, last in listed.items() if last >= hole.start]
-        if reaching:
+        was_source = any(log.has(series, hole.start - 1) and log.has(series, hole.start) for series in writes)
+        if reaching and not was_source:
             series = min(reaching, key=listed.__getitem__)
             last = min(hole[-1], max(listed.values()))
             gtids.append(series.name(hole.start, last) if len(reaching) == 1 else _name_in_domain(series, hole))

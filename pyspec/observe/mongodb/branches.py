@@ -55,7 +55,7 @@ class Branch:
     shared_term: int | None = None  #: a term of which both histories have entries of their own
     writes: Writes | None = None
     has_entries: bool = False  #: `writes` are from oplog entries, so they are complete
-    may_be_retried: bool = False  #: each write may have been in flight, and no dump shows what came after
+    may_be_retried: bool = False  #: each write may have been in flight, and the dumps do not rule out a retry
     late: set[int] = field(default_factory=set)  #: the seconds with entries after the other history began
 
     @property
@@ -82,7 +82,7 @@ class Branches:
         for branch in self.found:
             self._find_rival(branch)
             self._read_writes(branch)
-            branch.may_be_retried = branch.may_be_retried and not self._shows_later_write(branch)
+            branch.may_be_retried = branch.may_be_retried and not self._excludes_retry(branch)
         self._add_elections()
 
     def _branch(self, common: Optime | None, last: Optime | None) -> Branch:
@@ -210,12 +210,12 @@ class Branches:
                             break
                         yield entry
 
-    def _shows_later_write(self, branch: Branch) -> bool:
-        """Whether the dumps go on long enough after the election to show a retry."""
-        if branch.rival is None:
-            return False
+    def _excludes_retry(self, branch: Branch) -> bool:
+        """Whether the dumps go on long enough after the election to rule out a retry that was not recognized."""
+        if branch.writes is None and _find_sessions(branch) & set(map(_session, self._retryable(branch))):
+            return False  # only a log counts the writes, and their sessions have sent some again or sent others
         end = max((terms[-1].last.seconds for terms in self._survivors.values() if terms), default=0)
-        if end > branch.rival.first.seconds + RETRY_SECONDS:
+        if branch.rival is not None and end > branch.rival.first.seconds + RETRY_SECONDS:
             return True
         return not self._merged.damage and any(map(writes_in, self._soon_after_election(branch)))
 
@@ -239,14 +239,14 @@ class Branches:
                     writes.add([Write("insert or update", namespace, (document.get("_id"),))])
                 if len(seen) < MANY:
                     seen.add(key)
-        # A session has one write in flight at most.
-        sessions = {session for one in branch.rollbacks.values() for session in one.sessions}
-        logged_writes = max((sum(one.counts.values()) for one in branch.rollbacks.values()), default=0)
-        branch.may_be_retried = 0 < logged_writes <= len(sessions)
+        # A session has one command in flight at most, which may change many documents.
+        commands = {command for one in branch.rollbacks.values() for command in one.counts}
+        is_in_flight = commands <= {"insert", "update", "delete"} and 0 < len(commands) <= len(_find_sessions(branch))
+        branch.may_be_retried = is_in_flight if branch.rollbacks else any(self._survivors.values())
 
     def _inserted_again(self, branch: Branch) -> set[bytes]:
         """The retryable inserts soon after the election by the sessions that the rollbacks affected, if a log says."""
-        sessions = {session for one in branch.rollbacks.values() for session in one.sessions}
+        sessions = _find_sessions(branch)
         return {
             _fingerprint(str(one.get("ns")), one.get("o"))
             for entry in (self._retryable(branch) if sessions or not branch.rollbacks else ())
@@ -288,6 +288,10 @@ class Branches:
                     yield document
         except Damaged as damage:
             self.unread[file] = str(damage)
+
+
+def _find_sessions(branch: Branch) -> set[str]:
+    return {session for one in branch.rollbacks.values() for session in one.sessions}
 
 
 def _has_entries(file: Path) -> bool:

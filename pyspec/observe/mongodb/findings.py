@@ -60,9 +60,7 @@ def of_branch(branch: Branch, branches: Branches, evidence: Evidence) -> Finding
         details += _rival_lines(branch, theirs) if proofs else []
         sides.append(Side([branch.winner], theirs.count, f"write{'s' * (theirs.count != 1)}", is_partial))
     if verdict == "unknown" and count:
-        details.append(
-            "the driver may have retried them on the next primary: no dump shows the time after the election"
-        )
+        details.append("the driver may have retried them on the next primary, which these files do not rule out")
     if verdict == "harmful" and causes:
         details.append("so these writes may have been majority-committed, but the files do not show it")
     elif verdict == "harmful":

@@ -57,7 +57,7 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison] | N
         *coverage.report_standalone(members),
         *(other_sets or _new_sets(members, merged)),
     ]
-    if all(one.verdict == "unknown" for one in found):
+    if all(one.verdict == "unknown" and not one.facts.get("count") for one in found):
         _require_dumps(members)
     first: Branch | None = lost[0][0] if lost else None
     comparison = Comparison(

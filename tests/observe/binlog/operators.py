@@ -123,6 +123,7 @@ class Operated(History):
     def seed_after_incident(self) -> None:
         self.cause_incident()
         self.put(self.source, 2)
+        self.source.ask("FLUSH BINARY LOGS")  # MariaDB sends the event again to a replica that begins in its file
         for node in self.replicas():
             self.load(node)
         self.put(self.source, 3)
@@ -166,6 +167,8 @@ class Operated(History):
                 "group_name": f"'{GROUP}'",
                 "local_address": f"'{HOST}:{node.port}'",
                 "group_seeds": f"'{seeds}'",
+                "ssl_mode": "'DISABLED'",
+                "recovery_use_ssl": 0,
                 "single_primary_mode": int(has_one_primary),
                 "bootstrap_group": int(node is nodes[0]),
             }

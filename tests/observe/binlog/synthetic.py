@@ -3,7 +3,8 @@
 A log is a string of transactions `ORIGIN:FIRST[-LAST]`, each an insert of one row. `DOMAIN/` may precede one, and these
 may follow: `=TABLE`, `+VALUE` (another row than the usual one), `!` (empty), `~` (logged as a statement), `?` (ANALYZE
 TABLE), `#` (CREATE TABLE), `@TIME`. `|` rotates the log, `^` restarts the server, and `$` also purges earlier files.
-A log that begins with `%` is created at time 90.
+`;` restarts it cleanly. A log that begins with `%` is created at time 90. `I` is an Incident event, `U` an event of an
+unknown type, and `u` an ignorable one. For MySQL, a `DOMAIN/` stands for the UUID of a group.
 """
 
 from __future__ import annotations
@@ -32,10 +33,12 @@ class Writer:
         folder.mkdir(parents=True)
         self.open(startup=True)
 
-    def event(self, kind: int, body: bytes, origin: int | None = None) -> None:
+    def event(self, kind: int, body: bytes, origin: int | None = None, flags: int = 0) -> None:
         has_checksum = self.checksums or kind == 15
         size = 19 + len(body) + 4 * has_checksum
-        event = struct.pack("<IBIIIH", self.time, kind, origin or self.server, size, len(self.data) + size, 0) + body
+        event = (
+            struct.pack("<IBIIIH", self.time, kind, origin or self.server, size, len(self.data) + size, flags) + body
+        )
         self.data += event + struct.pack("<I", zlib.crc32(event)) * has_checksum
 
     def open(self, startup: bool) -> None:
@@ -64,12 +67,13 @@ class Writer:
     def transaction(
         self, domain: int, origin: int, number: int, table: str = "t", value: int = 0, form: str = ""
     ) -> None:
-        self.logged.setdefault((domain, origin), []).append(number)
+        series = (domain, origin) if self.flavor == "mariadb" else (0, domain or origin)
+        self.logged.setdefault(series, []).append(number)
         is_single = form in ("?", "#")
         if self.flavor == "mariadb":
             self.event(162, struct.pack("<QIB6x", number, domain, is_single), origin)
         else:
-            gtid = (uuid_of(origin), number) if self.flavor == "mysql" else (b"", 0)
+            gtid = (uuid_of(series[1]), number) if self.flavor == "mysql" else (b"", 0)
             original = (self.time * 10**6 + number).to_bytes(7, "little")
             body = struct.pack("<B16sQB16x", 0, *gtid, 2) + bytes([self.server, 0, 0, 0, 0, 0, 0x80]) + original
             self.event(33 if self.flavor == "mysql" else 34, body + bytes(5), origin)
@@ -92,7 +96,10 @@ class Writer:
                 self.number, self.time = 0, EPOCH + 90
                 self.open(startup=True)
                 continue
-            if item in "|^$":
+            if item in "IUu":
+                self.event(26 if item == "I" else 99, b"\1\0\4lost", flags=0x80 * (item == "u"))
+                continue
+            if item in "|^$;":
                 self.next_file(item)
                 continue
             domain, origin, first, last, table, value, form, time = _ITEM.fullmatch(item).groups()
@@ -103,14 +110,16 @@ class Writer:
         return self.folder
 
     def next_file(self, how: str) -> None:
-        if how == "^":
+        if how in "^;":
             self.time += 10
-        else:
+        if how == ";":
+            self.event(3, b"")
+        elif how != "^":
             self.event(4, struct.pack("<Q", 4) + b"next")
         self.save()
         for file in self.folder.iterdir() if how == "$" else ():
             file.unlink()
-        self.open(startup=how == "^")
+        self.open(startup=how in "^;")
 
 
 def cluster(folder: Path, flavor: str, *logs: str, checksums: bool = True) -> list[Path]:

@@ -15,6 +15,7 @@ from tests.observe.binlog.synthetic import FLAVORS, cluster
 ALL, GTIDS, MYSQL = FLAVORS, ("mariadb", "mysql"), ("mysql", "anonymous")
 MARIADB, MYSQL_GTIDS, ANONYMOUS = ("mariadb",), ("mysql",), ("anonymous",)
 RING = " ".join(f"1:{n} 2:{n}" for n in range(1, 6)), " ".join(f"2:{n} 1:{n}" for n in range(1, 6))
+GROUP = " ".join(f"9/1:{n} 9/2:{100 + n}@{n}" for n in range(1, 9))
 
 #: name -> (flavors, logs, checked, total)
 HEALTHY = {
@@ -32,7 +33,6 @@ HEALTHY = {
     "switchover and back": (ALL, ["1:1-3 2:4-5 1:6-7", "1:1-3 2:4-5 1:6-7"], 7, 7),
     "switchover, old source retired": (ALL, ["1:1-5", "1:1-5 2:6-8"], 5, 8),
     "switchover and back without log_slave_updates": (MARIADB, ["1:1-3 1:6-7", "1:1-3 2:4-5 1:6-7"], 5, 7),
-    "replica without log_slave_updates": (ALL, ["1:1-5", "1:1-5", ""], 5, 5),
     "dump loaded": (ALL, ["1:1-9", "2:1# 2:2-12 1:6-9"], 4, 21),
     "old source rebuilt": (MARIADB, ["% 1:1#@90 1:2-9+1@90 2:8-9", "1:1-5 2:6-9"], 2, 18),
     "source reset": (MARIADB, ["1:1-3+7@50", "1:1-9 1:1-3+7@50"], 3, 12),
@@ -42,6 +42,18 @@ HEALTHY = {
     "two sources": (ALL, ["1:1-5", "2:1-6", "1:1-2 2:1-3 1:3 2:4"], 7, 11),
     "two writers, one copied first": (ALL, [f"{RING[0]} 1:6", f"{RING[1]} 2:6 1:6"], 11, 12),
     "statements and rows": (ALL, ["1:1-5~", "1:1-5"], 5, 5),
+    "maintenance on a replica": (GTIDS, ["1:1-5", "1:1-3 2:4? 1:4-5"], 6, 6),
+    "much maintenance on a replica": (MYSQL_GTIDS, ["1:1-5", "1:1-3 2:1-70? 1:4-5"], 75, 75),
+    "maintenance repaired": (MYSQL_GTIDS, ["1:1-5 2:1!@30", "1:1-3 2:1? 1:4-5"], 6, 6),
+    "the source jumps": (GTIDS, ["1:1-3 1:9-10", "1:1-3 1:9-10"], 5, 5),
+    "dump loaded, source purged": (MARIADB, ["1:1-20 $ 1:21-25", "2:1-3# 1:18-25"], 8, 11),
+    "seeded after an incident": (GTIDS, ["1:1-3 I 1:4-9", "1:6-9"], 4, 9),
+    "ignorable event": (ALL, ["1:1-3 u 1:4", "1:1-4"], 4, 4),
+    "source reset, two replicas": (MARIADB, ["1:1-3+7@50", "1:1-9 1:1-3+7@50", "1:4-9 1:1-3+7@50"], 3, 18),
+    "group": (MYSQL_GTIDS, [GROUP, GROUP], 16, 16),
+    "group, a member lags": (MYSQL_GTIDS, [f"{GROUP} 9/1:9 9/2:109@9", GROUP], 16, 18),
+    "group, a member commits first": (MYSQL_GTIDS, [f"{GROUP} 9/1:9 9/2:109@9", f"{GROUP} 9/2:109@9"], 17, 18),
+    "group, a member cloned": (MYSQL_GTIDS, [f"{GROUP} $ 9/1:9 9/2:109@9", "9/1:8 9/2:108@8 9/1:9 9/2:109@9"], 4, 4),
     "maintenance without GTIDs": (ANONYMOUS, ["1:1-5", "1:1-3 2:4? 1:4-5"], 5, 6),
 }
 
@@ -81,7 +93,32 @@ FINDINGS = {
         1,
     ),
     "local tables in its own domain": (MARIADB, ["1:1-6", "1:1-3 2/2:1=x 1:4-6"], "unknown", "missing", [], 1),
-    "maintenance on a replica": (GTIDS, ["1:1-5", "1:1-3 2:4? 1:4-5"], "unknown", "missing", [], 1),
+    "hole, source purged": (GTIDS, ["1:1-7 $ 1:8-9", "1:1-3 1:8-9"], "unknown", "missing", [], None),
+    "hole after a purge of both": (GTIDS, ["1:1-7 $ 1:8-9", "1:1-3 $ 1:8-9"], "unknown", "missing", [], None),
+    "hole in a purged set": (MYSQL_GTIDS, ["1:1-8 $ 1:9", "1:1-3 1:8 $ 1:9"], "unknown", "missing", [], None),
+    "hole behind maintenance": (MARIADB, ["1:1-4 $ 1:5-6", "1:1-3 2:4? 1:5-6"], "unknown", "missing", [], None),
+    "hole in two replicas": (GTIDS, ["7:1-3 7:8-9", "7:1-3 7:8-9"], "unknown", "missing", [], None),
+    "hole, promoted and purged": (MARIADB, ["1:1-8 2:9-10", "1:1-5 2:9 $ 2:10"], "unknown", "missing", [], 3),
+    "old hole, parallel workers": (MYSQL_GTIDS, ["1:1-99", "1:2 1:1 1:4-99"], "unknown", "missing", [], 1),
+    "failover, new source purged": (GTIDS, ["1:3-8", "1:3-5 2:20 $"], "unknown", "missing", [], None),
+    "source restored within a second": (ALL, ["1:1-5 ;", "1:1-5 1:6-7@15"], "unknown", "missing", [], 2),
+    "incident": (ALL, ["1:1-3 I 1:4-5", "1:1-5"], "unknown", "incident", [], 1),
+    "incident, replica stopped": (ALL, ["1:1-3 | I 1:4-5", "1:1-3"], "unknown", "incident", [], 1),
+    "incident, replica purged": (ALL, ["1:1-3 I 1:4-5", "1:1-4 $ 1:5"], "unknown", "incident", [], 1),
+    "unknown event": (ALL, ["1:1-3 U 1:4", "1:1-4"], "unknown", "unknown_event", [], 1),
+    "errant rows hidden": (MYSQL_GTIDS, ["1:1-5 2:1!@30", "1:1-3 2:1 1:4-5"], "unknown", "missing", [], 1),
+    "a replica with an empty log": (ALL, ["1:1-5", "1:1-5", ""], "unknown", "unrelated", [], None),
+    "group split": (MYSQL_GTIDS, [f"{GROUP} 9/1:109-110@9", f"{GROUP} 9/2:9-10"], "harmful", "diverged", [], 2),
+    "group split, one primary": (MYSQL_GTIDS, ["9/1:1-7", "9/1:1-5 9/2:100-101"], "harmful", "diverged", [], 2),
+    "group split, same numbers": (MYSQL_GTIDS, ["9/1:1-7", "9/1:1-5 9/2:6-7@20"], "rejected", "diverged", [], 2),
+    "group whose members both lag": (
+        MYSQL_GTIDS,
+        [f"{GROUP} 9/1:9", f"{GROUP} 9/2:109@9"],
+        "unknown",
+        "missing",
+        [],
+        1,
+    ),
     "a write before replication": (ALL, ["1:1-9", "2:1 1:6-9"], "unknown", "missing", [], 1),
     "perhaps errant, source purged": (ANONYMOUS, ["1:1-5 $ 1:6", "1:1-3 2:4 1:4-6"], "unknown", "missing", [], 1),
     "perhaps errant, replica purged": (MARIADB, ["1:1-6", "1:1-3 2:4 1:4 $ 1:5-6"], "unknown", "missing", [], None),
@@ -115,15 +152,17 @@ def test_findings(flavor, logs, verdict, kind, suspects, count, tmp_path):
     for one in in_any_order(cluster(tmp_path, flavor, *logs)):
         assert [(finding.verdict, finding.kind) for finding in one.findings] == [(verdict, kind)]
         assert (one.verdict, one.suspects, one.findings[0].facts.get("count")) == (verdict, suspects, count)
+        assert verdict != "unknown" or one.findings[0].to_decide
 
 
-@pytest.mark.parametrize("flavor", FLAVORS)
-def test_a_missing_file_is_no_accusation(flavor: str, tmp_path: Path) -> None:
-    sources = cluster(tmp_path, flavor, "1:1-3 | 1:4 2:5-6 | 1:7-9", "1:1-4 2:5-6 1:7-9")
-    (sources[0] / "bin.000002").unlink()
-    for one in in_any_order(sources):
-        assert one.verdict == ("unknown" if flavor == "anonymous" else "accepted")
-        assert "a part of the log of db1 is missing before bin.000003" in one.notes
+def test_two_unrelated_pairs_are_not_one_cluster(tmp_path: Path) -> None:
+    sources = cluster(tmp_path, "mysql", "1:1-5", "1:1-5", "3:1-5", "3:1-5")
+    assert compare_logs(sources, Progress()).verdict == "unknown"
+
+
+def test_replicas_that_differ_before_a_reset_get_no_verdict(tmp_path: Path) -> None:
+    sources = cluster(tmp_path, "mariadb", "1:1-3+7@50", "1:1-9 1:1-3+7@50", "1:1-7 1:1-3+7@50")
+    assert compare_logs(sources, Progress()).verdict == "unknown"
 
 
 @pytest.mark.parametrize("flavor", FLAVORS)

@@ -42,6 +42,9 @@ def test_the_verdicts_agree_with_the_scenarios(runs: Path) -> None:
     assert len({case.fault for case in cases}) >= 4
     for case in cases:
         found = compare_logs(case.sources, Progress())
+        if any(one.summary.endswith("its log is empty") for one in found.findings):
+            assert found.verdict == "unknown" and "db3 --log-slave-updates=OFF" in case.past
+            continue
         assert found.verdict in (("harmful", "rejected") if case.fault and case.shown else ("accepted",)), case
         assert set(found.suspects) <= set(case.culprits)
 

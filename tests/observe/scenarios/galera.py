@@ -27,7 +27,7 @@ class Nodes:
 
     def __init__(self, random: Random, program: Path, cluster: Cluster) -> None:
         self.keys = count(1)
-        self.ports = free_ports(6)
+        self.ports = free_ports(9)
         self.has_gtid_mode = random.random() < 0.5
         self.nodes = [Node(cluster, program, number, True, ["--log-slave-updates"]) for number in (1, 2, 3)]
         self.commands = [node.server.command for node in self.nodes]
@@ -51,7 +51,9 @@ class Nodes:
         provider += f";ist.recv_addr={HOST}:{self.ports[3 + at]};gcache.size=4M"
         options = ["--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", f"--wsrep-provider-options={provider}"]
         options += [f"--wsrep-cluster-address=gcomm://{others}", f"--wsrep-node-address={HOST}"]
-        options += ["--wsrep-sst-method=skip", f"--wsrep-sst-receive-address={HOST}", "--wsrep-sync-wait=1"]
+        options += ["--wsrep-sst-method=rsync", f"--wsrep-sst-receive-address={HOST}:{self.ports[6 + at]}"]
+        options += ["--wsrep-sync-wait=1"]
+        node.data.chmod(0o777)  # under root, the rsync daemon that receives the donor's answer runs as nobody
         options += ["--binlog-format=ROW", "--innodb-autoinc-lock-mode=2"]
         options += ["--wsrep-gtid-mode=ON", "--wsrep-gtid-domain-id=7"] if self.has_gtid_mode else []
         node.server.command = [*self.commands[at], *options]
