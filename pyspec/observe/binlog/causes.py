@@ -156,10 +156,14 @@ class _View:
         return Cause.LATER
 
     def _skipped(self, run: Run) -> Cause:
-        if self.other.unlogged or _is_temporary(run):
+        if self.other.unlogged:
             return Cause.LOCAL
-        if _is_maintenance([run]) and not any(one.is_empty for one in sample([run])):
-            return Cause.MAINTENANCE
+        if run.decode().is_maintenance:
+            if _is_temporary(run):
+                return Cause.LOCAL
+            # An empty transaction may stand for changes that neither server has.
+            if all(one.is_maintenance and not one.is_empty for one in sample([run], len(run))):
+                return Cause.MAINTENANCE
         is_seeded = self.begin > min(index.places[0] for index in self.log.series.values())
         return Cause.OLDER if is_seeded and run.number < self.other.span(run.series).start else Cause.SKIPPED
 
@@ -257,7 +261,7 @@ class _View:
         return has_later or restart > run.decode().time
 
     def _may_be_forgotten(self, run: Run) -> bool:
-        """Whether the other server wrote it in the second of its last start, and has logged nothing since that start."""
+        """Whether the other server wrote it in the second of its last start, and has logged nothing since."""
         last = self.other.files[-1]
         if run.origin != self.other.server or self.log.server == self.other.server or not last.is_startup:
             return False
@@ -272,14 +276,14 @@ class _View:
             return is_parallel and run.number >= self.other.span(run.series).stop > 0
         if theirs is None:
             return False
-        last = self.side.previous_known()
-        if last is None or last.decode().time - run.decode().time > _LAG_SECONDS:
-            return False
         if run.index.is_shared:  # a member commits its own transactions before those that wait in its queue
-            return not self.other.has(run.series, run.last_number + 1)
-        if run.number > theirs.numbers[-1]:
-            return run.index.is_reordered
-        return theirs.is_reordered and run.number > theirs.numbers[-min(_IN_FLIGHT, len(theirs))]
+            is_overtaken = not self.other.has(run.series, run.last_number + 1)
+        elif run.number > theirs.numbers[-1]:
+            is_overtaken = run.index.is_reordered
+        else:
+            is_overtaken = theirs.is_reordered and run.number > theirs.numbers[-min(_IN_FLIGHT, len(theirs))]
+        last = self.side.previous_known() if is_overtaken else None
+        return last is not None and last.decode().time - run.decode().time <= _LAG_SECONDS
 
     @staticmethod
     def _collides_in(log: Log, run: Run) -> bool:
@@ -340,7 +344,7 @@ def _takes_over_block(run: Run) -> bool:
     index, before = run.index, run.start - 1
     if before < 0 or index.numbers[before] != run.number - 1 or index.origins[before] == run.origin:
         return False
-    changes = sum(map(ne, index.origins, islice(index.origins, 1, None)))
+    changes: int = sum(map(ne, index.origins, islice(index.origins, 1, None)))
     return 4 * changes <= len(index)
 
 

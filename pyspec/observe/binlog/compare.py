@@ -59,7 +59,7 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
     found += [finding for log in logs for finding in holes.find_holes(log, logs)]
     found += [findings.of_repeats(log, logs) for log in logs if log.repeated]
     found += [finding for log in logs for finding in unseen.report_oddities(log, views[log])]
-    found = [sides.add_sides(one, matched, absent, logs) for one in _distinct([*found, *_isolated(logs, matched)])]
+    found = sides.add_sides(_distinct([*found, *_isolated(logs, matched)]), matched, absent, logs)
     if is_galera:
         found = _judge_galera(found, clusters)
     counts = {log: _states(log, logs, matched, absent) for log in logs}

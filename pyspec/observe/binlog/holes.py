@@ -50,7 +50,9 @@ def _find_purged_in_domain(log: Log, example: Series, other: Log) -> list[str]:
         return []
     taken: list[range] = []
     for series in _find_siblings(log, example):
-        own = ranges.subtract(log.numbers(series), _find_setup(log, series))
+        own = log.numbers(series)
+        if setup := _find_setup(log, series):
+            own = ranges.subtract(own, setup)
         # A write of its own that the other lacks takes a number, but does not stand for the other's transaction.
         taken += ranges.intersect(own, [other.span(series)]) if series.server == log.server else own
     writes = [series for series in _find_siblings(log, example) if series.server == log.server]
@@ -69,17 +71,18 @@ def _find_unclaimed(log: Log, example: Series, logs: Sequence[Log]) -> Iterator[
     """Yields holes that no server fills, after a transaction whose writer's log is not there to explain the jump."""
     if any(one.before_reset for one in logs):
         return  # the numbers from before the reset may have raised the count
-    siblings = _find_siblings(log, example)
-    taken = [part for one in logs for part in _take_all(one, example)]
-    for hole in ranges.find_holes(_take_all(log, example)):
-        before = next((series for series in siblings if hole.start - 1 in log.series.get(series, ())), None)
-        if before is None or ranges.subtract([hole], taken) != [hole]:
-            continue
-        writers = set(log.series[before].origins)
-        if len(writers) > 1 or any(one.server in writers for one in logs):
-            continue
-        if log.is_mariadb or not log.series[before].is_reordered:
-            yield before.name(hole[0], hole[-1])
+    servers = {one.server for one in logs}
+    foreign = [
+        series
+        for series in _find_siblings(log, example)
+        if (index := log.series.get(series)) is not None
+        if index.origins[0] not in servers and not index.is_shared and (log.is_mariadb or not index.is_reordered)
+    ]
+    if not foreign:
+        return
+    empty = set(ranges.find_holes(part for one in logs for part in _take_all(one, example)))
+    for hole in filter(empty.__contains__, ranges.find_holes(_take_all(log, example))):
+        yield from (series.name(hole[0], hole[-1]) for series in foreign if hole.start - 1 in log.series[series])
 
 
 def _find_siblings(log: Log, example: Series) -> list[Series]:

@@ -6,12 +6,18 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
+_SHORT = 4  # where servers write in turns, a search would cost more than it saves
+
 
 def group(numbers: Sequence[int]) -> Iterator[range]:
     """Yields the ranges of strictly increasing numbers. The time depends on the ranges, not on the numbers."""
     start = 0
     while start < len(numbers):
-        stop = bisect_right(range(len(numbers)), numbers[start] - start, start, key=lambda at: numbers[at] - at)
+        stop = start + 1
+        while stop < min(start + _SHORT, len(numbers)) and numbers[stop] == numbers[stop - 1] + 1:
+            stop += 1
+        if stop == start + _SHORT:
+            stop = bisect_right(range(len(numbers)), numbers[start] - start, stop, key=lambda at: numbers[at] - at)
         yield range(numbers[start], numbers[stop - 1] + 1)
         start = stop
 

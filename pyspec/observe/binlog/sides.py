@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from pyspec.observe.binlog import advice, findings, ranges
 from pyspec.observe.binlog.causes import Absence, Cause
-from pyspec.observe.binlog.content import Difference
+from pyspec.observe.binlog.content import Difference, Transaction, decode
 from pyspec.observe.binlog.log import Log
 from pyspec.observe.binlog.pairs import Pair, Run
 from pyspec.observe.comparison import Finding, Side
@@ -15,15 +15,24 @@ from pyspec.observe.comparison import Finding, Side
 _BEFORE = (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LOCAL)
 
 
-def add_sides(finding: Finding, matched: Sequence[Pair], absent: Sequence[Absence], logs: Sequence[Log]) -> Finding:
-    """Adds both sides to a finding about two servers, and the commands that print their transactions."""
-    names = [finding.facts.get("on"), finding.facts.get("not_on", finding.facts.get("differs_on"))]
-    pair = next((pair for pair in matched if {side.log.name for side in pair.sides} == set(names)), None)
-    if pair is None:
-        return finding
+def add_sides(
+    found: Sequence[Finding], matched: Sequence[Pair], absent: Sequence[Absence], logs: Sequence[Log]
+) -> list[Finding]:
+    """Adds both sides to the first finding about each two servers, and the commands that print their transactions."""
+    unlisted = {frozenset(side.log.name for side in pair.sides): pair for pair in matched}
+    extended = []
+    for finding in found:
+        names = [finding.facts.get("on", ""), finding.facts.get("not_on", finding.facts.get("differs_on", ""))]
+        pair = unlisted.pop(frozenset(names), None)
+        extended.append(finding if pair is None else _extend(finding, pair, absent, logs))
+    return extended
+
+
+def _extend(finding: Finding, pair: Pair, absent: Sequence[Absence], logs: Sequence[Log]) -> Finding:
+    holder = finding.facts["on"]
     sides = []
     details = list(finding.details)
-    for at in (0, 1) if pair.sides[0].log.name == names[0] else (1, 0):
+    for at in (0, 1) if pair.sides[0].log.name == holder else (1, 0):
         log, other = pair.sides[at].log, pair.sides[at].other
         lacked = {
             run
@@ -32,7 +41,7 @@ def add_sides(finding: Finding, matched: Sequence[Pair], absent: Sequence[Absenc
             if one.cause not in _BEFORE and run.log is log and one.other is other
         }
         runs = sorted([*lacked, *_find_different(pair, at)], key=lambda run: run.place)
-        is_partial = has_purged_more(log, other) or (log.name == names[0] and not runs)
+        is_partial = has_purged_more(log, other) or (log.name == holder and not runs)
         holders = [one.name for one in logs if one is log or (one is not other and _holds(one, runs))]
         count = sum(map(len, runs))
         if runs:
@@ -54,13 +63,21 @@ def has_purged_more(log: Log, other: Log) -> bool:
 
 
 def _find_different(pair: Pair, at: int) -> list[Run]:
-    runs = [
-        run
-        for (kind, series), indexes in pair.differing.items()
-        if kind not in (Difference.NONE, Difference.FORMAT)
-        for run in findings.runs_of(pair.sides[at].log, series, indexes[at])
-    ]
-    return [run for run in runs if not (run.decode().is_empty and run.decode(-1).is_empty)]
+    """The transactions of one log that have changes which the other's lack under the same GTIDs."""
+    log, other = pair.sides[at].log, pair.sides[at].other
+    runs = []
+    for (kind, series), indexes in pair.differing.items():
+        own: Sequence[int] = () if kind in (Difference.NONE, Difference.FORMAT) else indexes[at]
+        if kind is Difference.PARTIAL:
+            mine, theirs = log.series[series].places, other.series[series].places
+            both = zip(own, indexes[1 - at])
+            own = [i for i, j in both if not _is_part(decode(log, mine[i]), decode(other, theirs[j]))]
+        runs += findings.runs_of(log, series, own)
+    return runs
+
+
+def _is_part(one: Transaction, whole: Transaction) -> bool:
+    return one.is_empty or one.tables.keys() < whole.tables.keys()
 
 
 def _holds(log: Log, runs: Sequence[Run]) -> bool:

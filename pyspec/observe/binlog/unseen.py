@@ -72,7 +72,8 @@ def find_missing_files(log: Log, sides: Sequence[Side]) -> Iterator[Unseen]:
 
 
 def _find_unfiled(log: Log, series: Series) -> list[range]:
-    return ranges.subtract(log.listed[series], [*log.purged.get(series, ()), *log.filed(series)])
+    later = ranges.subtract(log.listed[series], log.purged.get(series, ()))
+    return ranges.subtract(later, log.filed(series)) if later else []
 
 
 def _has_compared_before(side: Side, place: int) -> bool:

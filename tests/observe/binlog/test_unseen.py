@@ -71,6 +71,11 @@ def test_both_sides_are_listed_with_their_holders(tmp_path: Path) -> None:
     assert [(side.servers, side.count) for side in found.sides] == [(["db1", "db3"], 3), (["db2"], 2)]
 
 
+def test_an_empty_transaction_is_nothing_to_keep(tmp_path: Path) -> None:
+    (found,) = compare_logs(cluster(tmp_path, "mysql", "1:1-6", "1:1-3 1:4-5! 1:6"), Progress()).findings
+    assert [(side.servers, side.count) for side in found.sides] == [(["db1"], 2), (["db2"], 0)]
+
+
 @pytest.mark.parametrize("flavor", ["mariadb", "mysql"])
 def test_a_count_that_leaves_out_purged_transactions_is_a_lower_bound(flavor: str, tmp_path: Path) -> None:
     text = run.observe(flavor, cluster(tmp_path, flavor, "1:1-7 $ 1:8-9", "1:1-5 2:6-9@20")).text

@@ -14,8 +14,8 @@ from bson.datetime_ms import DatetimeMS
 
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
-from pyspec.observe.mongodb import documents
 from pyspec.observe.inventory import Inventory
+from pyspec.observe.mongodb import documents
 from pyspec.observe.mongodb.members import find_members
 from tests.observe.mongodb.files import COMMON, LATER, LOST, compared, configured, entry, outcome, rollback, save
 
