@@ -79,6 +79,8 @@ class Side:
     log: Log
     other: Log
     marks: dict[Series, bytearray] = field(default_factory=dict)
+    #: Transactions that have another origin in the other log, as an empty one that stands for a skipped one has.
+    replaced: dict[Series, list[int]] = field(default_factory=lambda: defaultdict(list))
 
     def absent(self) -> Iterator[Run]:
         """Yields the transactions that the other server lacks."""
@@ -131,6 +133,8 @@ class Side:
         for series, marks in self.marks.items():
             index = self.log.series[series]
             logged = marks.translate(b"\0\0\0" + b"\1" * 253)
+            for at in self.replaced.get(series, ()):
+                logged[at] = 0
             for start, stop in index.blocks:
                 columns.append(compress(zip(index.places[start:stop], index.origins[start:stop]), logged[start:stop]))
         return [(origin, sum(1 for _ in group)) for origin, group in groupby(heapq.merge(*columns), itemgetter(1))]
@@ -159,6 +163,9 @@ def match(one: Log, other: Log, progress: Progress) -> Pair:
                     kind = difference(decode(one, left.places[a]), decode(other, right.places[b]))
                     pair.differing[kind, series][0].append(a)
                     pair.differing[kind, series][1].append(b)
+                    if left.origins[a] != right.origins[b]:
+                        pair.sides[0].replaced[series].append(a)
+                        pair.sides[1].replaced[series].append(b)
     return pair
 
 

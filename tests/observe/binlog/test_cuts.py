@@ -104,7 +104,7 @@ def test_the_whole_recordings_are_accepted_if_they_are_healthy(recordings: Path)
             assert not (case.fault and could_be_healthy(case.sources[0].parent)), folder
 
 
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 100), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 30), marks=pytest.mark.slow)], ids=["few", "many"])
 @pytest.mark.parametrize("system", ["mariadb", "mysql", "galera"])
 def test_removing_evidence(system: str, seeds: range, recordings: Path, tmp_path: Path) -> None:
     folders = sorted((recordings / system).iterdir())

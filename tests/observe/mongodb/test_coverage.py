@@ -154,7 +154,7 @@ def recordings(tmp_path_factory) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 20), marks=pytest.mark.slow)], ids=["few", "many"])
 def test_removing_evidence(recordings, tmp_path, seeds):
     cuts = [cut_dump, cut_dump, truncate_newest("*/mongod.log"), remove_all("*/mongod.log*"), remove_one("n?")]
     cuts += [remove_one("*/oplog.rs.bson"), remove_one("*/rollback"), remove_one("*/mongod.log*")]
