@@ -242,14 +242,14 @@ class Branches:
         # A session has one command in flight at most, which may change many documents.
         commands = {command for one in branch.rollbacks.values() for command in one.counts}
         is_in_flight = commands <= {"insert", "update", "delete"} and 0 < len(commands) <= len(_find_sessions(branch))
-        branch.may_be_retried = is_in_flight if branch.rollbacks else any(self._survivors.values())
+        branch.may_be_retried = is_in_flight if _has_summary(branch) else any(self._survivors.values())
 
     def _inserted_again(self, branch: Branch) -> set[bytes]:
         """The retryable inserts soon after the election by the sessions that the rollbacks affected, if a log says."""
         sessions = _find_sessions(branch)
         return {
             _fingerprint(str(one.get("ns")), one.get("o"))
-            for entry in (self._retryable(branch) if sessions or not branch.rollbacks else ())
+            for entry in (self._retryable(branch) if sessions or not _has_summary(branch) else ())
             if not sessions or _session(entry) in sessions
             for one in _operations(entry)
             if one.get("op") == "i"
@@ -288,6 +288,11 @@ class Branches:
                     yield document
         except Damaged as damage:
             self.unread[file] = str(damage)
+
+
+def _has_summary(branch: Branch) -> bool:
+    """Whether a log says which sessions and commands were rolled back."""
+    return any(one.namespaces is not None for one in branch.rollbacks.values())
 
 
 def _find_sessions(branch: Branch) -> set[str]:

@@ -146,9 +146,11 @@ def recordings(tmp_path_factory) -> Path:
     with tarfile.open(Path(__file__).parents[1] / "recorded" / "mongodb.tar.xz") as archive:
         archive.extractall(folder, filter="data")
     for recording in folder.iterdir():
+        known = {}  # JSON loses some types, so an entry is written in one form for all members
         for member in find_members([recording], Inventory()):
             if member.dump:
                 entries = [decode(raw) for batch in batches(member.dump) for raw in batch]
+                entries = [known.setdefault((one["ts"], one.get("t")), one) for one in entries]
                 member.dump.unlink()
                 save(recording / member.name / "oplog.rs.bson", entries)
     return folder
