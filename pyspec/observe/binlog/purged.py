@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from pyspec.observe.binlog import advice
 from pyspec.observe.binlog.causes import are_related
 from pyspec.observe.binlog.content import decode
 from pyspec.observe.binlog.gtids import Series
@@ -33,6 +34,13 @@ def purged_findings(side: Side, logs: Sequence[Log]) -> Iterator[Finding]:
             is_alone = not any(third.span(series) for third in logs if third is not log)
             is_certain = has_moved_on and is_alone and not log.is_mariadb
             yield _finding(side, series, last if log.is_mariadb else parts[0][0], last, "errant" if is_certain else "")
+        elif _may_be_fork(log, other):
+            yield _finding(side, series, parts[0][0], last, "")
+
+
+def _may_be_fork(log: Log, other: Log) -> bool:
+    """Whether the purged transactions may be the last of one server, while the other ends with some that it lacks."""
+    return not log.series and any(not log.has(series, index.numbers[-1]) for series, index in other.series.items())
 
 
 def _collides(other: Log, series: Series, number: int) -> bool:
@@ -66,4 +74,6 @@ def _finding(side: Side, series: Series, first: int, last: int, kind: str) -> Fi
         summary = f"{other} has continued without transactions that {log} has: {gtids}"
         return Finding("harmful", kind, summary, details, facts=facts)
     details.append(f"they may be errant or lost, or {other} lags behind the purged logs, or a dump was loaded on {log}")
-    return Finding("unknown", "missing", f"{other} lacks transactions that {log} has: {gtids}", details, facts=facts)
+    summary = f"{other} lacks transactions that {log} has: {gtids}"
+    step = f"{advice.advise_older_logs(side.log)}; or {advice.advise_checksums([log, other])}"
+    return Finding("unknown", "missing", summary, details, facts=facts, to_decide=step)
