@@ -18,6 +18,16 @@ from pyspec.observe.sources import Event, Observation, text_lines, unfit
 SPEC = "binlog"
 SOURCES = "the data directory of each server; or the log of one client, with lines such as `a insert 1`"
 PROMISES = {"an acknowledged commit is lost": "up(source) implies all x in acked: x in source.whole()"}
+#: The rest of a data directory. Its tables and indexes follow from the WAL.
+IRRELEVANT = (
+    "base", "global/[0-9]*", "pg_filenode.map", "pg_internal.init", "pg_commit_ts", "pg_dynshmem", "pg_logical",
+    "pg_multixact", "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans",
+    "pg_tblspc", "pg_twophase", "pg_xact", "pg_clog", "log", "pg_log", "PG_VERSION", "postmaster.pid", "*.signal",
+    "pg_hba.conf", "pg_ident.conf", "current_logfiles", "backup_label*", "backup_manifest*", "tablespace_map*",
+    "recovery.done", "archive_status", "summaries", "*.backup", "*.backup.gz", "xlogtemp.*", "RECOVERYHISTORY",
+    "RECOVERYXLOG",
+)  # fmt: skip
+EVIDENCE = ("[0-9A-F]" * 24 + "*", "[0-9A-F]" * 8 + ".history*")
 
 SENTENCES = {
     "asynchronous": "waits for no standby",

@@ -12,7 +12,7 @@ from operator import itemgetter
 from pathlib import Path
 
 from pyspec.observe.postgresql.timelines import Branch
-from pyspec.observe.postgresql.wal import BLOCK, Reader, Record
+from pyspec.observe.postgresql.wal import BLOCK, Gap, Reader, Record, end_of
 from pyspec.observe.progress import Progress
 
 
@@ -22,9 +22,13 @@ class Overlap:
 
     shared: int = 0  #: distinct records that at least two servers have
     alone: Counter[str] = field(default_factory=Counter)  #: records that only this server has
-    compared: set[str] = field(default_factory=set)  #: servers that share a record with another
+    linked: set[frozenset[str]] = field(default_factory=set)  #: pairs of servers that share a record
     differ: dict[tuple[Branch, Branch], int] = field(default_factory=dict)  #: the first position with other content
     last: dict[Branch, int] = field(default_factory=dict)  #: the position of the last record
+    first: dict[Branch, int] = field(default_factory=dict)
+    end: dict[Branch, int] = field(default_factory=dict)  #: the position after the last record
+    gaps: dict[Branch, list[Gap]] = field(default_factory=dict)
+    short: set[Path] = field(default_factory=set)
     damaged: dict[Path, int] = field(default_factory=dict)
 
 
@@ -37,12 +41,17 @@ def overlap(branches: Sequence[Branch], progress: Progress) -> Overlap:
     found = Overlap()
     for _, group in groupby(merged, itemgetter(0)):
         block = {branch: records for _, branch, records in group}
-        found.last |= {branch: records[-1][0] for branch, records in block.items()}
+        for branch, records in block.items():
+            found.first.setdefault(branch, records[0][0])
+            found.last[branch] = records[-1][0]
+            found.end[branch] = end_of(records[-1], branch.segments[0])
         _count(found, block)
         for pair in combinations(block, 2):
             if pair not in found.differ and (lsn := _first_difference(block[pair[0]], block[pair[1]])) is not None:
                 found.differ[pair] = lsn
-    for reader in readers:
+    for branch, reader in zip(branches, readers, strict=True):
+        found.gaps[branch] = reader.gaps
+        found.short |= reader.short
         found.damaged |= reader.damaged
     return found
 
@@ -56,12 +65,14 @@ def _count(found: Overlap, block: dict[Branch, list[Record]]) -> None:
     held: dict[str, set[Record]] = {}
     for branch, records in block.items():
         held.setdefault(branch.server, set()).update(records)
-    shared = set[Record]().union(*(one & other for one, other in combinations(held.values(), 2)))
+    shared = set[Record]()
+    for one, other in combinations(held, 2):
+        if both := held[one] & held[other]:
+            shared |= both
+            found.linked.add(frozenset((one, other)))
     found.shared += len(shared)
     for server, own in held.items():
-        alone = len(own - shared)
-        found.alone[server] += alone
-        found.compared |= {server} if alone < len(own) else set()
+        found.alone[server] += len(own - shared)
 
 
 def _first_difference(one: list[Record], other: list[Record]) -> int | None:

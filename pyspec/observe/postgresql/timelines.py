@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 import re
+import struct
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import zip_longest
 from pathlib import Path
 
+import google_crc32c
+
+from pyspec.observe.inventory import Inventory
+from pyspec.observe.postgresql.settings import Settings, read_settings
 from pyspec.observe.postgresql.wal import Segment, read_segment
 from pyspec.observe.sources import text_lines, unfit
 
 _SEGMENT_NAME = re.compile(r"[0-9A-F]{24}(-[0-9a-f]{40})?(\.gz)?(\.partial)?(\.gz)?")
 _OTHERWISE_COMPRESSED = re.compile(r"[0-9A-F]{24}.*\.(zst|lz4|bz2|xz|br|lzo)(\.partial)?")
 _HISTORY_LINE = re.compile(r"\s*(\d{1,10})\s+([0-9A-Fa-f]{1,8})/([0-9A-Fa-f]{1,8})(?:\s+(.*))?")
-_SYNCHRONOUS = re.compile(r"""(?:^\s*|"(?:--|-c ?)?)synchronous[_-]standby[_-]names\s*=?\s*'?([^'"#]*)""", re.I)
+_HISTORY_NAME = re.compile(r"[0-9A-F]{8}\.history(\.gz)?")
+_WAL_FOLDERS = ("pg_wal", "pg_xlog")
+_CONTROL = struct.Struct("<Q I 20x Q")  # system identifier, version of the layout, position of the last checkpoint
 
 
 @dataclass(frozen=True)
@@ -39,41 +46,93 @@ class Branch:
     history: Sequence[Switch]
     segments: Sequence[Segment]
     start: int
+    is_archived: bool  #: it is in a WAL archive, not in a server's pg_wal
+
+    @property
+    def is_written(self) -> bool:
+        """Whether there is a segment of this timeline, and not only its history file."""
+        return bool(self.segments) and self.segments[-1].timeline == self.timeline
+
+    def file_name(self, lsn: int, size: int) -> str:
+        """The name of the segment that has a position."""
+        start = lsn - lsn % size
+        begun = [switch.timeline for switch in self.history if switch.lsn < start + size]
+        return f"{begun[-1] if begun else self.timeline:08X}{start >> 32:08X}{(start & 0xFFFFFFFF) // size:08X}"
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Server:
     """One source. `unreadable` has each WAL file whose header is invalid, with the reason."""
 
     name: str
     branches: Sequence[Branch]
     unreadable: Sequence[tuple[Path, str]]
-    is_synchronous: bool
+    settings: Settings
+    is_archive: bool
+    checkpoint: tuple[int, int] | None  #: the timeline and position of the last one, by pg_control
 
 
-def read_server(name: str, folder: Path) -> Server:
-    """Lists a source's WAL. Raises SpecError."""
-    wal = next((folder / inner for inner in ("pg_wal", "pg_xlog") if (folder / inner).is_dir()), folder)
+def read_server(name: str, folder: Path, files: Inventory) -> Server:
+    """Lists a source's WAL, and notes the files that it uses. Raises SpecError."""
+    wal = next((folder / inner for inner in _WAL_FOLDERS if (folder / inner).is_dir()), folder)
+    timelines = set[int]()
     segments: dict[tuple[int, int], Segment] = {}
     unreadable = []
     # A complete file sorts before its `.partial` copy, and wins.
     for path in sorted(path for path in wal.iterdir() if path.is_file()):
         if _OTHERWISE_COMPRESSED.fullmatch(path.name):
             raise unfit("this WAL file is compressed, and not with gzip", path, "decompress the WAL files first")
+        if _HISTORY_NAME.fullmatch(path.name):
+            timelines.add(int(path.name[:8], 16))
+            files.read(path)
+        if not _SEGMENT_NAME.fullmatch(path.name):
+            continue
+        files.read(path)
         try:
-            if _SEGMENT_NAME.fullmatch(path.name) and (segment := read_segment(path)):
-                segments.setdefault((segment.timeline, segment.start), segment)
+            if segment := read_segment(path):
+                first = segments.setdefault((segment.timeline, segment.start), segment)
+                if first is not segment and _checksum_in_name(first.path) != _checksum_in_name(path):
+                    files.skip(path, f"another version of {first.path.name}: give each in a source of its own")
         except ValueError as wrong:
             unreadable.append((path, str(wrong)))
     if not segments and unreadable:
         raise unfit(f"cannot read this WAL file: {unreadable[0][1]}", unreadable[0][0])
     if not segments:
-        hint = "name a data directory, its pg_wal or a WAL archive; copy pg_wal if it is a link, and unpack tar files"
+        hint = "name a data directory, its pg_wal or a WAL archive; copy pg_wal if it is a link"
         raise unfit("there is no WAL in this folder", wal, hint)
-    histories = {timeline: _history(wal, timeline) for timeline, _ in segments}
-    branches = [_branch(name, timeline, histories, segments) for timeline in sorted(histories)]
-    data = folder.absolute().parent if folder.absolute().name in ("pg_wal", "pg_xlog") else folder
-    return Server(name, branches, unreadable, _is_synchronous(data))
+    histories = {timeline: _history(wal, timeline) for timeline in timelines | {timeline for timeline, _ in segments}}
+    ancestors = {switch.timeline for history in histories.values() for switch in history[:-1]}
+    # A history file without segments still shows a fork, unless a later one shows it too.
+    wanted = {timeline for timeline, _ in segments} | {one for one in timelines - ancestors if histories[one]}
+    is_inner = folder.absolute().name in _WAL_FOLDERS
+    data = folder.absolute().parent if is_inner else folder
+    is_archive = wal == folder and not is_inner and not (wal / "archive_status").is_dir()
+    is_archive = is_archive and not (data / "postgresql.conf").is_file()
+    histories = {timeline: histories[timeline] for timeline in sorted(wanted)}
+    branches = [_branch(name, timeline, histories, segments, is_archive) for timeline in histories]
+    checkpoint = _last_checkpoint(folder / "global" / "pg_control", next(iter(segments.values())), files)
+    return Server(name, branches, unreadable, read_settings(data, files), is_archive, checkpoint)
+
+
+def _checksum_in_name(path: Path) -> str:
+    """pgBackRest adds the SHA-1 of a segment to its name."""
+    return path.name[24:65] if path.name[24:25] == "-" else ""
+
+
+def _last_checkpoint(path: Path, segment: Segment, files: Inventory) -> tuple[int, int] | None:
+    """Reads `ControlFileData` (pg_control.h). Its checksum is its last field, whose place depends on the version."""
+    if not path.is_file():
+        return None
+    with path.open("rb") as file:
+        data = file.read(512).ljust(512, b"\0")
+    system, version, lsn = _CONTROL.unpack_from(data)
+    sums = ((google_crc32c.value(data[:at]).to_bytes(4, "little"), data[at : at + 4]) for at in range(200, 508, 4))
+    if system != segment.system or all(computed != stored for computed, stored in sums):
+        files.skip(path, "damaged, or of another cluster than the WAL: copy it again")
+        return None
+    files.read(path)
+    # Before version 11, the position of the checkpoint before the last comes in between.
+    return struct.unpack_from("<I", data, 48 if version >= 1100 else 56)[0], lsn
 
 
 def _history(wal: Path, timeline: int) -> list[Switch]:
@@ -93,7 +152,11 @@ def _history(wal: Path, timeline: int) -> list[Switch]:
 
 
 def _branch(
-    server: str, timeline: int, histories: dict[int, list[Switch]], segments: dict[tuple[int, int], Segment]
+    server: str,
+    timeline: int,
+    histories: dict[int, list[Switch]],
+    segments: dict[tuple[int, int], Segment],
+    is_archived: bool,
 ) -> Branch:
     """The segment in which a timeline starts has the new timeline's name, and begins with a copy of its parent."""
     history = histories[timeline]
@@ -107,7 +170,7 @@ def _branch(
         one[len(history)] for one in histories.values() if len(one) > len(history) and one[: len(history)] == history
     ]
     left_at = max((switch.lsn for switch in later if history), default=0)
-    return Branch(server, timeline, history, own, left_at - left_at % next(iter(segments.values())).size)
+    return Branch(server, timeline, history, own, left_at - left_at % next(iter(segments.values())).size, is_archived)
 
 
 def fork(first: Branch, second: Branch) -> Switch | None:
@@ -116,14 +179,3 @@ def fork(first: Branch, second: Branch) -> Switch | None:
         if one is None or other is None or (one.timeline, one.lsn) != (other.timeline, other.lsn):
             return min((switch for switch in (one, other) if switch is not None), key=lambda switch: switch.lsn)
     return None
-
-
-def _is_synchronous(data: Path) -> bool:
-    """Whether the last setting of `synchronous_standby_names` in the folder names a standby."""
-    files = [data / "postgresql.conf", *sorted(data.glob("conf.d/*.conf")), data / "postgresql.auto.conf"]
-    names = ""
-    for path in filter(Path.is_file, [*files, data / "postmaster.opts"]):
-        for _, line in text_lines(path):
-            if not line.lstrip().startswith("#") and (match := _SYNCHRONOUS.search(line.replace("'\"", "'"))):
-                names = match[1].strip()
-    return bool(names)

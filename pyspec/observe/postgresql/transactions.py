@@ -1,42 +1,24 @@
-"""Finds the transactions that a branch of the WAL commits after a given position, and the tables that they change.
-
-The record types and layouts are those of `rmgrlist.h`, `xact.h`, `heapam_xlog.h` and `pg_control.h` in PostgreSQL's
-source.
-"""
+"""Finds the transactions that a branch of the WAL commits after a given position, and the tables that they change."""
 
 from __future__ import annotations
 
-import struct
 from collections import Counter
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 
-from pyspec.observe.postgresql.timelines import Branch
-from pyspec.observe.postgresql.wal import Reader
+from pyspec.observe.postgresql import records
+from pyspec.observe.postgresql.records import HEADER, MALFORMED, STANDBY, XACT, XLOG, Change, Ending, precedes
+from pyspec.observe.postgresql.wal import Gap, Reader, Segment, end_of, previous_of
 from pyspec.observe.progress import Progress
 
 KEPT = 1000  #: commits that are listed one by one
-_XLOG, _XACT, _HEAP2, _HEAP, _SEQUENCE, _GENERIC = 0, 1, 9, 10, 15, 20
-_COMMITS, _PREPARE, _ABORTS = (0x00, 0x30), 0x10, (0x20, 0x40)  # the second of each is for prepared transactions
-_CHECKPOINTS = (0x00, 0x10)
-_CHANGES = {
-    (_HEAP, 0x00): "insert",
-    (_HEAP, 0x10): "delete",
-    (_HEAP, 0x20): "update",
-    (_HEAP, 0x40): "update",
-    (_HEAP2, 0x50): "bulk insert",
-    (_SEQUENCE, 0x00): "sequence change",
-}
 #: pg_statistic and pg_statistic_ext_data with their TOAST tables, which autovacuum writes without a client
 _STATISTICS = {2619, 2840, 3429, 3430}
-_FIRST_USER_FILE = 16384
-_VERSION_15 = 0xD110  # its page magic; it changed the flags of page images
-_VERSION_18 = 0xD118
-_EPOCH = 946_684_800  # 2000-01-01, from which PostgreSQL counts microseconds
-_HEADER = struct.Struct("<4xI8xBB")  # transaction, flags, resource manager
 
-#: (database, file node, operation) -> the number of records. The file node is 0 for any system catalog.
-Changes = Counter[tuple[int, int, str]]
+#: The number of records of each change. The tablespace and the file node are 0 for any system catalog.
+Changes = Counter[Change]
 
 
 @dataclass(frozen=True)
@@ -49,6 +31,16 @@ class Commit:
 
 
 @dataclass
+class Stretch:
+    """Consecutive records in the files of one folder and timeline."""
+
+    folder: Path
+    timeline: int
+    start: int
+    stop: int
+
+
+@dataclass
 class Commits:
     """The number of transactions, the first `KEPT` and the last of them, and their changes."""
 
@@ -56,79 +48,239 @@ class Commits:
     first: list[Commit] = field(default_factory=list)
     last: Commit | None = None
     changes: Changes = field(default_factory=Counter)
+    stretches: list[Stretch] = field(default_factory=list)  #: the WAL that was read
+    gaps: list[Gap] = field(default_factory=list)  #: the WAL that is missing
+    #: Transactions that were prepared before the start, so that another branch can finish them too. Not counted.
+    decided: dict[int, tuple[Commit, Changes]] = field(default_factory=dict)
+    rolled_back: set[int] = field(default_factory=set)
+    #: Commits whose changes are not in the files, or may be only those of ANALYZE. Not counted.
+    doubts: list[tuple[Commit, Changes]] = field(default_factory=list)
+    unknown_records: Counter[int] = field(default_factory=Counter)  #: outside transactions, by resource manager
+    oldest_running: int | None = None  #: as last logged before the server's next restart
+    stopped_at: int | None = None  #: the time of the shutdown with which the WAL ends
 
     def add(self, commit: Commit, changes: Changes) -> None:
         """Counts one transaction."""
-        self.count, self.last = self.count + 1, commit
-        self.first += [commit] * (self.count <= KEPT)
+        self.count += 1
+        self.last = commit
+        if self.count <= KEPT:
+            self.first.append(commit)
         self.changes.update(changes)
 
+    def without(self, other: Commits) -> Commits:
+        """Returns the commits that the other branch can never have, with the prepared ones that it rolled back."""
+        own = replace(self, first=self.first.copy(), changes=self.changes.copy())
+        for xid in sorted(self.decided.keys() & other.rolled_back):
+            own.add(*self.decided[xid])
+        own.first.sort(key=lambda commit: commit.lsn)
+        return own
 
-def commits_from(branch: Branch, start: int, progress: Progress) -> Commits:
+    @property
+    def doubtful(self) -> list[int]:
+        """The transactions of `doubts`."""
+        return [commit.xid for commit, _ in self.doubts]
+
+    @property
+    def unclear(self) -> Commits:
+        """The commits of `doubts`."""
+        unclear = Commits(stretches=self.stretches)
+        for doubt in self.doubts:
+            unclear.add(*doubt)
+        return unclear
+
+    def has_finished(self, xid: int) -> bool:
+        """Whether the WAL shows that a transaction stopped running, and not by a restart."""
+        return self.oldest_running is not None and precedes(xid, self.oldest_running)
+
+
+@dataclass(frozen=True)
+class Hidden:
+    """`count` transactions, between `first` and `last` (with their epoch), whose end is not in the files."""
+
+    count: int
+    first: int
+    last: int
+
+
+def commits_from(segments: Sequence[Segment], start: int, progress: Progress) -> Commits:
     """Returns the transactions that commit at `start` or later, except those that are known to change no data.
     One that is prepared there and never finished counts too: its coordinator may rely on it."""
-    found, first_lsn, magic = Commits(), None, branch.segments[0].magic
-    running: dict[int, Changes] = {}
-    prepared: dict[int, int] = {}
-    whole_from: int | None = None  # transactions from this one on have all their records in the files
-    progress.expect(sum(segment.size for segment in branch.segments))
-    for lsn, record in Reader(branch.segments, progress):
-        xid, flags, manager = _HEADER.unpack_from(record)
-        operation, first_lsn = flags & 0x70, first_lsn or lsn
-        with suppress(struct.error, IndexError):  # a record with a right checksum is too short only if it is forged
-            if manager == _XACT and operation in _COMMITS + _ABORTS:
-                time, xid, children = _ending(_main_data(record), flags, xid, magic)
-                prepared.pop(xid, None)
-                changes: Changes = Counter()
-                for one in (xid, *children):
-                    changes.update(running.pop(one, ()))
-                is_whole = whole_from is not None and (xid - whole_from) % 2**32 < 2**31
-                if operation in _COMMITS and lsn >= start and (changes or not is_whole):
-                    found.add(Commit(lsn, xid, time), changes)
-            elif manager == _XACT and operation == _PREPARE and lsn >= start:
-                prepared[xid] = lsn
-            elif manager == _XLOG and flags & 0xF0 in _CHECKPOINTS and whole_from is None:
-                redo, next_xid = struct.unpack_from("<Q16xI", _main_data(record))
-                whole_from = next_xid if redo >= first_lsn else None
-            elif xid and (change := _change(record, manager, operation, magic)):
-                running.setdefault(xid, Counter())[change] += 1
-    for xid, lsn in prepared.items():
-        found.add(Commit(lsn, xid, None), running.get(xid, Counter()))
-    return found
+    return _Scan(segments, start, progress).run() if segments else Commits()
 
 
-def _main_data(record: bytes) -> bytes:
-    """Returns the data of a record that refers to no page."""
-    at = 24
-    while record[at] in (252, 253):  # the top transaction, the replication origin
-        at += 5 if record[at] == 252 else 3
-    return record[at + (2 if record[at] == 255 else 5) :]
+class _Scan:
+    def __init__(self, segments: Sequence[Segment], start: int, progress: Progress) -> None:
+        progress.expect(sum(segment.size for segment in segments))
+        self._reader = Reader(segments, progress)
+        self._magic = segments[0].magic
+        self._start = start
+        self._found = Commits()
+        self._running: dict[int, Changes] = {}
+        self._prepared: dict[int, int] = {}  # transaction -> position
+        self._tables: set[tuple[int, int]] = set()  # database and file node of what is not pg_statistic
+        self._unbroken_from = 0  # the first position after the last gap
+        self._whole_from: int | None = None  # transactions from this one on have all their records in the files
+        self._has_restarted = False
+
+    def run(self) -> Commits:
+        found, previous = self._found, None
+        for segment, page in self._reader.pages():
+            lsn, record = page[0]
+            if previous is None or (self._reader.gaps and self._reader.gaps[-1].stop == lsn):
+                self._note_gap(lsn, previous_of(record))
+            self._note_stretch(segment, page)
+            previous = page[-1][1]
+            for lsn, record in page:
+                try:
+                    self._read(lsn, record)
+                except MALFORMED:  # its checksum is right, so it has a layout that is not known here
+                    if lsn >= self._start:
+                        found.unknown_records[record[17]] += 1
+        for xid, lsn in self._prepared.items():
+            if lsn >= self._start:
+                found.add(Commit(lsn, xid, None), _as_listed(self._running.get(xid, Counter())))
+        if previous is not None and previous[17] == XLOG and previous[16] & 0xF0 == records.SHUTDOWN:
+            with suppress(*MALFORMED):
+                found.stopped_at = records.read_checkpoint(previous, self._magic).time
+        return found
+
+    def _note_gap(self, lsn: int, previous: int) -> None:
+        self._unbroken_from = lsn
+        self._whole_from = None
+        begins = max(self._start, self._reader.gaps[-1].start if self._reader.gaps else 0)
+        # The first record after pg_resetwal points to none.
+        is_reset = previous == 0 and lsn - begins > 40
+        if lsn > self._start and (previous >= self._start or is_reset):
+            self._found.gaps.append(Gap(begins, lsn, previous or lsn - 41))
+
+    def _note_stretch(self, segment: Segment, page: list[tuple[int, bytes]]) -> None:
+        if page[-1][0] < self._start:
+            return
+        stretches, stop = self._found.stretches, end_of(page[-1], segment)
+        place = (segment.path.parent, segment.timeline)
+        if stretches and (stretches[-1].folder, stretches[-1].timeline) == place and page[0][0] > self._unbroken_from:
+            stretches[-1].stop = stop
+        elif starts := [lsn for lsn, _ in page if lsn >= max(self._start, segment.start)]:
+            stretches.append(Stretch(*place, starts[0], stop))
+
+    def _read(self, lsn: int, record: bytes) -> None:
+        xid, flags, manager = HEADER.unpack_from(record)
+        operation, found = flags & 0x70, self._found
+        if manager == XACT and operation in records.ENDINGS:
+            self._end(lsn, operation, records.read_ending(record, self._magic))
+        elif manager == XACT and operation == records.PREPARE:
+            self._prepared[xid] = lsn
+        elif manager == XLOG and flags & 0xF0 in (records.SHUTDOWN, records.CHECKPOINT):
+            self._has_restarted |= lsn >= self._start and flags & 0xF0 == records.SHUTDOWN
+            checkpoint = records.read_checkpoint(record, self._magic)
+            if self._whole_from is None and checkpoint.redo >= self._unbroken_from:
+                self._whole_from = checkpoint.next_xid
+        elif manager == STANDBY and operation == records.RUNNING_TRANSACTIONS:
+            next_xid, oldest = records.read_running(record)
+            # No transaction id is assigned while this record is made.
+            self._whole_from = next_xid if self._whole_from is None else self._whole_from
+            if lsn >= self._start and not self._has_restarted:
+                found.oldest_running = oldest
+        elif change := records.read_change(record, manager, operation, self._magic):
+            if xid:
+                self._running.setdefault(xid, Counter())[change] += 1
+            elif lsn >= self._start and manager >= records.GENERIC:
+                found.unknown_records[manager] += 1
+
+    def _end(self, lsn: int, operation: int, ending: Ending) -> None:
+        found, xid = self._found, ending.xid
+        prepared_at = self._prepared.pop(xid, None)
+        changes: Changes = self._running.pop(xid, None) or Counter()
+        for child in ending.children:
+            changes.update(self._running.pop(child, ()))
+        if not ending.has_analyzed:
+            self._tables.update(change[1:3] for change in changes)
+        if lsn < self._start:
+            return
+        commit = Commit(lsn, xid, ending.time)
+        is_common = not found.gaps if prepared_at is None else prepared_at < self._start
+        if operation == records.ABORT_PREPARED and is_common:
+            found.rolled_back.add(xid)
+        elif operation == records.COMMIT_PREPARED and is_common:
+            found.decided[xid] = (commit, _as_listed(changes))
+        elif operation == records.COMMIT_PREPARED and prepared_at is None:  # it may be from before the start
+            found.doubts.append((commit, _as_listed(changes)))
+        elif operation in (records.COMMIT, records.COMMIT_PREPARED):
+            self._count(commit, changes, ending.has_analyzed)
+
+    def _count(self, commit: Commit, changes: Changes, has_analyzed: bool) -> None:
+        files = {change[1:3] for change in changes}
+        # VACUUM FULL gives pg_statistic a new file node. A commit that invalidates its cache has written to it, so a
+        # single file is pg_statistic. Further ones may be its TOAST table, or tables of the user.
+        is_moved = has_analyzed and all(file >= records.FIRST_USER_FILE for _, file in files)
+        may_be_statistics = is_moved and not files & self._tables
+        is_whole = self._whole_from is not None and not precedes(commit.xid, self._whole_from)
+        listed = _as_listed(changes)
+        if listed and not may_be_statistics:
+            self._found.add(commit, listed)
+        # A later version may change data with records that are not known here.
+        elif not is_whole or (may_be_statistics and len(files) > 1) or self._magic > records.VERSION_18:
+            self._found.doubts.append((commit, listed))
 
 
-def _ending(data: bytes, flags: int, xid: int, magic: int) -> tuple[float, int, tuple[int, ...]]:
-    """Returns the time, the transaction and the subtransactions of a commit or abort."""
-    time = struct.unpack_from("<q", data)[0] / 1e6 + _EPOCH
-    parts = struct.unpack_from("<I", data, 8)[0] if flags & 0x80 else 0
-    at = 20 if parts & 1 else 12  # after the database and the tablespace
-    children: tuple[int, ...] = ()
-    # The optional arrays, each after its length: subtransactions, dropped files, dropped statistics, invalidations.
-    for part, size in ((2, 4), (4, 12), (256, 16 if magic >= _VERSION_18 else 12), (8, 16)):
-        if parts & part:
-            (length,) = struct.unpack_from("<I", data, at)
-            children = struct.unpack_from(f"<{length}I", data, at + 4) if part == 2 else children
-            at += 4 + length * size
-    return time, struct.unpack_from("<I", data, at)[0] if parts & 16 else xid, children  # 16: a prepared transaction
+def _as_listed(changes: Changes) -> Changes:
+    listed: Changes = Counter()
+    for change, number in changes.items():
+        if change[2] >= records.FIRST_USER_FILE:
+            listed[change] += number
+        elif change[2] not in _STATISTICS:
+            listed[0, change[1], 0, change[3]] += number
+    return listed
 
 
-def _change(record: bytes, manager: int, operation: int, magic: int) -> tuple[int, int, str] | None:
-    """Returns what a record changes for clients, if anything. The table is that of its first page reference."""
-    if manager >= _GENERIC:  # of extensions, and logical messages
-        return 0, 0, "other record"
-    if (name := _CHANGES.get((manager, operation))) is None:
+def hidden_transactions(
+    common: Iterable[Sequence[Segment]], segments: Sequence[Segment], start: int, progress: Progress
+) -> Hidden | None:
+    """Bounds the commits in the gaps that `segments` have after `start`. Each of `common` has WAL from before it.
+
+    Such a transaction was not finished at the last list of running transactions before `start`. It is older than the
+    next id of a checkpoint that began after the last gap. And its end is not among the records that are here.
+    """
+    before = next(filter(None, (_unfinished_at(some, start, progress) for some in common)), None)
+    if before is None:
         return None
-    at = 28
-    if record[25] & 0x10:  # a page image; it states the length of its hole only if it is compressed
-        image = record[at + 4]
-        at += 7 if image & 1 and image & (0x1C if magic >= _VERSION_15 else 0x02) else 5
-    database, file = struct.unpack_from("<4xII", record, at)
-    return None if file in _STATISTICS else (database, file if file >= _FIRST_USER_FILE else 0, name)
+    oldest, ended = before
+    reader, next_xid, unbroken_from = Reader(segments, progress), None, None
+    for lsn, record in reader:
+        if unbroken_from is None or (reader.gaps and reader.gaps[-1].stop == lsn):
+            unbroken_from = lsn
+            next_xid = None
+        _, flags, manager = HEADER.unpack_from(record)
+        with suppress(*MALFORMED):
+            if lsn >= start:
+                ended.update(_ended_by(record, segments[0].magic))
+            if next_xid is None and manager == XLOG and flags & 0xF0 in (records.SHUTDOWN, records.CHECKPOINT):
+                checkpoint = records.read_checkpoint(record, segments[0].magic)
+                next_xid = checkpoint.next_xid if checkpoint.redo >= unbroken_from else None
+    if next_xid is None or precedes(next_xid, oldest):
+        return None
+    first = next_xid - (next_xid - oldest) % 2**32
+    count = next_xid - first - sum(not precedes(xid, oldest) and precedes(xid, next_xid) for xid in ended)
+    return Hidden(count, next((xid for xid in range(first, next_xid) if xid % 2**32 not in ended), first), next_xid - 1)
+
+
+def _unfinished_at(segments: Sequence[Segment], start: int, progress: Progress) -> tuple[int, set[int]] | None:
+    """Returns an id below which all transactions have ended before a position, and later ones that have ended too."""
+    oldest, ended = None, set[int]()
+    for lsn, record in Reader([segment for segment in segments if segment.start < start], progress):
+        if lsn >= start:
+            break
+        _, flags, manager = HEADER.unpack_from(record)
+        with suppress(*MALFORMED):
+            ended.update(_ended_by(record, segments[0].magic))
+            if manager == STANDBY and flags & 0x70 == records.RUNNING_TRANSACTIONS:
+                oldest = records.read_running(record)[1]
+                ended = {xid for xid in ended if not precedes(xid, oldest)}
+    return None if oldest is None else (oldest, ended)
+
+
+def _ended_by(record: bytes, magic: int) -> tuple[int, ...]:
+    if record[17] != XACT or record[16] & 0x70 not in records.ENDINGS:
+        return ()
+    ending = records.read_ending(record, magic)
+    return ending.xid, *ending.children

@@ -23,6 +23,7 @@ _PAGE = struct.Struct("<HHIQI4x")  # magic, flags, timeline, address, remaining 
 _SEGMENT = struct.Struct("<HHIQI4xQII")  # then: system identifier, segment size, page size
 _LENGTH = struct.Struct("<I")
 _CONTINUES, _LONG_HEADER = 1, 2
+_SWITCH = (0x40, 0)  # flags and resource manager
 _HEADER = 24  # of a record
 _UNREADABLE = (EOFError, zlib.error, gzip.BadGzipFile)
 
@@ -41,6 +42,42 @@ class Segment:
     page_size: int
     magic: int
     system: int
+
+
+@dataclass(frozen=True)
+class Gap:
+    """Records that are missing from `start` up to `stop`. `last` is the position of the last of them."""
+
+    start: int
+    stop: int
+    last: int
+
+
+def range_text(gap: Gap) -> str:
+    """`0/B06C88 to 0/D00028`."""
+    return f"{lsn_text(gap.start)} to {lsn_text(gap.stop)}"
+
+
+def previous_of(record: bytes) -> int:
+    """The position of the record before this one."""
+    return int.from_bytes(record[8:16], "little")
+
+
+def end_of(record: Record, segment: Segment) -> int:
+    """The position after a record, as a history file has it. A switch of segments takes the rest of its segment."""
+    lsn, data = record
+    rest = len(data)
+    while rest > (room := segment.page_size - lsn % segment.page_size):
+        rest -= room
+        lsn = _after_header(lsn + room, segment)
+    end = lsn + rest + 7 & ~7
+    return end + -end % segment.size if (data[16] & 0xF0, data[17]) == _SWITCH else end
+
+
+def _after_header(lsn: int, segment: Segment) -> int:
+    if lsn % segment.page_size:
+        return lsn
+    return lsn + (_PAGE.size if lsn % segment.size else _SEGMENT.size)
 
 
 def lsn_text(lsn: int) -> str:
@@ -76,7 +113,7 @@ def _open(path: Path) -> IO[bytes] | gzip.GzipFile:
 
 
 class Reader:
-    """Yields the valid records of consecutive segments, and notes the places where a file is damaged.
+    """Yields the valid records of consecutive segments, and notes where a file is damaged or records are missing.
 
     As in recovery, a record is valid if its checksum is right and its pages have their own addresses. An invalid record
     or page is the end of the WAL, unless valid pages follow it in the same file.
@@ -84,16 +121,31 @@ class Reader:
 
     def __init__(self, segments: Iterable[Segment], progress: Progress) -> None:
         self.damaged: dict[Path, int] = {}  #: the first damaged position in each file
+        self.short: set[Path] = set()  #: files that have less than a segment's size
+        self.gaps: list[Gap] = []
         self._segments, self._progress = segments, progress
         self._invalid: int | None = None
         self._parts: list[bytes] = []  # of a record that continues on the next page
         self._start = self._missing = self._next_page = 0
 
     def __iter__(self) -> Iterator[Record]:
+        for _, records in self.pages():
+            yield from records
+
+    def pages(self) -> Iterator[tuple[Segment, list[Record]]]:
+        """Yields the records that end on each page. A gap before them is noted first."""
+        last: Record | None = None
         for segment in self._segments:
             self._invalid = None
             for address, page in self._pages(segment):
-                yield from self._records(segment, address, page)
+                if records := self._records(segment, address, page):
+                    lsn, data = records[0]
+                    if last is not None and (previous := previous_of(data)) != last[0]:
+                        end = end_of(last, segment)
+                        if previous or lsn != _after_header(end, segment):
+                            self.gaps.append(Gap(end, lsn, previous))
+                    last = records[-1]
+                    yield segment, records
 
     def _pages(self, segment: Segment) -> Iterator[tuple[int, bytes]]:
         size = segment.page_size
@@ -105,6 +157,8 @@ class Reader:
                     self.damaged.setdefault(segment.path, start)
                     return
                 self._progress.advance(BLOCK)
+                if len(block) < BLOCK:
+                    self.short.add(segment.path)
                 for at in range(0, len(block), size):
                     yield start + at, block[at : at + size].ljust(size, b"\0")
 

@@ -36,6 +36,7 @@ class Member:
     learner: bool = False
     id: str = ""
     server: Server | None = None
+    api: str = "v3"  # the prefix of the JSON gateway
 
     @property
     def runs(self) -> bool:
@@ -44,7 +45,7 @@ class Member:
     def ask(self, path: str, seconds: float = 5, **body: Any) -> Any:
         with contextlib.closing(http.client.HTTPConnection(HOST, self.client, timeout=seconds)) as connection:
             try:
-                connection.request("POST", f"/v3/{path}", json.dumps(body))
+                connection.request("POST", f"/{self.api}/{path}", json.dumps(body))
                 answer = connection.getresponse()
                 text = answer.read()
             except http.client.HTTPException as wrong:
@@ -77,6 +78,8 @@ class Run:
         self.random, self.cluster = random, cluster
         self.program = installation
         self.past: list[str] = []
+        version = subprocess.run([installation, "--version"], check=True, capture_output=True, text=True).stdout
+        self.is_3_3 = "Version: 3.3." in version.splitlines()[0]
         self.former: list[Member] = []
         self.made = self.written = self.copies = 0
         self.flags = ["--heartbeat-interval=50", "--election-timeout=500"]
@@ -90,7 +93,8 @@ class Run:
     def new_member(self) -> Member:
         self.made += 1
         (client, peer), name = free_ports(2), f"n{self.made}"
-        return Member(name, client, f"http://{HOST}:{peer}", self.cluster.folder / name / "data")
+        api = "v3beta" if self.is_3_3 else "v3"
+        return Member(name, client, f"http://{HOST}:{peer}", self.cluster.folder / name / "data", api=api)
 
     def initial_cluster(self) -> str:
         return ",".join(f"{one.name}={one.peer}" for one in self.members)
@@ -207,7 +211,15 @@ class Run:
     def tool(self, *arguments: str) -> None:
         """Runs etcdutl, or the etcdctl of versions that have none."""
         tool = next(path for name in ("etcdutl", "etcdctl") if (path := self.program.with_name(name)).exists())
-        subprocess.run([tool, *arguments], check=True, capture_output=True)
+        subprocess.run([tool, *arguments], check=True, capture_output=True, env=os.environ | {"ETCDCTL_API": "3"})
+
+    def control(self, member: Member, *arguments: str) -> str:
+        """Runs etcdctl against one member."""
+        command = [self.program.with_name("etcdctl"), f"--endpoints=http://{HOST}:{member.client}", *arguments]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, env={"ETCDCTL_API": "3"})
+        if done.returncode:
+            raise DemoError(f"etcdctl: {done.stderr.strip()[-300:]}")
+        return done.stdout
 
     def backup(self) -> Path:
         """Copies the database of a stopped member."""
@@ -398,15 +410,30 @@ def force_one(run: Run) -> None:
         run.add(learner=False)
 
 
+def authentication(run: Run) -> None:
+    """Users and roles, a time with authentication, and a write that is denied."""
+    member, name = run.any(), f"user{len(run.past)}"
+    for user in (name, "root"):
+        with contextlib.suppress(DemoError):  # root may exist
+            run.control(member, "user", "add", f"{user}:secret")
+    run.control(member, "auth", "enable")
+    run.control(member, "--user=root:secret", "put", "allowed", "x")
+    with contextlib.suppress(DemoError):
+        run.control(member, f"--user={name}:secret", "put", "denied", "x")
+    run.control(member, "--user=root:secret", "auth", "disable")
+
+
 STEPS = {
     restart: 3, kill_leader: 3, kill_all: 2, pause_leader: 2, overwritten_entries: 3, compaction: 5, defragmentation: 2,
     leader_transfer: 2, big_values: 2, snapshot_from_leader: 2, purge: 0.5, add_member: 1, learner: 2,
-    replace_member: 2, restore_all: 1, force_one: 0.7,
+    replace_member: 2, restore_all: 1, force_one: 0.7, authentication: 2,
 }  # fmt: skip
 
 
 def live_through(run: Run, count: int) -> None:
     for step in run.random.choices(list(STEPS), list(STEPS.values()), k=count):
+        if run.is_3_3 and step is learner:
+            continue
         run.work(run.random.randrange(5, 25))
         run.past.append(step.__name__)
         step(run)
@@ -510,14 +537,65 @@ def other_backups(run: Run) -> Harm:
     return Harm("other_backups", [odd, other], [odd], lost, needs_database=True)
 
 
-FAULTS = (*[partial(lose_disks, wipe=wipe) for wipe in (False, True)] * 2, force_two, force_stale, other_backups)
+def restored_alone(run: Run) -> Harm:
+    """One member is restored as a cluster of its own, and both clusters take writes."""
+    run.put(3, "before")
+    backup = run.backup()
+    odd, other = run.random.sample(run.voters, 2)
+    odd.stop()
+    lost = run.put(run.random.choice([1, 10]), "lost")
+    shutil.rmtree(odd.data)
+    odd.peer = f"http://{HOST}:{free_ports(1)[0]}"
+    odd.initial, odd.joined = f"{odd.name}={odd.peer}", False
+    run.tool(
+        "snapshot", "restore", str(backup), "--skip-hash-check", f"--name={odd.name}", f"--data-dir={odd.data}",
+        f"--initial-cluster={odd.initial}", f"--initial-advertise-peer-urls={odd.peer}",
+    )  # fmt: skip
+    run.start(odd)
+    run.settle()
+    for number in range(run.random.choice([2, 5])):
+        odd.ask("kv/put", key=encoded(f"alone/{number}"), value=encoded("x"))
+    if "kvs" in odd.ask("kv/range", key=encoded(lost[0])):
+        raise DemoError("the fault lost no key")
+    time.sleep(0.3)  # etcd commits its database every 100 ms
+    return Harm("restored_alone", [odd, other], [odd], lost, needs_database=True)
+
+
+def refused_writes(run: Run, count: int) -> Harm:
+    """A bug of etcd 3.3: a restarted member applies a change of a role again, and then refuses all writes."""
+    odd, other = run.voters[:2]
+    root = "--user=root:secret"
+    run.put(3, "before")
+    run.control(other, "user", "add", "root:secret")
+    run.control(other, "auth", "enable")
+    run.control(other, root, "role", "add", "reader")
+    run.control(other, root, "role", "grant-permission", "reader", "read", "before")
+    odd.stop()
+    run.start(odd)
+    until(lambda: run.control(odd, root, "get", "before", "--prefix"), f"{odd.name} serves")
+    lost = [f"lost/{number}" for number in range(count)]
+    for key in lost:
+        run.control(other, root, "put", key, "x")
+    if run.control(odd, root, "get", "lost/", "--prefix"):
+        raise DemoError("this version has applied the writes")
+    return Harm("refused_writes", [odd, other], [odd], lost, needs_database=True)
+
+
+FAULTS = (
+    *[partial(lose_disks, wipe=wipe) for wipe in (False, True)] * 2,
+    force_two, force_stale, other_backups, restored_alone,
+)  # fmt: skip
 
 
 def scenario(random: Random, faulty: bool, installation: Path, cluster: Cluster) -> Iterator[Case]:
     """Yields live copies, the folders after the end with those of former members, a subset, and logs alone."""
     run = Run(random, installation, cluster)
-    live_through(run, random.randint(1, 3) if faulty else random.randint(2, 5))
-    harm = random.choice(FAULTS)(run) if faulty else None
+    harm: Harm | None
+    if faulty and run.is_3_3 and random.random() < 0.5:
+        harm = refused_writes(run, random.choice([1, 3, 12]))
+    else:
+        live_through(run, random.randint(1, 3) if faulty else random.randint(2, 5))
+        harm = random.choice(FAULTS)(run) if faulty else None
 
     def case(sources: list[Path], how: str) -> Case:
         if harm is None:

@@ -14,6 +14,7 @@ from random import Random
 
 from pyspec.observe.cluster import HOST, Cluster, DemoError, free_ports, until
 from tests.observe.scenarios.harness import Case
+from tests.observe.scenarios.postgresql_recovery import FAULTY, HEALTHY, tell
 
 PROGRAM = "postgres"
 USER = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] if os.geteuid() == 0 else []
@@ -24,17 +25,16 @@ shared_buffers = 16MB
 wal_log_hints = on
 wal_retrieve_retry_interval = 100ms
 autovacuum_naptime = 1s
-wal_keep_size = 16MB
 """
 #: What a copy keeps of a data directory. The tables are not read.
-COPIED = ("postgresql.conf", "postgresql.auto.conf", "postmaster.opts", "PG_VERSION")
+COPIED = ("*.conf", "conf.d/*", "*.signal", "postmaster.opts", "PG_VERSION", "global/pg_control", "pg_wal/*")
 
 
 class Servers:
     def __init__(self, random: Random, program: Path, cluster: Cluster) -> None:
         self.random, self.bin, self.cluster = random, program.resolve().parent, cluster
         self.root = cluster.folder / "live"
-        self.ports = dict(zip("abc", free_ports(3)))
+        self.ports = dict(zip("abct", free_ports(4)))  # t is for tests of backups
         self.running, self.primary, self.rows, self.copies = {}, "a", 0, 0
         self.past: list[str] = []
         self.root.mkdir()
@@ -44,6 +44,9 @@ class Servers:
         extra = random.choice(["", "", "wal_compression = on\n", "wal_level = logical\n"])
         with (self.root / "a" / "postgresql.conf").open("a") as file:
             file.write(SETTINGS + extra + "max_prepared_transactions = 2\n")
+            # Before version 13, the setting counts segments.
+            is_old = (self.root / "a" / "PG_VERSION").read_text().strip() == "12"
+            file.write("wal_keep_segments = 16\n" if is_old else "wal_keep_size = 16MB\n")
         self.start("a")
         self.ask("a", "CREATE TABLE t (id int PRIMARY KEY, v text)")
         for name in "bc":
@@ -59,15 +62,15 @@ class Servers:
     def address(self, name):
         return f"hostaddr={HOST} port={self.ports[name]} user=postgres dbname=postgres sslmode=disable"
 
-    def ask(self, name, *statements):
+    def ask(self, name, *statements, seconds=120):
         commands = [f"--command={one}" for one in statements]
-        return self.tool("psql", "-d", self.address(name), "-XAtq", "-vON_ERROR_STOP=1", *commands)
+        return self.tool("psql", "-d", self.address(name), "-XAtq", "-vON_ERROR_STOP=1", *commands, seconds=seconds)
 
     def start(self, name, follows=None):
         command = [*USER, str(self.bin / "postgres"), "-D", str(self.root / name), f"--port={self.ports[name]}"]
         if follows:
             (self.root / name / "standby.signal").touch()
-            command.append(f"--primary_conninfo={self.address(follows)}")
+            command.append(f"--primary_conninfo={self.address(follows)} application_name={name}")
         self.running[name] = self.cluster.server(f"out-{name}", command)
         until(lambda: self.ask(name, "SELECT 1"), f"{name} answers")
 
@@ -123,10 +126,14 @@ class Servers:
             writer = threading.Thread(target=self.write if self.primary in self.running else None)
             writer.start()
             (folder / name / "pg_wal").mkdir(parents=True)
-            for path in [*(self.root / name / file for file in COPIED), *(self.root / name / "pg_wal").iterdir()]:
+            for path in [path for pattern in COPIED for path in sorted((self.root / name).glob(pattern))]:
+                target = folder / name / path.relative_to(self.root / name)
+                target.parent.mkdir(exist_ok=True)
                 with suppress(FileNotFoundError, IsADirectoryError):  # a segment may be recycled meanwhile
-                    shutil.copyfile(path, folder / name / path.relative_to(self.root / name))
+                    shutil.copyfile(path, target)
             writer.join()
+        if (self.root / "archive").exists():
+            shutil.copytree(self.root / "archive", folder / "archive", ignore=shutil.ignore_patterns("*.tmp"))
         return sorted(folder.iterdir())
 
 
@@ -230,7 +237,10 @@ def scenario(random: Random, faulty: bool, installation: Path, cluster: Cluster)
             step(servers)
             servers.past.append(step.__name__)
         servers.catch_up()
-        yield _fault(servers) if faulty else _health(servers)
+        if random.random() < 0.5:
+            yield tell(servers, random.choice(FAULTY if faulty else HEALTHY))
+        else:
+            yield _fault(servers) if faulty else _health(servers)
     finally:
         for name in list(servers.running):
             servers.stop(name, crash=True)
