@@ -42,6 +42,11 @@ class Bolt:
         leaves = self._leaves(self._page(root), None, False, 0)
         self._buckets = {name: value for keys, values in leaves for name, value in zip(keys, values, strict=True)}
 
+    def records(self, bucket: bytes) -> dict[bytes, bytes]:
+        """Returns a small bucket; nothing if the database does not have it."""
+        leaves = self.leaves(bucket) if bucket in self._buckets else ()
+        return {key: value for leaf in leaves for key, value in zip(*leaf, strict=True)}
+
     def leaves(self, bucket: bytes, backwards: bool = False) -> Iterator[Leaf]:
         """Yields the pages of a bucket that have keys, in order."""
         value, last = self._buckets.get(bucket, b""), None

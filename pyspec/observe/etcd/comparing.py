@@ -6,8 +6,11 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
-from pyspec.observe.comparison import Comparison, Omission
-from pyspec.observe.etcd.databases import Databases, compare_databases, database_of
+from pyspec.observe.comparison import Comparison, Finding, Omission, Unseen
+from pyspec.observe.etcd.backlog import examine_backlogs
+from pyspec.observe.etcd.clusters import compare_clusters
+from pyspec.observe.etcd.coverage import list_unread, list_unseen, list_unshared
+from pyspec.observe.etcd.databases import compare_databases, database_of, last_applied
 from pyspec.observe.etcd.findings import Findings
 from pyspec.observe.etcd.folder import Folder
 from pyspec.observe.etcd.logs import Logs
@@ -22,17 +25,28 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
     for folder in folders:
         files = [*folder.segments.files, database_of(folder)]
         progress.expect(sum(file.stat().st_size for file in files if file.is_file()))
-    _check_identities([Folder(folder.path, folder.name, Progress()) for folder in folders])
-    logs = Logs(folders)
-    logs.compare()
+        progress.files.read(*files)
+        folder.applied = last_applied(folder)
+    clusters = _by_cluster(folders)
+    all_logs = [Logs(cluster) for cluster in clusters]
+    for logs in all_logs:
+        logs.compare()
+    logs = max(all_logs, key=lambda logs: logs.checked)
     if len(folders) == 1:
         _check_is_alone(folders[0])
         logs.checked, logs.tail = logs.tail, 0
     databases = compare_databases(folders, progress)
-    findings = Findings(logs, databases, progress)
-    found, incident = findings.all(), findings.incident
-    unit, checked, total = "committed entries", logs.checked, max(folder.commit for folder in folders)
-    omitted, notes = list(_unshared(logs, total)), list(_notes(folders))
+    found = list(compare_clusters(clusters, databases))
+    incident = None
+    for one in all_logs:
+        findings = Findings(one, databases, progress)
+        found += findings.all()
+        incident = findings.incident if len(clusters) == 1 else None
+    backlogs = list(examine_backlogs(folders, databases))
+    found += [one for one in backlogs if isinstance(one, Finding)]
+    unseen = [*(one for one in backlogs if isinstance(one, Unseen)), *list_unseen(folders, all_logs, databases)]
+    unit, checked, total = "committed entries", logs.checked, max(folder.commit for folder in logs.folders)
+    omitted, notes = list(list_unshared(logs, total)), list(_notes(logs.folders)) if len(clusters) == 1 else []
     if databases.checked and not logs.checked:
         unit, checked, total = "revisions of keys", databases.checked, databases.total
         omitted = [Omission(total - checked, "that only one database has")] if checked < total else []
@@ -47,7 +61,9 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
             checked=checked,
             total=total,
             servers=[folder.name for folder in folders],
-            omitted=[*omitted, *_skipped(folders, databases)],
+            omitted=[*omitted, *list_unread(folders, databases)],
+            unseen=unseen,
+            to_decide="add member/snap/db of each member, or copy the members again when they have caught up",
             findings=found,
             notes=notes,
             window=partial(incident_window, incident, folders) if incident else last,
@@ -55,17 +71,18 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
     ]
 
 
-def _check_identities(folders: Sequence[Folder]) -> None:
+def _by_cluster(folders: Sequence[Folder]) -> list[list[Folder]]:
+    """Groups the folders by the cluster ID at the start of their logs."""
+    clusters: dict[int, list[Folder]] = {}
+    identities = set()
     for folder in folders:
-        next(folder.committed(), None)
-        if folder.cluster != folders[0].cluster:
-            message = (
-                f"these folders are from different clusters: {folders[0].name} has the cluster ID "
-                f"{folders[0].cluster:x}, and {folder.name} has {folder.cluster:x}"
-            )
-            raise unfit(message, folder.path)
-    if len(folders) > 1 and len({folder.id for folder in folders}) == 1:
+        start = Folder(folder.path, folder.name, Progress())
+        next(start.committed(), None)
+        clusters.setdefault(start.cluster, []).append(folder)
+        identities.add((start.cluster, start.id))
+    if len(folders) > 1 and len(identities) == 1:
         raise unfit("two folders are from the same server, and none is from another", folders[-1].path)
+    return list(clusters.values())
 
 
 def _check_is_alone(folder: Folder) -> None:
@@ -73,36 +90,6 @@ def _check_is_alone(folder: Folder) -> None:
     if voters != frozenset([folder.id]):
         size = f"the cluster has {len(voters)} servers, and " if voters else ""
         raise unfit(f"{size}this is the only folder", folder.path, "name the data folders of two or more members")
-
-
-def _unshared(logs: Logs, total: int) -> Iterator[Omission]:
-    if logs.tail:
-        name = max(logs.folders, key=lambda folder: folder.commit).name
-        why = "" if logs.forks else ": the others were behind, or copied earlier"
-        yield Omission(logs.tail, f"at the end that only {name} has{why}")
-    if logs.alone:
-        yield Omission(logs.alone, "that only one log has: the others purged them, or received a snapshot")
-    if purged := total - logs.checked - logs.tail - logs.alone:
-        yield Omission(purged, "that no log has any more")
-
-
-def _skipped(folders: Sequence[Folder], databases: Databases) -> Iterator[Omission]:
-    """The parts of files that could not be read, and the data that no log shows."""
-    for folder in (folder for folder in folders if folder.segments.hole):
-        reason = f"the log of {folder.name} after {folder.segments.hole}, where it has a hole; copy it again"
-        yield Omission(None, reason, shared=True)
-    is_restored = any(folder.is_restored for folder in folders)
-    has_earlier_data = [one for one in folders if is_restored or sum(map(len, one.held)) < one.commit]
-    for folder, why in databases.unreadable.items():
-        reason = f"the database of {folder.name}, which is damaged or was copied while etcd wrote to it ({why})"
-        # A database whose log is complete holds nothing that was not compared.
-        is_needed = folder in has_earlier_data
-        advice = "; copy it again, or leave it out to compare the logs alone" if is_needed else ""
-        yield Omission(None, reason + advice, shared=is_needed)
-    if absent := [one.name for one in has_earlier_data if one not in (*databases.compared, *databases.unreadable)]:
-        origin = "the backup that was restored" if is_restored else "a snapshot"
-        reason = f"the data before the log on {', '.join(absent)}, from {origin}, was not compared"
-        yield Omission(None, f"{reason}: that needs member/snap/db in two or more folders")
 
 
 def _notes(folders: Sequence[Folder]) -> Iterator[str]:

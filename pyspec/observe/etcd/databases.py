@@ -7,6 +7,7 @@ a tombstone. Compaction at revision C removes tombstones, and values that were r
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -20,9 +21,10 @@ from pyspec.observe.etcd.protobuf import MALFORMED, message
 from pyspec.observe.etcd.requests import key_text, request_of
 from pyspec.observe.progress import Progress
 
-KEPT = 1000  #: differences that are described, for each pair of folders
+KEPT = 1000  #: differences that are described, for each folder of a pair
 _SOON = 10_000  # entries; later, the writes since a restore reveal different backups
 _BUFFERED_BYTES = 1 << 18
+_OBJECTS = {b"authUsers": "user", b"authRoles": "role", b"lease": "lease"}
 _REVISION = 17  # bytes: the main revision, "_" and the position in its transaction; a tombstone adds "t"
 
 
@@ -47,6 +49,7 @@ class Difference:
     dropped: int = 0  #: current values that one lacks among its compacted revisions
     behind: int = 0  #: revisions that one lacks at its end, although they are overdue
     changes: list[tuple[Change, Folder]] = field(default_factory=list)
+    kept: Counter[Folder] = field(default_factory=Counter)
     is_untouched: bool = False  #: there was no write since a restore, so none can have disturbed a copy
     is_overdue: bool = False  #: one is more revisions behind than the entries that it has not applied can make
 
@@ -57,7 +60,8 @@ class Difference:
 
     def add(self, change: Change, folder: Folder) -> None:
         """Keeps a change for the report."""
-        if len(self.changes) < KEPT:
+        if self.kept[folder] < KEPT:
+            self.kept[folder] += 1
             self.changes.append((change, folder))
 
 
@@ -69,6 +73,8 @@ class Head:
     revision: int
     key: bytes
     value: bytes
+    auth_revision: int
+    objects: frozenset[str]  #: its users, roles and leases
 
     def may_come_from(self, entry: bytes) -> bool:
         """Whether an encoded entry has the key and the value."""
@@ -94,12 +100,18 @@ class _Database:
             keys, values = next(bolt.leaves(b"key", backwards=True), ([b""], [b""]))
             last = message(values[-1])
             key, value = last.get(1, b"") + b"", last.get(5, b"") + b""
+            auth_revision = _number(bolt.records(b"auth").get(b"authRevision", b""))
+            objects = frozenset(
+                f"{kind} {name.hex() if kind == 'lease' else key_text(name)}"
+                for bucket, kind in _OBJECTS.items()
+                for name in bolt.records(bucket)
+            )
         except (Damaged, OSError, *MALFORMED) as problem:
             raise _Unreadable(folder, problem) from None
         self.applied = _number(meta.get(b"consistent_index", b""))
         self.compacted = max(_number(meta.get(name, b"")) for name in (b"scheduledCompactRev", b"finishedCompactRev"))
         self.revision = max(self.compacted, _number(keys[-1]))
-        self.head = Head(self.applied, self.revision, key, value)
+        self.head = Head(self.applied, self.revision, key, value, auth_revision, objects)
         self._leaves = bolt.leaves(b"key")
 
     def fill(self) -> bool:
@@ -183,6 +195,7 @@ class Databases:
     unreadable: dict[Folder, str] = field(default_factory=dict)
     differences: dict[frozenset[Folder], Difference] = field(default_factory=dict)
     heads: dict[Folder, Head] = field(default_factory=dict)
+    linked: set[frozenset[Folder]] = field(default_factory=set)  #: the pairs that have an equal revision
     checked: int = 0
     total: int = 0
 
@@ -198,10 +211,19 @@ def database_of(folder: Folder) -> Path:
     return folder.wal.parent / "snap" / "db"
 
 
+def last_applied(folder: Folder) -> int | None:
+    """The last entry that a folder's database has applied; None if it has no readable one."""
+    try:
+        with database_of(folder).open("rb") as file:
+            return _number(Bolt(file, Progress()).records(b"meta").get(b"consistent_index", b""))
+    except (Damaged, OSError):
+        return None
+
+
 def compare_databases(folders: Sequence[Folder], progress: Progress) -> Databases:
     """Compares the databases of the folders that have a readable one."""
     present, unreadable = [folder for folder in folders if database_of(folder).is_file()], dict[Folder, str]()
-    while len(readable := [folder for folder in present if folder not in unreadable]) > 1:
+    while readable := [folder for folder in present if folder not in unreadable]:
         try:
             with ExitStack() as stack:
                 result = _compare([_Database(folder, stack, progress) for folder in readable], progress)
@@ -215,6 +237,8 @@ def compare_databases(folders: Sequence[Folder], progress: Progress) -> Database
 def _compare(databases: Sequence[_Database], progress: Progress) -> Databases:
     result, directions = Databases([one.folder for one in databases]), list[_Direction]()
     result.heads = {one.folder: one.head for one in databases}
+    if len(databases) == 1:
+        return Databases(heads=result.heads)
     for one, other in combinations(databases, 2):
         found = _compare_ends(one, other, progress)
         directions += [_Direction(one, other, found), _Direction(other, one, found)]
@@ -227,6 +251,9 @@ def _compare(databases: Sequence[_Database], progress: Progress) -> Databases:
         result.total += len(seen)
         for direction in directions:
             ours, theirs = records[direction.one], records[direction.other]
+            pair = frozenset((direction.one.folder, direction.other.folder))
+            if pair not in result.linked and any(value and theirs.get(key) == value for key, value in ours.items()):
+                result.linked.add(pair)
             if direction.is_waiting or ours != theirs:
                 direction.compare(ours, theirs)
     for direction in directions:
@@ -238,6 +265,8 @@ def _compare(databases: Sequence[_Database], progress: Progress) -> Databases:
 
 def _compare_ends(one: _Database, other: _Database, progress: Progress) -> Difference:
     """An entry makes at most one revision. Soon after a restore, the log also tells which entries make none."""
+    if one.folder.cluster != other.folder.cluster:  # neither will get the other's later revisions
+        return Difference(is_overdue=True)
     short, long = sorted((one, other), key=lambda database: database.revision)
     between = range(short.applied + 1, long.applied + 1)
     possible, is_untouched, last = len(between), False, max(short.applied, long.applied)

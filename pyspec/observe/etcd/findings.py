@@ -7,15 +7,15 @@ from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 from typing import Any
 
-from pyspec.base.words import plural
-from pyspec.observe.comparison import Finding
+from pyspec.observe.comparison import Finding, Side
 from pyspec.observe.etcd.causes import Shortfall, blank_start, entries_at, forced_apart, shortfalls, was_forced
-from pyspec.observe.etcd.databases import Databases, Difference
+from pyspec.observe.etcd.databases import Databases
 from pyspec.observe.etcd.folder import Folder
-from pyspec.observe.etcd.listing import SHOWN, as_json, earliest, listing, names
+from pyspec.observe.etcd.keys import different_keys, different_objects
+from pyspec.observe.etcd.listing import as_json, earliest, listing, names
 from pyspec.observe.etcd.logs import Conflict, Fork, Logs
 from pyspec.observe.etcd.protobuf import message
-from pyspec.observe.etcd.requests import Request, key_text, request_of
+from pyspec.observe.etcd.requests import Request, request_of
 from pyspec.observe.etcd.tails import applied_but_replaced, discarded
 from pyspec.observe.progress import Progress
 
@@ -42,6 +42,7 @@ class _Side:
     term: int
     spans: Sequence[range]
     forced_at: int = 0  # the entry at which --force-new-cluster began this history
+    is_cut: bool = False  # entries before or after the spans may differ too, but are in no log
     requests: dict[int, Request] = field(default_factory=dict)
     tail: dict[int, Request] = field(default_factory=dict)  # uncommitted writes that follow them
 
@@ -55,9 +56,14 @@ class _Side:
 
     @property
     def amount(self) -> str:
+        return f"{'at least ' if self.is_cut else ''}{self.side.count:,} {self.side.what}"
+
+    @property
+    def side(self) -> Side:
+        servers = sorted(folder.name for folder in self.folders)
         if self.count > len(self.requests) or not self.writes:
-            return plural(self.count, "committed entry", "committed entries")
-        return plural(len(self.writes), "committed write")
+            return Side(servers, self.count, f"committed {'entry' if self.count == 1 else 'entries'}", self.is_cut)
+        return Side(servers, len(self.writes), f"committed write{'' if len(self.writes) == 1 else 's'}", self.is_cut)
 
     def describe(self, progress: Progress) -> None:
         folder, wanted = self.folders[0], list(islice(chain(*self.spans), DECODED))
@@ -89,7 +95,8 @@ class Findings:
 
     def all(self) -> list[Finding]:
         """Returns the findings, without those that are only an effect of a fork."""
-        forks, differences = self.logs.forks, self.databases.differences
+        forks = self.logs.forks
+        differences = {pair: one for pair, one in self.databases.differences.items() if pair <= set(self.folders)}
         found = [
             Finding("rejected", "invalid_log", f"{folder.name} {folder.violations[0]}", suspects=[folder.name])
             for folder in self.folders
@@ -101,7 +108,10 @@ class Findings:
         if not forks:
             found += self._without_fork(explained)
         pairs = sorted(differences.keys() - explained, key=lambda pair: (differences[pair].first, names(pair)))
-        return found + [self._different_keys(*sides) for sides in self._sides(pairs, differences)]
+        is_restored = any(folder.is_restored for folder in self.folders)
+        for ours, theirs in self._sides(pairs, differences):
+            found.append(different_keys(differences[frozenset((ours[0], theirs[0]))], ours, theirs, is_restored))
+        return found or list(different_objects(self.folders, self.databases))
 
     def _without_fork(self, explained: set[Pair]) -> list[Finding]:
         """The findings in logs whose committed entries agree. Adds the pairs whose databases differ for that reason."""
@@ -132,7 +142,7 @@ class Findings:
         old, new = sorted(sides, key=lambda side: (side.forced_at > 0, side.term))
         both_forced = old.forced_at or any(change.index >= fork.first for change in old.folders[0].forced)
         is_loss = old.count > 0 and (not both_forced if new.forced_at else old.term < new.term)
-        for side in (old,) if is_loss else (old, new):
+        for side in (old, new):
             side.describe(self.progress)
         finding = _loss(old, new, fork.first) if is_loss else _divergence(old, new, fork.first)
         if pair in self.databases.differences:
@@ -153,8 +163,8 @@ class Findings:
         is_replaced = any(folder.id == old.id and folder.is_restored for folder in self.folders)
         if is_replaced or self.databases.is_contained(old, new):
             advice = f"if {old.name} is a folder from before the restore of all members, leave it out"
-            return Finding("unknown", "restored", summary, [advice])
-        return Finding("rejected", "restored", summary, finding.details, facts=finding.facts)
+            return Finding("unknown", "restored", summary, to_decide=advice)
+        return replace(finding, kind="restored", summary=summary)
 
     def _with_cause(self, finding: Finding, witness: Folder, index: int, others: Sequence[Folder]) -> Finding:
         """Adds what the files show of how the others came to lack the witness's entry."""
@@ -185,7 +195,13 @@ class Findings:
     def _lost_tail(self, witness: Folder, writes: dict[int, Request], others: Sequence[Folder]) -> Finding:
         first = min(writes)
         old = _Side([witness], witness.state.term, [range(n, n + 1) for n in writes], requests=writes)
-        finding = _loss(old, _Side(others, others[0].term_at(first) or 0, ()), first)
+        last = max(folder.commit for folder in others)
+        holder = [next(folder for folder in others if folder.commit == last)]
+        holder += [folder for folder in others if folder not in holder]
+        spans = [range(max(first, span.start), span.stop) for span in holder[0].held if span.stop > first]
+        new = _Side(holder, others[0].term_at(first) or 0, spans)
+        new.describe(self.progress)
+        finding = _loss(old, new, first)
         line = f"the log of {witness.name} ends before it records the commit, but its database has the effect"
         finding = replace(finding, details=[*finding.details, line])
         if any(change.index > witness.commit for change in others[0].forced):
@@ -204,32 +220,6 @@ class Findings:
         finding = Finding("rejected", "lost_disk", summary, details, facts=facts)
         return self._with_cause(finding, found.witness, first, found.lacking)
 
-    def _different_keys(self, ours: Sequence[Folder], theirs: Sequence[Folder]) -> Finding:
-        found = self.databases.differences[frozenset((ours[0], theirs[0]))]
-        summary = f"the keys on {names(ours)} differ from those on {names(theirs)}, first at revision {found.first:,}"
-        details, sides = [], []
-        for side in (ours, theirs):
-            changes = sorted(change for change, folder in found.changes if folder is side[0])
-            details += [f"only on {names(side)}:"] if changes else []
-            details += [f"  revision {change.revision:,}: {change}" for change in changes[:SHOWN]]
-            details += ["  and later revisions"] if len(changes) > SHOWN else []
-            listed = [{"revision": change.revision, "key": key_text(change.key)} for change in changes]
-            sides.append({"servers": sorted(folder.name for folder in side), "revisions": listed})
-        is_restored = any(folder.is_restored for folder in self.folders)
-        if is_restored:
-            details.append("this cluster was restored: members that are restored from different backups differ so")
-        facts = {"revision": found.first, "sides": sides}
-        if _is_certain(found, is_restored):
-            return Finding("rejected", "different_keys", summary, details, facts=facts)
-        details.append("a damaged database, or one that was copied while etcd wrote to it, would explain this")
-        return Finding("unknown", "different_keys", summary, details, facts=facts)
-
-
-def _is_certain(found: Difference, is_restored: bool) -> bool:
-    """Pages have no checksums. Damage can alter a record, and a live copy can lack some, but neither swaps several."""
-    lacks_backup = found.dropped or (found.behind and (found.conflicts or found.is_untouched))
-    return found.conflicts > 1 or (is_restored and bool(lacks_backup))
-
 
 def _side(folders: Sequence[Folder], other: Folder, fork: Fork) -> _Side:
     folder, spans = folders[0], list(fork.spans)
@@ -238,15 +228,24 @@ def _side(folders: Sequence[Folder], other: Folder, fork: Fork) -> _Side:
         spans.append(range(last.start, next((one.stop for one in folder.held if last.stop - 1 in one), last.stop)))
     overlaps = [range(max(a.start, b.start), min(a.stop, b.stop)) for a in spans for b in folder.held]
     term = folder.term_at(fork.first) or folder.state.term
-    return _Side(folders, term, list(filter(None, overlaps)), forced_apart(folder, other, fork.first))
+    # Unless the entries before the fork were compared, it may be earlier. A snapshot may hide later entries.
+    is_start_known = all(one.term_at(fork.first - 1) is not None for one in (folder, other)) or fork.first == 1
+    is_cut = not is_start_known or (fork.is_open and not any(fork.first in span for span in folder.held))
+    return _Side(folders, term, list(filter(None, overlaps)), forced_apart(folder, other, fork.first), is_cut)
 
 
 def _loss(old: _Side, new: _Side, index: int) -> Finding:
     verb = "lacks" if len(new.folders) == 1 else "lack"
     summary = f"{names(new.folders)} {verb} {old.amount} of {names(old.folders)}, from entry {index:,} on"
-    details = [*old.lines(), f"entry {index:,} is of term {old.term} there, and another of term {new.term} replaced it"]
+    details = [
+        *old.lines(),
+        *new.lines(),
+        f"entry {index:,} is of term {old.term} there, and another of term {new.term} replaced it",
+    ]
     facts = {"index": index, "lost": old.facts(), "lacking": sorted(folder.name for folder in new.folders)}
-    return Finding("rejected", "lost", f"writes are lost: {summary}" if old.writes else summary, details, facts=facts)
+    facts["replacing"] = new.facts()
+    summary = f"writes are lost: {summary}" if old.writes else summary
+    return Finding("rejected", "lost", summary, details, facts=facts, sides=[old.side, new.side])
 
 
 def _divergence(one: _Side, other: _Side, index: int) -> Finding:
@@ -254,7 +253,8 @@ def _divergence(one: _Side, other: _Side, index: int) -> Finding:
     summary = f"the logs of {names(one.folders)} and of {names(other.folders)} diverge at entry {index:,}"
     facts = {"index": index, "sides": [one.facts(), other.facts()]}
     summary += f": {', and '.join(amounts)}" if amounts else ""
-    return Finding("rejected", "diverged", summary, [*one.lines(), *other.lines()], facts=facts)
+    details = [*one.lines(), *other.lines()]
+    return Finding("rejected", "diverged", summary, details, facts=facts, sides=[one.side, other.side])
 
 
 def _by_force(finding: Finding, folders: Sequence[Folder], start: int) -> Finding:

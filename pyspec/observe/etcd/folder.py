@@ -6,6 +6,7 @@ An entry replaces those from its index on. A state record commits entries. A sna
 from __future__ import annotations
 
 import math
+import re
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -15,12 +16,14 @@ from itertools import compress, repeat
 from pathlib import Path
 
 from pyspec.observe.etcd.protobuf import MALFORMED, Message, fields, message, varint
-from pyspec.observe.etcd.requests import Change, change_of
+from pyspec.observe.etcd.requests import Change, Request, change_of, request_in
 from pyspec.observe.etcd.segments import CRC, ENTRY, METADATA, SNAPSHOT, STATE, Batch, Segments, damaged
 from pyspec.observe.etcd.wal import ADD, CONFIG_CHANGE, REMOVE, State, checksum, decode, wal_folder
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import unfit
 
+UNAPPLIED = 2000  #: entries after the database's last one that are decoded
+_STATE_THEN_SNAPSHOT = bytes([STATE, SNAPSHOT])
 _IS_ENTRY, _IS_STATE = (bytes(n == kind for n in range(256)) for kind in (ENTRY, STATE))
 
 
@@ -57,6 +60,9 @@ class Folder:
         self.violations: list[str] = []  #: what no correct server writes
         self.founders = 0  #: the number of entries of term 1, which list the initial members
         self.tail: list[bytes] = []  #: the uncommitted entries at the end
+        self.missing_segments: list[tuple[int, int]] = []  #: the first and last number of those between others
+        self.applied: int | None = None  #: the last entry in the database; set it before reading
+        self.unapplied: dict[int, Request] = {}  #: the first committed entries after it
         self._reached: list[tuple[int, int]] = []  # each term, and the highest index before it; -1 after a purge
         self._highest = 0
         self._first = 1  # the index of the first pending entry
@@ -73,7 +79,7 @@ class Folder:
         for batch in self.segments.batches():
             if batch.offsets[0] == 0:
                 sequence = self._begin_segment(batch, sequence)
-            yield from self._replay(batch, 0, len(batch.data))
+            yield from self._replay(_snapshots_first(batch), 0, len(batch.data))
         if not self.id:
             raise unfit("the log has no server id", self.path)
         self._read_snapshot_files()
@@ -85,6 +91,8 @@ class Folder:
         if batch.kinds[1:2] not in (b"", bytes([METADATA])):
             raise damaged(batch.file, batch.offsets[1])
         if sequence != (0 if previous is None else previous + 1):  # earlier segments were purged
+            if previous is not None:
+                self.missing_segments.append((previous + 1, sequence - 1))
             self._drop(self._first)
             self._may_skip = True
             self._highest = max(self._highest, int(batch.file.name[17:33], 16) - 1)
@@ -177,6 +185,9 @@ class Folder:
         index, term = self._snapshot
         if self.commit < index <= new.commit and not self._is_pending(index, term):
             self._install(index)
+        elif not self._may_skip and new.commit >= self._first + len(self._pending):  # its snapshot is yet to be read
+            self._install(new.commit)
+            self._may_skip = True
         count = min(new.commit - self._first + 1, len(self._pending))
         if count > 0:
             yield self._commit(count)
@@ -199,6 +210,9 @@ class Folder:
         run = Run(self._first, self._pending[:count], self.state.term)
         del self._pending[:count]
         self._first = run.end
+        if self.applied is not None:
+            for index in range(max(run.first, self.applied + 1), run.end)[: UNAPPLIED - len(self.unapplied)]:
+                self.unapplied[index] = request_in(run.entries[index - run.first])
         start = self.held.pop().start if self.held and self.held[-1].stop == run.first else run.first
         self.held.append(range(start, run.end))
         starts = [index for index in self._marks if index < run.end]
@@ -212,7 +226,7 @@ class Folder:
         return run
 
     def _note_snapshot(self, record: Message) -> None:
-        """etcd records a snapshot before the entries after it, and before the state that commits it."""
+        """A snapshot comes before the entries after it, and before the state that commits it."""
         index, term = record[1], record[2]
         self.snapshots[index], self._snapshot = term, (index, term)
         self._highest = max(self._highest, index)
@@ -261,6 +275,31 @@ class Folder:
                 file = message(content)
                 if checksum(file[2], 0) == file[1]:
                     self._voters[index] = _voters_in(message(message(file[2])[2])[1])
+
+
+def _snapshots_first(batch: Batch) -> Batch:
+    """Moves each snapshot before the state that commits it and the entries that came with it, as etcd 3.4 writes them.
+
+    etcd 3.3.15 records the leader's snapshot last. Read in that order, the state would commit the entries that the
+    snapshot replaces. For a server's own snapshot, the order makes no difference.
+    """
+    if _STATE_THEN_SNAPSHOT not in batch.kinds:
+        return batch
+    records = list(zip(batch.kinds, batch.data, batch.offsets, strict=False))
+    for match in re.finditer(_STATE_THEN_SNAPSHOT, batch.kinds):
+        to = match.start()
+        with suppress(*MALFORMED):  # it is reported when the record is applied
+            snapshot = decode(SNAPSHOT, records[to + 1][1])
+            if not 0 < snapshot.get(1, 0) <= decode(STATE, records[to][1]).get(3, 0):
+                continue
+            while to and records[to - 1][0] == ENTRY:
+                entry = decode(ENTRY, records[to - 1][1])
+                if entry[3] <= snapshot[1] or entry[2] < snapshot[2]:
+                    break
+                to -= 1
+            records.insert(to, records.pop(match.end() - 1))
+    kinds, data, offsets = zip(*records, strict=True)
+    return Batch(batch.file, bytes(kinds), data, offsets)
 
 
 def _voters_in(configuration: bytes) -> frozenset[int]:

@@ -74,6 +74,7 @@ class Logs:
         self.alone = 0  #: the others that one member has
         self.forks: dict[frozenset[Folder], Fork] = {}
         self.conflicts: list[Conflict] = []
+        self.linked: set[frozenset[Folder]] = set()  #: the pairs that have an index in common
 
     def compare(self) -> None:
         """Reads all logs. Raises SpecError."""
@@ -99,6 +100,7 @@ class Logs:
     def _compare_committed(self, here: Sequence[_Cursor], start: int, end: int) -> None:
         for (one, ours), (other, theirs) in combinations([(cursor.folder, cursor.entries(end)) for cursor in here], 2):
             pair, last = frozenset((one, other)), None
+            self.linked.add(pair)
             for index, a, b in zip(range(start, end), ours, theirs, strict=True) if ours != theirs else ():
                 if not is_same(a, b):
                     (self.forks.get(pair) or self.forks.setdefault(pair, Fork())).add(last := index)
@@ -116,6 +118,7 @@ class Logs:
                     different = [entry for entry in entries if not is_same(entry, committed)]
                     if len(different) < len(entries) and folder.id != cursor.folder.id:
                         shared.add(index)
+                        self.linked.add(frozenset((folder, cursor.folder)))
                     entries = different
                 for entry in entries:
                     for cursor in here:

@@ -19,10 +19,13 @@ from pyspec.observe.etcd.stretches import Stretch, stretches
 from pyspec.observe.etcd.wal import Entry, Log, Snapshot, State, Written, survey
 from pyspec.observe.sources import Event, Observation, Streams, unfit
 
-__all__ = ["SOURCES", "SPEC", "VALUES", "compare", "observe"]
+__all__ = ["EVIDENCE", "IRRELEVANT", "SOURCES", "SPEC", "VALUES", "compare", "observe"]
 
 SPEC = "raft"
 SOURCES = "the data folder (--data-dir) of each server"
+#: Preallocated and temporary files, what a repair of the log leaves, and snapshots of the members and the v2 store.
+IRRELEVANT = ("[01].tmp", "snap/tmp*", "db.tmp.*", "*.broken", "*.snap")
+EVIDENCE = ("[0-9a-f]" * 16 + "-*.wal*", "db", "db.gz")
 VALUES = 32  #: names for contents of entries: equal contents have equal names
 
 

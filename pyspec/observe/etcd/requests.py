@@ -13,6 +13,8 @@ from pyspec.observe.etcd.protobuf import MALFORMED, Message, fields, message
 from pyspec.observe.etcd.wal import ADD, CONFIG_CHANGE, LEARNER, REMOVE
 
 V2, PUT, DELETE, TXN, COMPACT, GRANT, REVOKE, HEADER, PUBLISH = 2, 4, 5, 6, 7, 8, 9, 100, 1301
+#: Requests that change nothing that clients store: reads, alarms, checkpoints of leases, logins and bookkeeping.
+INTERNAL = {0, 3, COMPACT, 10, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1300, PUBLISH, 1302, 9900}
 AUTH_CHANGES = {
     1000: "auth enable", 1011: "auth disable", 1100: "user add", 1101: "user delete", 1103: "user passwd",
     1104: "user grant-role", 1105: "user revoke-role", 1200: "role add", 1201: "role delete",
@@ -30,11 +32,15 @@ class Request:
     is_write: bool = False
     keys: tuple[str, ...] = ()
     id: int = 0
+    auth_revision: int = 0  #: of the users and roles, as the server that took the request had them
 
     @property
     def earliest(self) -> float | None:
         """A time before the request: its ID has the low 40 bits of the millisecond in which its server started."""
         return (1 << 40 | self.id >> 8 & (1 << 40) - 1) / 1000 if self.id else None
+
+
+_UNKNOWN = Request("a request in an unknown format", is_write=True)
 
 
 @dataclass(frozen=True)
@@ -69,19 +75,31 @@ def request_of(entry: Message) -> Request:
             return Request(f"{MEMBER_CHANGES.get(change.kind, 'member update')} {change.member:x}{how}")
         return _request(message(entry[4])) if entry.get(4) else Request("the empty entry of a new leader")
     except (*MALFORMED, RecursionError):
-        return Request("a request in an unknown format", is_write=True)
+        return _UNKNOWN
+
+
+def request_in(data: bytes) -> Request:
+    """Describes an encoded entry."""
+    try:
+        return request_of(message(data))
+    except MALFORMED:
+        return _UNKNOWN
 
 
 def _request(request: Message) -> Request:
     if V2 in request:
         return _v2_request(message(request[V2]) if request[V2].startswith(b"\x08") else request)
-    number = int(message(request.get(HEADER, b"")).get(1, 0))
+    header = message(request.get(HEADER, b""))
+    number = int(header.get(1, 0))
     kind = next((kind for kind in request if kind not in (1, HEADER)), 0)
     if kind in (PUT, DELETE, TXN):
         writes = list(dict.fromkeys(_writes(kind, request[kind])))
         text = ", ".join(text for text, _ in writes[:4]) + (", ..." if len(writes) > 4 else "")
         keys = tuple(dict.fromkeys(key for _, key in writes))
-        return Request(f"txn that may {text or 'only read'}" if kind == TXN else text, bool(writes), keys, number)
+        text = f"txn that may {text or 'only read'}" if kind == TXN else text
+        return Request(text, bool(writes), keys, number, int(header.get(3, 0)))
+    if kind not in (*INTERNAL, *AUTH_CHANGES, GRANT, REVOKE):
+        return Request(f"a request of the unknown kind {kind}", True, (), number)
     body = message(request.get(kind, b""))
     if kind in (GRANT, REVOKE):
         text = f"lease grant {body.get(2, 0):x}" if kind == GRANT else f"lease revoke {body.get(1, 0):x}"

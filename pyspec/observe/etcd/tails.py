@@ -52,7 +52,9 @@ def discarded(folders: Sequence[Folder]) -> Iterator[Finding]:
                     "that a majority may have stored and acknowledged"
                 )
                 details = listing("no log records them as committed:", writes)
-                yield Finding("unknown", "discarded", summary, details, facts={"writes": as_json(writes)})
+                to_decide = "look for these writes in the clients' logs: any that was acknowledged is lost"
+                facts = {"writes": as_json(writes)}
+                yield Finding("unknown", "discarded", summary, details, facts=facts, to_decide=to_decide)
 
 
 def _maybe_committed(forced: Folder, start: int, folders: Sequence[Folder]) -> dict[int, Request]:

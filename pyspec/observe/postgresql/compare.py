@@ -16,6 +16,8 @@ from pyspec.observe.postgresql.wal import lsn_text
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import Event, Observation, server_names, unfit
 
+_SETTINGS = "the old primary ran with the settings in these files, and its sessions did not change them"
+
 
 def compare_folders(sources: Sequence[Path], progress: Progress) -> Comparison:
     """Compares data directories, `pg_wal` folders or WAL archives. Raises SpecError."""
@@ -51,6 +53,7 @@ def compare_folders(sources: Sequence[Path], progress: Progress) -> Comparison:
         unseen=[*unseen, *list_unseen(servers, common, forks)],
         findings=findings,
         notes=notes,
+        assumed=[_SETTINGS] if any(finding.verdict == "harmful" for finding in findings) else [],
         to_decide="add the data directory of another server, or the WAL archive",
         window=partial(_window, failovers[0]) if failovers else None,
     )

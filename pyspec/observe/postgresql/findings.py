@@ -124,7 +124,9 @@ class Judge:
         if waiting := next((server for server in primaries if server.settings.waits), None):
             return self._by_standbys(waiting, holders, lost)
         names = ", ".join(server.name for server in primaries)
-        missing = [f"{name} of {server.name}" for server in primaries for name in server.settings.missing]
+        missing = [
+            f"{name} of {server.name}" for server in primaries for name in dict.fromkeys(server.settings.missing)
+        ]
         if primaries and not missing:
             if any(server.settings.standbys for server in primaries):
                 return _Judgement("harmful", f"with the synchronous_commit of {names}, a commit waits for no standby")

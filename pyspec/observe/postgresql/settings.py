@@ -72,7 +72,7 @@ def read_settings(data: Path, files: Inventory) -> Settings:
     is_whole = (data / "PG_VERSION").is_file()
     for name, is_needed in (("postgresql.conf", True), ("postgresql.auto.conf", is_whole), ("recovery.conf", False)):
         if (data / name).is_file():
-            _read_file(data / name, data, settings, files, 0)
+            _read_file(data / name, data, settings, files, ())
         elif is_needed:
             settings.missing.append(name)
     if (options := data / "postmaster.opts").is_file():
@@ -83,17 +83,20 @@ def read_settings(data: Path, files: Inventory) -> Settings:
     return settings
 
 
-def _read_file(path: Path, data: Path, settings: Settings, files: Inventory, depth: int) -> None:
+def _read_file(path: Path, data: Path, settings: Settings, files: Inventory, above: tuple[Path, ...]) -> None:
+    if path.resolve() in above or len(above) > _DEEPEST:  # the server refuses this, so it ran with another file
+        settings.missing.append(f"the working {path.name}")
+        return
     files.read(path)
     for name, value in _assignments(path):
         if name not in ("include", "include_if_exists", "include_dir"):
             settings.assign(name, value)
             continue
         target = _locate(value, path.parent, data, is_folder=name == "include_dir")
-        if target is not None and depth < _DEEPEST:
+        if target is not None:
             for included in sorted(target.glob("[!.]*.conf")) if name == "include_dir" else [target]:
                 if included.is_file():
-                    _read_file(included, data, settings, files, depth + 1)
+                    _read_file(included, data, settings, files, (*above, path.resolve()))
         elif name != "include_if_exists" or value.startswith(("/", "..")):
             settings.missing.append(value)
 

@@ -46,11 +46,9 @@ def test_members_from_different_backups(changes, compacted, revision, line, rest
     assert finding.details[:2] == ["only on n1:", line]
 
 
-def test_a_backup_without_databases_is_said_not_to_be_compared(restored):
+def test_a_backup_without_databases_gets_no_verdict(restored):
     found = compared(save_database(restored[0], HISTORY, 4), restored[1])
-    assert (
-        found.verdict == "accepted" and "from the backup that was restored, was not compared" in found.omitted[0].reason
-    )
+    assert (found.verdict, found.next_steps) == ("unknown", ["add member/snap/db of n2"])
 
 
 @pytest.mark.parametrize(

@@ -70,11 +70,12 @@ def test_the_checksum_continues_across_segments(tmp_path):
     assert "does not continue the checksum" in refusal(*folders)
 
 
-def test_a_segment_may_be_purged_during_the_copy(tmp_path):
+def test_a_missing_segment_between_others_gets_no_verdict(tmp_path):
     folders = saved(tmp_path, *(log.cut().write("b").cut().write("c") for log in three("a")[:2]))
     segment(folders[0], 1).unlink()
     found = compared(*folders)
-    assert (found.verdict, found.checked, found.total) == ("accepted", 5, 6)
+    assert (found.verdict, found.checked, found.total) == ("unknown", 5, 6)
+    assert found.next_steps == [f"add {1:016x}-*.wal to {folders[0]}/member/wal"]
 
 
 def test_other_files_beside_the_segments_are_ignored(tmp_path):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import gzip
 import json
 import shutil
+import struct
 import tarfile
 from pathlib import Path
 from random import Random
@@ -34,6 +35,7 @@ def _in_a_folder(tmp_path, monkeypatch):
 def recorded(request):
     with tarfile.open(Path(__file__).parents[1] / "recorded" / "postgresql.tar.xz") as archive:
         archive.extractall(filter="data")
+    Path(request.param, "a", "postgresql.conf").touch()
     return Path(request.param)
 
 
@@ -55,7 +57,7 @@ def common():
 
 
 def test_the_records_are_those_that_pg_waldump_lists(recorded):
-    (branch,) = read_server("a", recorded / "a").branches
+    (branch,) = read_server("a", recorded / "a", Progress().files).branches
     records = [[lsn_text(lsn), len(data)] for lsn, data in Reader(branch.segments, Progress())]
     assert records == json.loads((recorded / "expected.json").read_text())["pg_waldump"]
 
@@ -64,7 +66,7 @@ def test_a_real_split_brain_loses_exactly_the_commits_of_clients(recorded):
     result = again(recorded / "a", recorded / "b")
     lost = [one["xid"] for one in finding(result)["facts"]["transactions"]]
     assert (result.exit_code, lost) == (1, json.loads((recorded / "expected.json").read_text())["lost"])
-    assert "1 update in pg_filenode_relation(0, 16384) of database 5" in result.text
+    assert "1 update in pg_filenode_relation(1663, 16384) of database 5" in result.text
 
 
 def test_a_lost_commit_is_drawn(monkeypatch):
@@ -96,11 +98,12 @@ def test_a_switchover_and_maintenance_after_it_are_accepted():
     assert observed(a=common().commit(5, table=2619), b=new, c=new.promoted()).exit_code == 0
 
 
-def test_a_transaction_whose_changes_are_purged_counts_as_lost():
+def test_a_transaction_whose_changes_are_purged_gets_no_verdict():
     start = Log().record(4, 10, 0, bytes(20)).commit(1, size=SEGMENT).checkpoint(5)
     start.promoted().save(Path("b"), first=2)
     start.record(4, 1, 0, b"\xff\x08" + bytes(8)).save(Path("a"), first=2)
-    assert finding(again())["facts"]["count"] == 1
+    result = again()
+    assert (result.exit_code, finding(result)["facts"]) == (3, {"transactions": [4]})
 
 
 def test_one_finding_for_all_servers_behind_a_fork():
@@ -140,6 +143,115 @@ def test_commits_that_may_have_waited_for_a_standby_are_no_accusation(file, line
     observed(a=common().commit(4), b=common().promoted())
     Path("a", file).write_text(line + "\n")
     assert again().exit_code == code
+
+
+SYNCHRONOUS = "synchronous_standby_names = 'b'"
+
+
+@pytest.mark.parametrize(
+    ("files", "code"),
+    [
+        ({"postgresql.conf": "include 'x/1.conf'", "x/1.conf": "INCLUDE = '2.conf'", "x/2.conf": SYNCHRONOUS}, 3),
+        ({"postgresql.conf": "include '/etc/postgresql/x/1.conf'", "x/1.conf": SYNCHRONOUS}, 3),
+        ({"postgresql.conf": "include_if_exists '1.conf'", "1.conf": SYNCHRONOUS}, 3),
+        ({"postgresql.conf": "include_if_exists '1.conf'"}, 1),
+        ({"postgresql.conf": "include_dir 'd'", "d/1.conf": SYNCHRONOUS, "d/2.conf": SYNCHRONOUS[:-3] + "''"}, 1),
+        ({"postgresql.conf": "include_dir 'd'", "d/.1.conf": SYNCHRONOUS, "d/2.bak": SYNCHRONOUS}, 1),
+        ({"postgresql.conf": f"{SYNCHRONOUS}\nsynchronous_commit = local"}, 1),
+        ({"postgresql.conf": "include 'gone.conf'"}, 3),
+        ({"postgresql.conf": "include 'gone.conf'\nsynchronous_standby_names = ''"}, 1),
+        ({"postgresql.conf": "include '../b/other.conf'", "../b/other.conf": ""}, 3),
+        ({"postgresql.conf": "include 'postgresql.conf'\n" * 9}, 3),
+        ({"PG_VERSION": "15"}, 3),
+    ],
+)
+def test_included_and_missing_settings(files, code):
+    observed(a=common().commit(4), b=common().promoted())
+    for name, text in files.items():
+        Path("a", name).parent.mkdir(exist_ok=True)
+        Path("a", name).write_text(text + "\n")
+    assert again().exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("standbys", "code"),
+    [
+        ("c", 1),
+        ("b", 3),
+        ("b, c", 3),
+        ("c, b", 1),
+        ("*", 3),
+        ("ANY 1 (a, b, c)", 1),
+        ("ANY 2 (a, b, c)", 3),
+        ("2 (c, b)", 3),
+    ],
+)
+def test_a_commit_was_answered_if_the_standbys_that_count_have_it(standbys, code):
+    observed(a=common().commit(4), b=common().promoted(), c=common().commit(4))
+    Path("a/postgresql.conf").write_text(f"synchronous_standby_names = '{standbys}'\n")
+    assert again("a", "b", "c").exit_code == code
+
+
+@pytest.mark.parametrize(("operation", "code"), [(0x30, 0), (0x40, 1), (None, 3)])
+def test_a_transaction_that_was_prepared_before_the_fork(operation, code):
+    start = common().record(4, 1, 0x10, b"")
+    new = start.promoted().finish(4, operation) if operation else start.promoted()
+    assert observed(a=start.finish(4, 0x30), b=new).exit_code == code
+
+
+def test_equal_ids_that_were_prepared_after_the_fork_are_different_transactions():
+    insert = struct.pack("<BBHIIII", 0, 0, 0, 1663, 5, 16384, 0)
+    a, b = (
+        log.record(4, 10, 0, insert).record(4, 1, 0x10, b"").finish(4, 0x30) for log in (common(), common().promoted())
+    )
+    assert observed(a=a, b=b).exit_code == 1
+
+
+def test_a_record_of_an_extension_outside_a_transaction_gets_no_verdict():
+    result = observed(a=common().record(0, 140, 0, b"data"), b=common().promoted())
+    assert (result.exit_code, finding(result)["kind"]) == (3, "unknown_records")
+
+
+def test_a_missing_segment_is_a_hole():
+    log = common().commit(4, 5, size=SEGMENT).commit(6)
+    observed(a=log, b=log)
+    Path(f"a/pg_wal/{1:08X}{2:016X}").unlink()
+    result = again()
+    assert result.exit_code == 3 and "a hole in the WAL" in result.text
+
+
+def test_a_server_without_a_common_record_is_accounted_for_only_by_a_history_file():
+    later = common().commit(4, size=2 * SEGMENT).commit(5)
+    promoted = common().promoted().commit(4, size=2 * SEGMENT).commit(5)
+    common().save(Path("a"))
+    for name, log in {"b": later, "c": later, "d": promoted, "e": promoted}.items():
+        log.save(Path(name), first=3)
+    assert (again("a", "b", "c").exit_code, again("a", "d", "e").exit_code) == (3, 0)
+
+
+def test_a_history_file_without_wal_shows_the_fork():
+    observed(a=common().commit(4), b=common(), c=common().promoted())
+    shutil.copy("c/pg_wal/00000002.history", "b/pg_wal")
+    assert again().exit_code == 3
+
+
+def test_a_timeline_that_a_later_one_leaves_out_is_the_one_that_loses():
+    first = common().commit(4)
+    result = observed(a=first, b=common().promoted().commit(5), c=first.promoted(timeline=3))
+    assert (finding(result)["facts"]["server"], result.exit_code) == ("b", 1)
+
+
+def test_three_versions_of_one_timeline_are_all_listed():
+    result = observed(**{name: common().commit(xid) for xid, name in enumerate("abc", 4)})
+    assert all(f"only on {name}: 1 committed" in result.text for name in "abc")
+
+
+def test_a_file_with_the_name_of_a_segment_is_never_passed_over():
+    observed(a=common(), b=common())
+    Path("a/notes.txt").touch()
+    assert again().exit_code == 0 and "notes.txt" in again().text
+    Path(f"a/pg_wal/{FIRST}.old").touch()
+    assert again().exit_code == 3
 
 
 def test_a_point_in_time_recovery_is_no_accusation():

@@ -15,6 +15,7 @@ class Log:
 
     def __init__(self, system=7):
         self.data, self.timeline, self.system, self.history = bytearray(), 1, system, []
+        self.previous = 0
 
     @property
     def lsn(self):
@@ -23,6 +24,7 @@ class Log:
     def copy(self):
         other = Log(self.system)
         other.data, other.timeline, other.history = self.data.copy(), self.timeline, self.history.copy()
+        other.previous = self.previous
         return other
 
     def promoted(self, reason="no recovery target specified", timeline=None):
@@ -32,7 +34,8 @@ class Log:
         return other.record(0, 0, 0x90, b"\xff\x01" + bytes([other.timeline]))
 
     def record(self, xid, manager, flags, body):
-        header = struct.pack("<IIQBB2x", 24 + len(body), xid, 0, flags, manager)
+        header = struct.pack("<IIQBB2x", 24 + len(body), xid, self.previous, flags, manager)
+        self.previous = self.lsn + (0 if self.lsn % PAGE else 24 if self.lsn % SEGMENT else 40)
         rest, begun = header + struct.pack("<I", google_crc32c.value(body + header)) + body, False
         while rest:
             if self.lsn % PAGE == 0:
@@ -50,12 +53,17 @@ class Log:
             self.record(xid, 1, 0, b"\xff\x08" + struct.pack("<q", xid * 1_000_000))
         return self
 
+    def finish(self, xid, operation):
+        """Commits (0x30) or rolls back (0x40) a prepared transaction."""
+        return self.record(0, 1, 0x80 | operation, b"\xff\x10" + struct.pack("<qII", 0, 16, xid))
+
     def checkpoint(self, next_xid):
         return self.record(0, 0, 0x10, b"\xff\x20" + struct.pack("<Q16xQ", self.lsn + 40, next_xid))
 
     def save(self, folder: Path, first=1) -> Path:
         wal = folder / "pg_wal"
         wal.mkdir(parents=True, exist_ok=True)
+        (folder / "postgresql.conf").touch()
         for number in range(first, (self.lsn - 1) // SEGMENT + 1):
             timeline = next((old for old, end, _ in self.history if end >= (number + 1) * SEGMENT), self.timeline)
             part = self.data[(number - 1) * SEGMENT : number * SEGMENT]

@@ -1,0 +1,116 @@
+"""Recordings of the stories in tests/observe/scenarios/postgresql_recovery.py, on versions 15 and 18 in turn.
+
+Older segments are left out. `truth.json` has the rows that the primary lacked at the end, and by `pg_waldump` the end
+of the first commit on timeline 1 after the fork.
+"""
+
+from __future__ import annotations
+
+import json
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from tests.observe.cutting import Recording, check_cuts, remove_newest, remove_oldest, remove_one, truncate_newest
+
+#: The exit code of each story, and a part of its report.
+STORIES = {
+    "prepared_on_both": (0, "no commit of its own"),
+    "analyze_after_vacuum_full": (0, "no commit of its own"),
+    "rewound_primary": (0, "accepted"),
+    "idle_old_primary": (0, "the transaction ids show no commit in it"),
+    "unanswered_commit": (3, "the clients may never have got an answer"),
+    "restore_test": (3, "timeline 2 is only in an archive"),
+    "stray_promotion": (1, "only on b: 11 committed transactions"),
+    "wrong_standby": (1, "the synchronous standby c has them too"),
+    "recycled_after_fork": (3, "transactions may have committed in it"),
+    "lost_in_a_tablespace": (1, "pg_filenode_relation(16392, 16393)"),
+    "loss_in_the_archive": (1, "only on archive: 12 committed transactions"),
+}
+SEGMENTS = "**/" + "[0-9A-F]" * 24
+
+
+def position(path: Path) -> tuple[str, str]:
+    return path.name[8:], path.name
+
+
+CUTS = [
+    remove_oldest(SEGMENTS, position),
+    remove_newest(SEGMENTS, position),
+    truncate_newest(SEGMENTS, position),
+    remove_one(SEGMENTS),
+    remove_one("**/*.history"),
+    remove_one("*/*.conf"),
+    remove_one("*/conf.d"),  # as a whole: nothing shows that a folder had another file
+    remove_one("*/global"),
+    remove_one("[abc]"),
+]
+
+
+@pytest.fixture(scope="module")
+def stories(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("postgresql")
+    with tarfile.open(Path(__file__).parents[1] / "recorded" / "postgresql_recovery.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def _without_illustration(monkeypatch):
+    monkeypatch.setattr("pyspec.run.verbs.observe.comparing.EXPLANATION_SECONDS", 0)
+
+
+def sources(folder: Path) -> list[Path]:
+    return sorted(filter(Path.is_dir, folder.iterdir()))
+
+
+@pytest.mark.parametrize("name", STORIES)
+def test_what_operators_do(name, stories):
+    result = run.observe("postgresql", sources(stories / name))
+    code, words = STORIES[name]
+    assert result.exit_code == code and words in result.text
+    assert "of no known kind" not in result.text
+
+
+def test_wal_that_ends_before_the_checkpoint_of_pg_control_gets_no_verdict(stories, tmp_path):
+    for source in sources(stories / "rewound_primary"):
+        (tmp_path / source.name).mkdir()
+        (tmp_path / source.name / "pg_wal").symlink_to(source / "pg_wal")
+    (tmp_path / "b" / "global").mkdir()
+    (tmp_path / "b" / "global" / "pg_control").write_bytes(
+        (stories / "rewound_primary/c/global/pg_control").read_bytes()
+    )
+    assert run.observe("postgresql", sources(tmp_path)).exit_code == 0
+    (tmp_path / "b" / "pg_wal").unlink()
+    (tmp_path / "b" / "pg_wal").mkdir()
+    first = min((stories / "rewound_primary/b").glob(SEGMENTS))
+    (tmp_path / "b" / "pg_wal" / first.name).write_bytes(first.read_bytes()[:16384])
+    result = run.observe("postgresql", sources(tmp_path))
+    assert result.exit_code == 3 and "pg_control has a checkpoint there" in result.text
+
+
+def check_story(folder: Path, scratch: Path, seeds: range) -> None:
+    truth = json.loads((folder / "truth.json").read_text())
+
+    def could_be_healthy(copy: Path) -> bool:
+        """Nothing shows the promotion, or timeline 1 has nothing beyond its first commit after it."""
+        old = copy.glob("**/00000001" + "?" * 16)
+        ends = [(int(path.name[16:], 16) << 20) + len(path.read_bytes().rstrip(b"\0")) for path in old]
+        return not any(copy.glob("**/00000002*")) or max(ends, default=0) < truth["first_commit_ends"]
+
+    names = [source.name for source in sources(folder)]
+    check_cuts(Recording("postgresql", folder, names, bool(truth["lost"]), could_be_healthy), CUTS, scratch, seeds)
+
+
+@pytest.mark.library
+@pytest.mark.parametrize("name", STORIES)
+def test_removing_evidence(name, stories, tmp_path):
+    check_story(stories / name, tmp_path, range(3))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", STORIES)
+def test_removing_evidence_with_more_seeds(name, stories, tmp_path):
+    check_story(stories / name, tmp_path, range(3, 40))
