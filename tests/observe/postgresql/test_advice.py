@@ -55,11 +55,8 @@ def test_the_table_and_the_records_of_a_loss(is_packed, servers):
         servers.ask(name, f"INSERT INTO {table} VALUES (-1) RETURNING txid_current()")
         for name, table in ((old, "elsewhere"), (new, "t"))
     ]
-    servers.stop(old)
-    sources = servers.copy([old])
-    servers.primary = None  # so that the copy writes no rows
-    sources += servers.copy([new])
-    servers.start(old)
+    servers.primary = None  # so that no client writes during the copy
+    sources = servers.copy([old, new])
     if is_packed:
         for path in [path for source in sources for path in source.glob("pg_wal/" + "?" * 24)]:
             Path(f"{path}.gz").write_bytes(gzip.compress(path.read_bytes(), 1))

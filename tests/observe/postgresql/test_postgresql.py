@@ -212,6 +212,17 @@ def test_a_record_of_an_extension_outside_a_transaction_gets_no_verdict():
     assert (result.exit_code, finding(result)["kind"]) == (3, "unknown_records")
 
 
+@pytest.mark.parametrize(
+    ("files", "cache", "code"), [([17000], 63, 0), ([17000], 55, 1), ([17000, 17003], 63, 3), ([17000, 16384], 63, 1)]
+)
+def test_a_commit_that_invalidates_the_statistics_has_written_to_pg_statistic(files, cache, code):
+    old = common()
+    for file in files:
+        old.record(4, 10, 0, struct.pack("<BBHIIII", 0, 0, 0, 1663, 5, file, 0))
+    old.record(4, 1, 0x80, b"\xff\x20" + struct.pack("<qIIB15x", 0, 8, 1, cache))
+    assert observed(a=old, b=common().promoted()).exit_code == code
+
+
 def test_a_missing_segment_is_a_hole():
     log = common().commit(4, 5, size=SEGMENT).commit(6)
     observed(a=log, b=log)

@@ -18,7 +18,7 @@ from tests.observe.cutting import Recording, check_cuts, remove_newest, remove_o
 #: The exit code of each story, and a part of its report.
 STORIES = {
     "prepared_on_both": (0, "no commit of its own"),
-    "analyze_after_vacuum_full": (0, "no commit of its own"),
+    "analyze_after_vacuum_full": (3, "add its earlier WAL"),  # no checkpoint before the transaction is kept
     "rewound_primary": (0, "accepted"),
     "idle_old_primary": (0, "the transaction ids show no commit in it"),
     "unanswered_commit": (3, "the clients may never have got an answer"),
