@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from pyspec.observe.comparison import Comparison
+from pyspec.observe.comparison import Comparison, Finding, Unseen
 from pyspec.observe.postgresql.coverage import list_omissions, list_unseen
 from pyspec.observe.postgresql.findings import Judge
 from pyspec.observe.postgresql.forks import Fork, find_forks
@@ -31,7 +31,10 @@ def compare_folders(sources: Sequence[Path], progress: Progress) -> Comparison:
         raise unfit(message, other.path, "only physical replicas can be compared")
     common = overlap(branches, progress)
     forks = find_forks(branches, common, progress)
-    findings, unseen, notes, failovers = [], [], [], []
+    findings: list[Finding] = []
+    unseen: list[Unseen] = []
+    notes: list[str] = []
+    failovers: list[Fork] = []
     for fork in forks:
         judge = Judge(fork, {server.name: server for server in servers}, common)
         found = list(judge.findings())
@@ -42,8 +45,8 @@ def compare_folders(sources: Sequence[Path], progress: Progress) -> Comparison:
         if is_asynchronous and any(finding.verdict == "harmful" for finding in found) and fork.old.commits.count:
             failovers.append(fork)
         if not found and not fork.old.commits.gaps:
-            other = f"{fork.old.name} has other WAL than {fork.new.name} from {lsn_text(fork.lsn)}"
-            notes.append(f"{other}, but no commit of its own")
+            parted = f"{fork.old.name} has other WAL than {fork.new.name} from {lsn_text(fork.lsn)}"
+            notes.append(f"{parted}, but no commit of its own")
     return Comparison(
         unit="WAL records",
         checked=common.shared,

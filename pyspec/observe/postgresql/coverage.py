@@ -95,7 +95,8 @@ def _unconnected(servers: Sequence[Server], common: Overlap, forks: Sequence[For
         for name, branch in newest.items()
         if branch in left or (branch.timeline, common.end.get(branch)) in switches
     }
-    main = max(groups, key=lambda group: (max(newest[name].timeline for name in group), len(group), sorted(group)))
+    timelines = {server.name: newest.get(server.name, server.branches[0]).timeline for server in servers}
+    main = max(groups, key=lambda group: (max(timelines[name] for name in group), len(group), sorted(group)))
     for group in sorted(groups, key=sorted):
         if group is not main and not group & reaches:
             yield _between(group, main, servers, common)

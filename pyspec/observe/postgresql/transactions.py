@@ -190,7 +190,7 @@ class _Scan:
     def _end(self, lsn: int, operation: int, ending: Ending) -> None:
         found, xid = self._found, ending.xid
         prepared_at = self._prepared.pop(xid, None)
-        changes: Changes = self._running.pop(xid, None) or Counter()
+        changes = self._running.pop(xid, Counter())
         for child in ending.children:
             changes.update(self._running.pop(child, ()))
         if not ending.has_analyzed:

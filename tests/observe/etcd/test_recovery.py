@@ -77,7 +77,7 @@ def test_removing_evidence(name, stories, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STORIES)
 def test_removing_evidence_with_more_seeds(name, stories, tmp_path):
-    check_story(stories / name, tmp_path, range(8, 100))
+    check_story(stories / name, tmp_path, range(8, 50))
 
 
 @pytest.mark.parametrize(

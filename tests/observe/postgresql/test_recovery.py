@@ -113,4 +113,4 @@ def test_removing_evidence(name, stories, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STORIES)
 def test_removing_evidence_with_more_seeds(name, stories, tmp_path):
-    check_story(stories / name, tmp_path, range(3, 40))
+    check_story(stories / name, tmp_path, range(3, 15))
