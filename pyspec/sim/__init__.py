@@ -1,13 +1,14 @@
-"""A deterministic simulator for unmodified asyncio programs (docs/simulator.md). It knows nothing of specifications."""
+"""A deterministic simulator for unmodified programs (docs/simulator.md). It knows nothing of specifications."""
 
 from pyspec.sim.host import Host
 from pyspec.sim.process import outside
 from pyspec.sim.randomness import hash_seed_is_fixed
-from pyspec.sim.records import Conditions, EndlessStep, Kind, ProgramError, SimulationError, Step, Unsupported
+from pyspec.sim.records import Conditions, Deadlock, EndlessStep, Kind, ProgramError, SimulationError, Step, Unsupported
 from pyspec.sim.simulation import Simulation
 
 __all__ = [
     "Conditions",
+    "Deadlock",
     "EndlessStep",
     "Host",
     "Kind",

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import gc
+import os
 import sys
 import warnings
 from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from types import FrameType
 from typing import Any
 
-from pyspec.sim.process import Halt, awaiting_frames, halt_at_next_line
+from greenlet import getcurrent, greenlet
+
+from pyspec.sim.process import Halt, awaiting_frames, halt_at_next_line, stack
 
 _ATTEMPTS = 20
+_HERE = os.path.dirname(__file__) + os.sep
 
 
 @contextmanager
@@ -42,6 +47,53 @@ def close_coroutine(coroutine: Any) -> None:
                 coroutine.close()
         finally:
             sys.settrace(tracer)
+
+
+class _Tripwire:
+    """A frame's trace function that raises Halt before every line.
+
+    Python removes a trace function that raises, so this one installs a successor when it is freed.
+    """
+
+    def __init__(self, frame: FrameType, armed: list[FrameType]) -> None:
+        self._frame = frame
+        self._armed = armed
+
+    def __call__(self, frame: FrameType, event: str, argument: object) -> None:
+        del self  # the traceback would keep it alive
+        if event == "line":
+            raise Halt
+
+    def __del__(self) -> None:
+        if self._armed:
+            sys.settrace(_trace_nothing)
+            self._frame.f_trace = _Tripwire(self._frame, self._armed)
+
+
+def _trace_nothing(frame: FrameType, event: str, argument: object) -> None:
+    """Leave new frames alone. Python calls the trace function of a frame only while there is a global one."""
+
+
+def unwind(thread: greenlet) -> None:
+    """Free the stack of a suspended thread. None of its `except`, `finally` or `with` blocks runs."""
+    if not thread:
+        thread.throw()  # one that never ran still holds its function
+        return
+    frames = [frame for frame in stack(thread.gr_frame) if not frame.f_code.co_filename.startswith(_HERE)]
+    armed = frames.copy()
+    tracer = sys.gettrace()
+    for frame in frames:
+        frame.f_trace = _Tripwire(frame, armed)
+    thread.parent = getcurrent()
+    sys.settrace(_trace_nothing)
+    try:
+        with suppress(Exception, Halt, SystemExit):
+            thread.throw(Halt)
+    finally:
+        armed.clear()
+        sys.settrace(tracer)
+        for frame in frames:
+            frame.f_trace = None
 
 
 class Collector:

@@ -11,17 +11,21 @@ import sys
 import traceback
 import weakref
 from asyncio import _get_running_loop, _set_running_loop
-from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
+from collections.abc import AsyncGenerator, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from types import CodeType
 from typing import Any
 
 from pyspec.sim.cleanup import close_coroutine, muted
+from pyspec.sim.fibers import Stalls, Threads
 from pyspec.sim.files import close_all
 from pyspec.sim.host import Host, Node, Unopened
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network
+from pyspec.sim.preemption import Preemptor
 from pyspec.sim.process import CURRENT, Halt, Machine, outside
 from pyspec.sim.records import Kind, ProgramError, Step
+from pyspec.sim.threads import call_in_own_thread
 
 _BLOCKING_SECONDS = 0.001  #: a step that took longer keeps the node's next events back
 _GENERATIONS = 3  #: `finally` blocks can create tasks, which need closing too
@@ -35,17 +39,23 @@ class Run:
         self.steps = 0
         self.errors: list[ProgramError] = []
         self.losses: dict[int, list[str]] = {}
+        self.stalls = Stalls()
+        self.inline_jobs = False
+        self.unpreempted: Collection[CodeType] = ()
 
 
 class Incarnation(Node):
     """Runs a program from one start until it is killed."""
 
     loop: Loop
+    threads: Threads
 
     def __init__(self, machine: Machine, seed: str, run: Run) -> None:
         super().__init__(machine, f"{seed} {machine.name} {machine.starts}", run.network, run.machines)
         self._run = run
         self.loop = Loop(self, self._report)
+        self.threads = Threads(self, run.network, run.stalls, self.loop, run.inline_jobs)
+        self._preemptor = Preemptor(self.threads, run.unpreempted)
         self.program: Any = None
         self.is_last = False  #: the simulation is ending, so nothing restarts from this disk
         self._just_started = False
@@ -63,7 +73,9 @@ class Incarnation(Node):
 
     async def _start(self, function: Callable[[Host], Any]) -> None:
         try:
+            self.threads.main.is_plain = True
             program = function(self.host)
+            self.threads.main.is_plain = False
             if inspect.isawaitable(program):
                 program = await program
         except Exception as problem:  # noqa: BLE001 - reported in `errors`
@@ -72,8 +84,13 @@ class Incarnation(Node):
             if not self.dead:
                 self.program, self.started, self._just_started = program, True, True
 
+    def call(self, function: Callable[[Any], object]) -> None:
+        """Run a step that calls `function(program)`. If that blocks, it goes on as a thread of its own."""
+        handle = asyncio.Handle(self.invoke, (function, self.program), self.loop)
+        self.run("client", None, None, call_in_own_thread, handle._run)
+
     def step(self, kind: Kind, sender: str | None = None, data: object = None) -> None:
-        """Run the loop until it is idle, and report the step."""
+        """Run the loop and the threads until all wait, and report the step."""
         run, machine = self._run, self.machine
         now = machine.scheduler.now
         self.step_index = index = run.steps
@@ -83,7 +100,7 @@ class Incarnation(Node):
             machine.time = now
         outer = self._enter()
         try:
-            data = self._execute(data)
+            data = self._execute(kind, data)
             causes, self.causes = self.causes, ()
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
@@ -104,9 +121,16 @@ class Incarnation(Node):
         if self.dead:
             self.crash(Step(index, now, self.name, "crash", causes, sender, data, self.sent_to))
 
-    def _execute(self, data: object) -> object:
+    def _execute(self, kind: Kind, data: object) -> object:
+        threads = self.threads
+        # What a broken connection causes must happen in the step that reports it.
+        threads.may_stall = kind != "network"
+        threads.observer_met_lock = False
         try:
-            self.loop.run_until_idle()
+            if threads.is_used and (share := self.network.conditions.preemption):
+                self._preemptor.run_until_idle(share)
+            else:
+                threads.run_until_idle()
         except SystemExit as problem:
             if problem.code:
                 self._record(problem, in_start=not self.started)
@@ -171,6 +195,9 @@ class Incarnation(Node):
         problem = context.get("exception") or RuntimeError(context.get("message"))
         self._record(problem)
 
+    def record_error(self, problem: BaseException) -> None:
+        self._record(problem)
+
     def _record(self, problem: BaseException, in_start: bool = False, at: tuple[int, float] | None = None) -> None:
         if not self.dead:
             with outside():
@@ -233,7 +260,8 @@ class Incarnation(Node):
         """Close the files, sockets and real resources of the dead process."""
         self.machine.process = None
         close_all(self)
-        self.loop.disconnect()
+        for loop in (self.loop, *self.loop.others):
+            loop.disconnect()
         for found in list(self.sockets.values()):
             found.abandon()
         self.woken.clear()
@@ -241,7 +269,9 @@ class Incarnation(Node):
             self.on_kill.pop()()
 
     def close_tasks(self) -> None:
-        """End all coroutines and drop the program. Call it inside `finalizing`."""
+        """End all threads and coroutines and drop the program. Call it inside `finalizing`."""
+        self.threads.end()
+        self.interests.clear()
         tasks = self.loop.tasks
         for _ in range(_GENERATIONS):
             for task in [tasks.pop(key) for key in list(tasks)]:
@@ -262,7 +292,8 @@ def closing_async_generators() -> Iterator[None]:
     def finalize(generator: AsyncGenerator[Any, Any]) -> None:
         process = CURRENT.process
         if isinstance(process, Incarnation) and not process.dead:
-            process.loop.create_task(generator.aclose())
+            loop = _get_running_loop() or process.loop
+            loop.create_task(generator.aclose())
 
     sys.set_asyncgen_hooks(firstiter=None, finalizer=finalize)
     try:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import selectors
-import threading
+import socket
+from _thread import get_ident
 from asyncio import TimerHandle
 from asyncio.selector_events import BaseSelectorEventLoop
 from collections import deque
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
 from functools import partial
 from heapq import heapify, heappush
@@ -20,6 +22,7 @@ from pyspec.sim.randomness import stable_hash
 from pyspec.sim.records import EndlessStep
 
 _MOST_ROUNDS = 100_000  #: of the loop in one step
+_WORKERS = 16  #: of the default executor; Python's number depends on the computer
 _CANCELLED_TIMERS = 1000  #: after so many cancellations, the queue of events is cleaned
 
 
@@ -73,10 +76,89 @@ class _Selector(selectors.SelectSelector):
         return ready
 
 
-class Loop(BaseSelectorEventLoop):
-    """The event loop of one process. The simulator runs it one step at a time."""
+class BaseLoop(BaseSelectorEventLoop):
+    """What the event loops of a process have in common."""
 
     _ready: deque[asyncio.Handle]
+    _process: Process
+    _report: Callable[[dict[str, Any]], None]
+    _signals: set[int]
+    tasks: dict[int, asyncio.Task[Any]]  #: unfinished, by id: garbage collection must not end one
+    failed: list[asyncio.Task[Any]]  #: tasks that raised an exception in this step
+
+    def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]  # typeshed's is generic
+        """Run the job in a simulated thread, also one that is meant for another process."""
+        if not isinstance(executor, ThreadPoolExecutor):
+            if getattr(self, "_default_executor", None) is None:
+                self.set_default_executor(ThreadPoolExecutor(_WORKERS, "asyncio"))
+            executor = None
+        return super().run_in_executor(executor, func, *args)
+
+    def time(self) -> float:
+        return self._process.read_clock()
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return Future(loop=self)
+
+    def create_task(self, coro: Any, *, name: Any = None, **options: Any) -> asyncio.Task[Any]:
+        if self.get_task_factory() is None:
+            task: asyncio.Task[Any] = Task(
+                coro, loop=self, name=name or f"Task-{next(self._process.numbers)}", **options
+            )
+        else:
+            task = super().create_task(coro, name=name, **options)
+        self.tasks[id(task)] = task
+        task.add_done_callback(self._task_done)
+        return task
+
+    def _task_done(self, task: asyncio.Task[Any]) -> None:
+        self.tasks.pop(id(task), None)
+        if task._log_traceback:
+            self.failed.append(task)
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        self._report(context)
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        if not self._process.dead:
+            super().call_exception_handler(context)
+
+    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
+        self._signals.add(sig)
+
+    def remove_signal_handler(self, sig: int) -> bool:
+        known = sig in self._signals
+        self._signals.discard(sig)
+        return known
+
+    def set_debug(self, enabled: bool) -> None:
+        """Do nothing: debug mode measures real time."""
+
+    def _refuse_process(self, *args: object, **kwargs: object) -> NoReturn:
+        self._process.refuse("starts a process, which cannot be simulated")
+
+    def _refuse_unix(self, *args: object, **kwargs: object) -> NoReturn:
+        self._process.refuse("uses a pipe or a Unix socket; only TCP and UDP are simulated")
+
+    _make_subprocess_transport = _refuse_process
+    _make_read_pipe_transport = _make_write_pipe_transport = _refuse_unix
+    create_unix_server = create_unix_connection = _refuse_unix
+
+    def _make_self_pipe(self) -> None:
+        """Do nothing: the scheduler wakes the loop's thread."""
+
+    def __del__(self) -> None:
+        """Do nothing: the loop holds no real resources."""
+
+    def disconnect(self) -> None:
+        """Make the transports of a dead process inert, so that their finalizers neither warn nor send."""
+        for transport in list(self._transports.values()):  # type: ignore[attr-defined]
+            transport._sock, transport._closing, transport._conn_lost = None, True, 1
+
+
+class Loop(BaseLoop):
+    """The event loop of a process's main thread. The simulator runs it one step at a time."""
+
     _selector: _Selector
     _process_events: Callable[[object], None]
 
@@ -84,12 +166,13 @@ class Loop(BaseSelectorEventLoop):
         self._process, self._machine, self._report = process, process.machine, report
         self._scheduler = process.machine.scheduler
         self._cancellations = 0
-        self._jobs: deque[asyncio.Handle] = deque()
-        self._signals: set[int] = set()
-        self.tasks: dict[int, asyncio.Task[Any]] = {}  #: unfinished, by id: garbage collection must not end one
-        self.failed: list[asyncio.Task[Any]] = []  #: tasks that raised an exception in this step
+        self.jobs: deque[asyncio.Handle] = deque()
+        self._signals = set()
+        self.tasks = {}
+        self.failed = []
+        self.others: dict[BaseLoop, None] = {}  #: the open loops that the program has made
         super().__init__(_Selector(process))
-        self._thread_id = threading.get_ident()
+        self._thread_id = get_ident()
         self._debug = False
 
     def run_until_idle(self) -> None:
@@ -100,9 +183,9 @@ class Loop(BaseSelectorEventLoop):
             if woken:
                 self._process_events(self._selector.select())
             if not ready:
-                if not self._jobs:
+                if not self.jobs:
                     return
-                ready.append(self._jobs.popleft())
+                ready.append(self.jobs.popleft())
             for _ in range(len(ready)):
                 handle = ready.popleft()
                 if not handle._cancelled:
@@ -116,9 +199,6 @@ class Loop(BaseSelectorEventLoop):
         for task in self.tasks.values():
             if task._fut_waiter is None or task._fut_waiter.done():  # type: ignore[attr-defined]
                 yield from reversed(list(awaiting_frames(task.get_coro())))
-
-    def time(self) -> float:
-        return self._process.read_clock()
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> TimerHandle:  # type: ignore[override]
         machine = self._machine
@@ -151,29 +231,14 @@ class Loop(BaseSelectorEventLoop):
                 events += [((event[4].when() - machine.offset) / machine.rate, *event[1:]) for event in timers]
         heapify(self._scheduler.events)
 
-    def create_future(self) -> asyncio.Future[Any]:
-        return Future(loop=self)
-
-    def create_task(self, coro: Any, *, name: Any = None, **options: Any) -> asyncio.Task[Any]:
-        if self.get_task_factory() is None:
-            task: asyncio.Task[Any] = Task(
-                coro, loop=self, name=name or f"Task-{next(self._process.numbers)}", **options
-            )
-        else:
-            task = super().create_task(coro, name=name, **options)
-        self.tasks[id(task)] = task
-        task.add_done_callback(self._task_done)
-        return task
-
-    def _task_done(self, task: asyncio.Task[Any]) -> None:
-        self.tasks.pop(id(task), None)
-        if task._log_traceback:
-            self.failed.append(task)
-
-    def run_in_executor(self, executor: object, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
-        """Run the job in this step, but only when the loop is idle: code that does not await it gets ahead of it."""
+    def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]  # typeshed's is generic
+        """Run the job in a thread. Looking up a name takes no time, and needs none."""
+        threads = self._process.threads
+        if threads is not None and not threads.inline_jobs and func not in (socket.getaddrinfo, socket.getnameinfo):
+            return super().run_in_executor(executor, func, *args)
+        # It runs in this step, but only when the loop is idle: code that does not await it gets ahead of it.
         future, task = self.create_future(), asyncio.current_task(self)
-        self._jobs.append(asyncio.Handle(self._run_job, (future, task, partial(func, *args)), self, Context()))
+        self.jobs.append(asyncio.Handle(self._run_job, (future, task, partial(func, *args)), self, Context()))
         return future
 
     def _run_job(self, future: asyncio.Future[Any], task: asyncio.Task[Any] | None, job: Callable[[], Any]) -> None:
@@ -187,63 +252,26 @@ class Loop(BaseSelectorEventLoop):
         if not future.cancelled():
             settle(outcome)
 
-    def default_exception_handler(self, context: dict[str, Any]) -> None:
-        self._report(context)
-
-    def call_exception_handler(self, context: dict[str, Any]) -> None:
-        if not self._process.dead:
-            super().call_exception_handler(context)
-
-    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
-        self._signals.add(sig)
-
-    def remove_signal_handler(self, sig: int) -> bool:
-        known = sig in self._signals
-        self._signals.discard(sig)
-        return known
-
-    def set_debug(self, enabled: bool) -> None:
-        """Do nothing: debug mode measures real time."""
-
     def stop(self) -> None:
         """End the process after this step, as a program ends when `run_forever` returns."""
         self._process.dies_after_step = True
 
     async def shutdown_default_executor(self, timeout: float | None = None) -> None:
-        """Do nothing: there are no threads."""
-
-    def _refuse_process(self, *args: object, **kwargs: object) -> NoReturn:
-        self._process.refuse("starts a process, which cannot be simulated")
-
-    def _refuse_unix(self, *args: object, **kwargs: object) -> NoReturn:
-        self._process.refuse("uses a pipe or a Unix socket; only TCP and UDP are simulated")
-
-    _make_subprocess_transport = _refuse_process
-    _make_read_pipe_transport = _make_write_pipe_transport = _refuse_unix
-    create_unix_server = create_unix_connection = _refuse_unix
-
-    def _make_self_pipe(self) -> None:
-        """Do nothing: no other thread needs to wake this loop."""
+        """Do nothing: the threads end with the process."""
 
     def _write_to_self(self) -> None:
-        if self._thread_id != threading.get_ident() and not self._process.dead:
+        if self._thread_id != get_ident() and not self._process.dead:
             self._ready.pop()
             raise Halt("a real thread called into a simulated event loop")
-
-    def __del__(self) -> None:
-        """Do nothing: the loop holds no real resources."""
-
-    def disconnect(self) -> None:
-        """Make the transports of a dead process inert, so that their finalizers neither warn nor send."""
-        for transport in list(self._transports.values()):  # type: ignore[attr-defined]
-            transport._sock, transport._closing, transport._conn_lost = None, True, 1
 
     def forget(self) -> None:
         """Drop every reference to the program of a dead process."""
         self.reschedule_timers()
         self._ready.clear()
-        self._jobs.clear()
+        self.jobs.clear()
         self.failed.clear()
+        self.others.clear()
+        self._default_executor = None
         self._selector = _Selector(self._process)
         self.set_exception_handler(None)
         self.set_task_factory(None)

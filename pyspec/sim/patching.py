@@ -19,6 +19,8 @@ _MISSING = object()
 #: These keep the real functions: the simulator, what the import system uses, and test tools.
 _UNTOUCHED = ("pyspec.sim.", "posix.", "_io.", "_socket.", "_signal.", "_pytest.", "hypothesis.", "coverage.")
 _DEPTH = 5  #: module, class, method, tuple of defaults, and a decorator or an object on the way
+_SLOTS = ("__getattribute__", "__setattr__", "__delattr__")  #: Python does not look these up in the class
+_IMMUTABLE = 1 << 8  #: Py_TPFLAGS_IMMUTABLETYPE
 
 
 class Patch(NamedTuple):
@@ -195,6 +197,20 @@ def _assign(owner: Any, name: str, value: object) -> None:
     try:
         setattr(owner, name, value)
     except TypeError:
+        if name in _SLOTS:
+            _assign_slot(owner, name, value)
+            return
         # `datetime` is written in C. A subclass in its place would change `type(...)`, `repr` and pickles.
         gc.get_referents(vars(owner))[0][name] = value
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
+
+
+def _assign_slot(owner: type, name: str, value: object) -> None:
+    """Assign a special method of a class that is written in C. Only `setattr` updates its table of functions."""
+    words = (ctypes.c_ulong * (type.__basicsize__ // ctypes.sizeof(ctypes.c_ulong))).from_address(id(owner))
+    position = list(words).index(owner.__flags__)
+    words[position] &= ~_IMMUTABLE
+    try:
+        setattr(owner, name, value)
+    finally:
+        words[position] |= _IMMUTABLE

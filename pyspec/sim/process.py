@@ -6,18 +6,21 @@ import os
 import sys
 import sysconfig
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import cached_property
 from itertools import count
 from random import Random
 from types import FrameType
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
 from pyspec.sim.records import EndlessStep, Kind, SimulationError, Unsupported
 from pyspec.sim.scheduler import Gate, Scheduler
+
+if TYPE_CHECKING:
+    from pyspec.sim.fibers import Threads
 
 UPTIME = 100_000.0  #: the monotonic clock at time 0; large, because programs use 0 for "long ago"
 _READ_SECONDS = 1e-6  #: so that two readings of a clock differ, as they do on a real machine
@@ -29,6 +32,12 @@ _STANDARD_LIBRARY = sysconfig.get_path("stdlib") + os.sep
 
 class Halt(BaseException):
     """Unwinds the stack of a process that is dead."""
+
+    def __init__(self, *args: object) -> None:
+        # A thread stops where it is: its `finally` and `except` blocks must not run.
+        process = CURRENT.process
+        if process is not None and process.dead and process.threads is not None:
+            process.threads.freeze()
 
 
 class Machine(Gate):
@@ -72,6 +81,9 @@ class Process:
         self.sockets: dict[int, Any] = {}
         self.ports: dict[tuple[int, int], Any] = {}  #: (socket type, port) -> the socket bound to it
         self.woken: dict[int, Any] = {}  #: sockets that may have become ready
+        self.interests: dict[object, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
+        self.threads: Threads | None = None
+        self.socket_timeout: float | None = None  #: of new sockets
         self.cwd: str | None = None  #: None until the program changes its working directory
         self.outer_cwd = ""
         self.job_owner: object = None  #: the coroutine that submitted the executor job which is running
@@ -97,6 +109,10 @@ class Process:
         """Run the process until it is idle."""
         raise NotImplementedError
 
+    def record_error(self, problem: BaseException) -> None:
+        """Note an exception that the program left unhandled."""
+        raise NotImplementedError
+
     def die(self) -> None:
         """End the process: nothing that its code does from now on has an effect."""
         self.dead = True
@@ -106,20 +122,28 @@ class Process:
         machine = self.machine
         if not (self.quiet or self.dead):
             self.clock_reads += 1
-            machine.time += _READ_SECONDS if self.clock_reads < _BUSY_READS else _BUSY_READ_SECONDS
+            if self.clock_reads < _BUSY_READS:
+                machine.time += _READ_SECONDS
+            elif self.threads is not None and self.threads.can_sleep:
+                machine.time += _READ_SECONDS
+                self.threads.count_call()
+            else:
+                machine.time += _BUSY_READ_SECONDS
         return machine.offset + machine.time * machine.rate
 
     def sleep(self, seconds: float) -> None:
-        """Block the whole process for a time on its own clock."""
+        """Block the running thread for a time on the node's clock."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
         if self.dead:
             raise Halt
-        if not self.quiet:
+        if not self.quiet and self.threads is not None and self.threads.can_sleep:
+            self.threads.sleep(seconds)
+        elif not self.quiet:
             self.machine.time += seconds / self.machine.rate
             self.clock_reads += 1
             if self.clock_reads > _MOST_SLEEPS:
-                self.refuse("sleeps in a loop that blocks its event loop; executor jobs must end, too", EndlessStep)
+                self.refuse("sleeps in a loop that blocks its event loop; run that loop in a thread", EndlessStep)
 
     def before_write(self) -> None:
         """Count a file operation that is about to happen, and die here if a kill is due."""
@@ -138,6 +162,8 @@ class Process:
         if not self.dead:
             frames = [*(frames or stack(sys._getframe())), *reversed(list(awaiting_frames(self.job_owner)))]
             places = [(one.f_code.co_filename, one.f_lineno) for one in frames]
+            if self.threads is not None and self.threads.current is not None:
+                places += self.threads.current.origin
             self.fault = kind(message, self.name, *locate(places))
             self.dead = True
         raise Halt
@@ -145,6 +171,10 @@ class Process:
 
 class _Current(threading.local):
     process: Process | None = None
+    # These stay the real ones while those of `threading.local` are patched.
+    __getattribute__ = threading.local.__getattribute__
+    __setattr__ = threading.local.__setattr__
+    __delattr__ = threading.local.__delattr__
 
 
 #: Patched functions are global, so they find the running process here. Other threads see None and are not affected.

@@ -37,11 +37,15 @@ class Conditions:
     unreliable_messages: bool = False  #: whether the three above apply to `Host.send` too
     splitting: float = 0.0  #: probability that a stream's bytes arrive in two pieces
     coalescing: float = 0.0  #: probability that a write to a stream joins the previous one, if that is still in flight
+    stall: float = 0.01  #: the longest time, in seconds, that an executor job takes or a thread stalls
+    preemption: float = 0.0  #: the share of the program's lines before which threads are switched
 
     def __post_init__(self) -> None:
         if not 0 <= self.delay[0] <= self.delay[1] < float("inf"):
             raise ValueError(f"delay must be (least, greatest) in seconds, not {self.delay}")
-        for name in ("loss", "duplication", "reordering", "splitting", "coalescing"):
+        if not 0 <= self.stall < float("inf"):
+            raise ValueError(f"stall must be a time in seconds, not {self.stall}")
+        for name in ("loss", "duplication", "reordering", "splitting", "coalescing", "preemption"):
             if not 0 <= getattr(self, name) <= 1:
                 raise ValueError(f"{name} must be a probability, not {getattr(self, name)}")
 
@@ -57,6 +61,10 @@ class ProgramError(NamedTuple):
     in_start: bool  #: `start` itself raised it, so the node has no program
 
 
+class Deadlock(Exception):
+    """Threads of a node wait for each other. It is listed in `errors`; the message has the lines of each thread."""
+
+
 class SimulationError(Exception):
     """The program did something that cannot be simulated. `Simulation.run` raises it, whatever the program catches."""
 
@@ -70,7 +78,7 @@ class SimulationError(Exception):
 
 
 class Unsupported(SimulationError):
-    """The program started a thread or a process, blocked, or tried to reach the real network."""
+    """The program started a process, used a library that works outside Python, or tried to reach the real network."""
 
 
 class EndlessStep(SimulationError):

@@ -10,20 +10,32 @@ import shutil
 import sys
 import tempfile
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache, partial
 from heapq import heappop
 from operator import call
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Self
 
-from pyspec.sim import clocks, files, guards, randomness, socket_module
+from pyspec.sim import (
+    clocks,
+    files,
+    guards,
+    locks,
+    polling,
+    randomness,
+    socket_module,
+    thread_locals,
+    thread_loop,
+    threads,
+)
 from pyspec.sim.addresses import Directory
 from pyspec.sim.cleanup import COLLECTOR, muted
 from pyspec.sim.disk import Disk
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
+from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.network import Link, Network
 from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
@@ -39,7 +51,8 @@ _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
 @cache
 def _patcher() -> Patcher:
     guards.install_audit_hook()
-    return Patcher(patch for module in (clocks, randomness, files, socket_module, guards) for patch in module.patches())
+    modules = (clocks, randomness, files, socket_module, polling, locks, threads, thread_locals, thread_loop, guards)
+    return Patcher(patch for module in modules for patch in module.patches())
 
 
 def parent_folder() -> str:
@@ -70,8 +83,14 @@ class Simulation:
         addresses: Mapping[str, tuple[str, int]] | None = None,
         sector_size: int = 512,
         step_seconds: float = 5.0,
+        inline_jobs: bool = False,
+        unpreempted: Collection[CodeType] = (),
     ) -> None:
-        """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time."""
+        """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time.
+
+        With `inline_jobs`, an executor job or a wait with a timeout blocks its node, as in releases up to 0.3. Threads
+        are not switched between the lines of the functions in `unpreempted`.
+        """
         if isinstance(nodes, str) or not nodes or len(set(nodes)) != len(nodes):
             raise ValueError(f"nodes must be a list of different names, not {nodes!r}")
         if unknown := sorted(set(addresses or ()) - set(nodes)):
@@ -89,6 +108,8 @@ class Simulation:
         directory = Directory(list(self._machines.values()), addresses)
         self._network = Network(self._scheduler, directory, conditions or Conditions(), str(seed))
         self._run = Run(self._network, self._machines, observer)
+        self._run.inline_jobs = inline_jobs
+        self._run.unpreempted = unpreempted
         self._requests: deque[Callable[[], object]] = deque()
         self._resources: ExitStack | None = None
         self._entered = self._busy = self._stopping = False
@@ -104,6 +125,7 @@ class Simulation:
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
+            guard_loaded_libraries()
             generators = _patcher().apply(self._start)
             resources.callback(_patcher().undo)
             for generator in generators:  # they were seeded before the simulation, perhaps by the operating system
@@ -145,6 +167,16 @@ class Simulation:
         return self._run.losses
 
     @property
+    def has_threads(self) -> bool:
+        """Whether any node has started a thread."""
+        return self._run.stalls.has_threads
+
+    @property
+    def preemptions(self) -> int:
+        """How often a thread was switched between two lines."""
+        return self._run.stalls.preemptions
+
+    @property
     def conditions(self) -> Conditions:
         """The network conditions. A new value applies to what is sent afterwards."""
         return self._network.conditions
@@ -172,6 +204,11 @@ class Simulation:
     def is_up(self, node: str) -> bool:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
+
+    def is_midway(self, node: str) -> bool:
+        """Return whether a thread of the node is stalled, or holds a lock that the observer has just taken."""
+        process = self._process(self._machine(node))
+        return process is not None and (bool(process.threads.stalled) or process.threads.observer_met_lock)
 
     def at(self, time: float, callback: Callable[[], object]) -> None:
         """Call the callback at a virtual time, outside any node."""
@@ -330,7 +367,7 @@ class Simulation:
 
         def run(process: Incarnation) -> None:
             if process.started and not process.dead:
-                process.run("client", None, None, function, process.program)
+                process.call(function)
 
         if process is not None and process.started and not machine.reasons:
             run(process)

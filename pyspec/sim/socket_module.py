@@ -1,23 +1,21 @@
-"""Versions of `socket.socket`, name resolution and `select` for the simulated network."""
+"""Versions of `socket.socket` and of name resolution for the simulated network."""
 
 from __future__ import annotations
 
 import asyncio.constants
-import select
 import socket
-from collections.abc import Iterable, Iterator
-from selectors import EVENT_READ, EVENT_WRITE
+from collections.abc import Iterator
 from typing import Any
 
 from pyspec.sim.addresses import LOOPBACK, WILDCARDS
 from pyspec.sim.host import Node
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt
+from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import DatagramSocket, Socket, StreamSocket, refuse_address
 
 _PROTOCOLS = {socket.SOCK_STREAM: socket.IPPROTO_TCP, socket.SOCK_DGRAM: socket.IPPROTO_UDP}
 _CLASSES: dict[int, type[Socket]] = {socket.SOCK_STREAM: StreamSocket, socket.SOCK_DGRAM: DatagramSocket}
-_POLL_EVENTS = ((select.POLLIN, EVENT_READ), (select.POLLOUT, EVENT_WRITE))
 _NONBLOCK, _CLOEXEC = (int(getattr(socket, name, 0)) for name in ("SOCK_NONBLOCK", "SOCK_CLOEXEC"))
 
 
@@ -31,8 +29,8 @@ def _new_socket(
         simulated = _CLASSES.get(socket.SOCK_STREAM if type == -1 else int(type) & ~_NONBLOCK & ~_CLOEXEC)
         if simulated is not None:
             made = simulated.open(process, process.network, socket.AF_INET if family == -1 else family)
-            made.setblocking(type == -1 or not int(type) & _NONBLOCK)
-            return made
+            made.settimeout(process.socket_timeout if type == -1 or not int(type) & _NONBLOCK else 0.0)
+            return SocketHandle.of(made) if process.threads is not None and process.threads.can_sleep else made
     return socket.SocketType.__new__(cls)  # inside a node, the audit hook refuses to open it
 
 
@@ -61,54 +59,10 @@ def _gethostbyaddr(node: Node, host: str) -> tuple[str, list[str], list[str]]:
     return host, [], [_ip_of(node, host)]
 
 
-def _number(item: Any) -> int:
-    return item if isinstance(item, int) else int(item.fileno())
-
-
-def _is_ready(node: Node, item: Any, event: int) -> bool:
-    found = node.sockets.get(_number(item))
-    return found is not None and bool(found.ready() & event)
-
-
-def _wait(node: Node, seconds: float | None) -> None:
-    """Let a timeout pass: nothing can arrive while the node is inside a step."""
-    if seconds is None:
-        node.refuse("waits for a socket without a timeout, which would stop all nodes")
-    node.sleep(seconds)
-
-
-def _select(node: Node, read: Iterable[Any], write: Iterable[Any], _: object, timeout: float | None = None) -> Any:
-    readable = [item for item in read if _is_ready(node, item, EVENT_READ)]
-    writable = [item for item in write if _is_ready(node, item, EVENT_WRITE)]
-    if not readable and not writable:
-        _wait(node, timeout)
-    return readable, writable, []
-
-
-class _Poll:
-    """What `select.poll` returns inside a node."""
-
-    def __init__(self, node: Node) -> None:
-        self._node = node
-        self._masks: dict[int, int] = {}
-
-    def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT, /) -> None:
-        self._masks[_number(fd)] = eventmask
-
-    modify = register
-
-    def unregister(self, fd: Any, /) -> None:
-        del self._masks[_number(fd)]
-
-    def poll(self, timeout: float | None = None, /) -> list[tuple[int, int]]:
-        found = []
-        for number, mask in self._masks.items():
-            ready = sum(flag for flag, event in _POLL_EVENTS if mask & flag and _is_ready(self._node, number, event))
-            if ready:
-                found.append((number, ready))
-        if not found:
-            _wait(self._node, None if timeout is None or timeout < 0 else timeout / 1000)
-        return found
+def _socket_pair(node: Node, family: int | None = None, type: int = socket.SOCK_STREAM, proto: int = 0) -> Any:
+    if type != socket.SOCK_STREAM:
+        node.refuse("uses a pair of datagram sockets, which is not simulated")
+    return tuple(map(SocketHandle.of, StreamSocket.open_pair(node, node.network)))
 
 
 def patches() -> Iterator[Patch]:
@@ -122,5 +76,6 @@ def patches() -> Iterator[Patch]:
     yield substitute(socket, "gethostname", lambda node: node.name)
     # With faults, writes to a broken connection are routine; asyncio would log a warning for each.
     yield Patch(asyncio.constants, "LOG_THRESHOLD_FOR_CONNLOST_WRITES", float("inf"))
-    yield substitute(select, "select", _select)
-    yield substitute(select, "poll", _Poll)
+    yield substitute(socket, "socketpair", _socket_pair)
+    yield substitute(socket, "setdefaulttimeout", lambda node, timeout: setattr(node, "socket_timeout", timeout))
+    yield substitute(socket, "getdefaulttimeout", lambda node: node.socket_timeout)

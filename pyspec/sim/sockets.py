@@ -5,15 +5,19 @@ from __future__ import annotations
 import errno
 import os
 import socket
+import sys
 from collections import deque
 from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, NoReturn
 
 from pyspec.sim.addresses import LOOPBACK, WILDCARDS, is_local
+from pyspec.sim.fibers import Fiber, running_threads
 from pyspec.sim.network import Channel, Link, Network, Packet, note_sending
+from pyspec.sim.preemption import synchronize
 from pyspec.sim.process import Halt, Process
 from pyspec.sim.records import Kind
+from pyspec.sim.socket_handles import SocketHandle
 
 FIRST_DESCRIPTOR = 1 << 24  #: far above real descriptors, so a system call on a simulated socket fails
 _EPHEMERAL_PORTS = range(32768, 61000)
@@ -61,6 +65,8 @@ class Socket(socket.socket):
         self.error = 0
         self.inbox: deque[Packet] = deque()
         self.awaited = 0  #: the events that the loop's selector waits for
+        self.waiters: list[Fiber] = []  #: the threads that wait for it
+        self._closes_with_files = False
 
     family = property(lambda self: self._family)
     type = property(lambda self: self.kind)
@@ -86,13 +92,30 @@ class Socket(socket.socket):
         return self._timeout != 0
 
     def settimeout(self, value: float | None, /) -> None:
-        self._timeout = value
+        if value is not None and value < 0:
+            raise ValueError("Timeout value out of range")
+        self._timeout = None if value is None else float(value)
 
     def gettimeout(self) -> float | None:
         return self._timeout
 
     def set_inheritable(self, inheritable: bool) -> None:
         """Do nothing: a node has no child processes."""
+
+    def get_inheritable(self) -> bool:
+        return False
+
+    def dup(self) -> NoReturn:
+        self.process.refuse("uses dup, detach or recvmsg of a socket, which are not simulated")
+
+    detach = dup
+
+    def recvmsg(self, *args: object) -> NoReturn:
+        self.dup()
+
+    def sendfile(self, file: Any, offset: int = 0, count: int | None = None) -> int:
+        file.seek(offset)
+        return self.send(file.read(count))
 
     def setsockopt(self, level: int, option: int, value: Any, length: int | None = None, /) -> None:
         self._options[level, option] = value
@@ -131,10 +154,14 @@ class Socket(socket.socket):
         try:
             self.connect(address)
         except OSError as problem:
-            return problem.errno or errno.EINVAL
+            return problem.errno or errno.EAGAIN  # a timeout has no number
         return 0
 
     def sendall(self, data: Any, flags: int = 0, /) -> None:
+        threads = running_threads()
+        if threads is not None and threads.is_used:
+            caller = sys._getframe(1)
+            synchronize(threads, caller.f_back if caller.f_code.co_name == "<lambda>" else caller)
         self.send(data)
 
     def sendmsg(self, buffers: Any, *_: Any) -> int:
@@ -147,6 +174,17 @@ class Socket(socket.socket):
         return len(data)
 
     def close(self) -> None:
+        """Close the socket, once the files from `makefile` are closed too."""
+        self._closes_with_files = True
+        if self._io_refs <= 0:
+            self._close_now()
+
+    def _decref_socketios(self) -> None:
+        self._io_refs -= 1
+        if self._closes_with_files:
+            self.close()
+
+    def _close_now(self) -> None:
         self._closed = True
         self.process.sockets.pop(self.number, None)
         if self.local is not None and self.process.ports.get((self.kind, self.local[1])) is self:
@@ -154,17 +192,45 @@ class Socket(socket.socket):
 
     def abandon(self) -> None:
         """Close the socket of a process that has died, as its operating system would."""
-        self.close()
+        self._close_now()
 
     def ready(self) -> int:
         """Return the selector events that would not block."""
         return EVENT_READ | EVENT_WRITE if self.inbox or self.error else EVENT_WRITE
 
     def _wake(self, kind: Kind, sender: str, data: object) -> None:
-        """Run a step of the process if its loop waits for what has happened."""
-        if self.awaited & self.ready():
+        """Run a step of the process if its loop or a thread waits for what has happened."""
+        is_awaited = self.awaited & self.ready()
+        if is_awaited:
             self.process.woken[self.number] = self
+        if (self.waiters and self._wake_threads()) or is_awaited:
             self.process.step(kind, sender, data)
+
+    def _wake_threads(self) -> bool:
+        process, events = self.process, self.ready()
+        fibers = [fiber for fiber in self.waiters if process.interests[fiber].get(self.number, 0) & events]
+        assert process.threads is not None
+        process.threads.wake_from_outside(fibers)
+        return bool(fibers)
+
+    def _wait_until(self, event: int, flags: int = 0) -> None:
+        """Block until the socket is ready, unless it is non-blocking. Raises TimeoutError."""
+        process, threads = self.process, running_threads()
+        if threads is None or self.ready() & event:
+            return
+        if self._timeout == 0 or flags & socket.MSG_DONTWAIT:
+            threads.count_call()
+            return
+        fiber, machine = threads.me, process.machine
+        end = None if self._timeout is None else machine.time + self._timeout / machine.rate
+        while not self.ready() & event:
+            self.waiters.append(fiber)
+            process.interests[fiber] = {self.number: event}
+            in_time = threads.wait(None if end is None else max(end - machine.time, 0) * machine.rate)
+            self.waiters.remove(fiber)
+            del process.interests[fiber]
+            if not in_time and not self.ready() & event:
+                raise TimeoutError("timed out")
 
     def _shown(self, address: Address) -> Any:
         return (*address, 0, 0) if self._family == socket.AF_INET6 else address
@@ -212,8 +278,8 @@ class Socket(socket.socket):
             raise _error(code)
 
     def _would_block(self, code: int = errno.EAGAIN) -> NoReturn:
-        if self._timeout != 0:
-            self.process.refuse("waits on a blocking socket, which would stop all nodes; use asyncio's streams")
+        if self._timeout != 0 and running_threads() is None:
+            self.process.refuse("waits on a blocking socket in an observer or while a module is imported")
         raise _error(code)
 
 
@@ -247,6 +313,7 @@ class DatagramSocket(Socket):
 
     def recvfrom(self, size: int, flags: int = 0, /) -> tuple[bytes, Any]:
         self._check_usable()
+        self._wait_until(EVENT_READ, flags)
         self._raise_pending_error()
         if not self.inbox:
             self._would_block()
@@ -256,6 +323,10 @@ class DatagramSocket(Socket):
 
     def recv(self, size: int, flags: int = 0, /) -> bytes:
         return self.recvfrom(size, flags)[0]
+
+    def shutdown(self, how: int, /) -> None:
+        if self.remote is None:
+            raise _error(errno.ENOTCONN)
 
     def recvfrom_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> tuple[int, Any]:
         data, sender = self.recvfrom(nbytes or len(buffer), flags)
@@ -292,6 +363,16 @@ class StreamSocket(Socket):
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
 
+    @classmethod
+    def open_pair(cls, process: Process, network: Network) -> tuple[StreamSocket, StreamSocket]:
+        """Return two sockets of a process that are connected to each other."""
+        one, other = (cls.open(process, network, socket.AF_INET) for _ in range(2))
+        for end, peer in ((one, other), (other, one)):
+            end.local = peer.remote = LOOPBACK, end._free_port()
+            end._peer = peer
+            end._attach(network.link(process.machine, process.machine))
+        return one, other
+
     def ready(self) -> int:
         if self._connecting:
             return 0
@@ -306,25 +387,34 @@ class StreamSocket(Socket):
 
     def accept(self) -> tuple[socket.socket, Any]:
         self._check_usable()
+        if self._backlog is not None:
+            self._wait_until(EVENT_READ)
+        if self._backlog is None or self._got_end:
+            raise _error(errno.EINVAL)
         if not self._backlog:
             self._would_block()
         connection = self._backlog.popleft()
-        return connection, connection.getpeername()
+        connection.settimeout(self.process.socket_timeout)
+        is_threaded = self._timeout != 0 or (self.process.threads is not None and self.process.threads.can_sleep)
+        return SocketHandle.of(connection) if is_threaded else connection, connection.getpeername()
 
     def connect(self, address: Any, /) -> None:
         remote = self._resolve(address)
-        if self._channel is not None:
+        if self._channel is not None and (self._peer is not None or self._timeout == 0 or self._connecting):
             self._raise_pending_error()
             raise _error(errno.EALREADY if self._connecting else errno.EISCONN)
         link = self._route(*remote)
-        if self._timeout == 0:
-            self.local, self.remote, self._connecting = self._source(remote[0]), remote, True
-            self._attach(link)
-            if link.is_cut:
-                self.break_connection(max(self.network.conditions.delay[1], 0.001))
-            else:
-                self._send_control(self._reach_listener)
-        self._would_block(errno.EINPROGRESS)
+        self.local, self.remote, self._connecting = self._source(remote[0]), remote, True
+        self._is_reset = False  # a blocking socket may try again after it was refused
+        self._attach(link)
+        if link.is_cut:
+            self.break_connection(max(self.network.conditions.delay[1], 0.001))
+        else:
+            self._send_control(self._reach_listener)
+        self._wait_until(EVENT_WRITE)
+        if self._connecting:
+            self._would_block(errno.EINPROGRESS)
+        self._raise_pending_error()
 
     def send(self, data: Any, flags: int = 0, /) -> int:
         channel, peer, process = self._channel, self._peer, self.process
@@ -347,8 +437,10 @@ class StreamSocket(Socket):
     def recv(self, size: int, flags: int = 0, /) -> bytes:
         self._check_usable()
         inbox, data = self.inbox, b""
+        if not inbox and size and self._channel is not None:
+            self._wait_until(EVENT_READ, flags)
         if not inbox:
-            return self._read_nothing()
+            return self._read_nothing() if size else b""
         if flags and flags & socket.MSG_PEEK:
             return b"".join(packet.data for packet in inbox)[:size]
         while inbox and len(data) < size:
@@ -359,18 +451,33 @@ class StreamSocket(Socket):
                 packet.data = packet.data[room:]
             else:
                 inbox.popleft()
+            if flags and flags & socket.MSG_WAITALL and self._timeout is None and len(data) < size:
+                self._wait_until(EVENT_READ)
         return data
+
+    def recvfrom(self, size: int, flags: int = 0, /) -> tuple[bytes, Any]:
+        return self.recv(size, flags), None
 
     def shutdown(self, how: int, /) -> None:
         self._check_usable()
-        if self._peer is None or self._is_reset:
+        if (self._peer is None and self._backlog is None) or self._is_reset:
             raise _error(errno.ENOTCONN)
-        if how != socket.SHUT_RD:
+        if how != socket.SHUT_RD and self._peer is not None:
             self._send_end()
+        if how != socket.SHUT_WR:
+            self._stop_reading()
 
-    def close(self) -> None:
+    def _stop_reading(self) -> None:
+        """End the wait of other threads for data or connections."""
+        self._got_end = True
+        if self.waiters:
+            self._wake_threads()
+
+    def _close_now(self) -> None:
         if not self.process.dead:
             self._close(abort=bool(self.inbox))
+            if self.waiters and self._peer is not None:  # on Linux, the read would end when the peer closes
+                self._stop_reading()
 
     def abandon(self) -> None:
         self._close(abort=bool(self.inbox) or self.process.power_loss)
@@ -390,7 +497,7 @@ class StreamSocket(Socket):
     def _close(self, abort: bool) -> None:
         if self._closed:
             return
-        Socket.close(self)
+        Socket._close_now(self)
         for connection in self._backlog or ():
             connection._close(abort=True)
         if self._peer is not None and not self._is_reset:
@@ -467,6 +574,7 @@ class StreamSocket(Socket):
             self.inbox.append(packet)
             if self.awaited:
                 self.process.woken[self.number] = self
+            if (self.waiters and self._wake_threads()) or self.awaited:
                 self.process.step("message", packet.channel.link.source.name, packet.data)
 
     def _receive_end(self, packet: Packet) -> None:

@@ -15,7 +15,7 @@ from pyspec.sim.records import EndlessStep
 
 _TICKS = 10
 _PATIENCE = 12  #: a step may take this many times its CPU limit in real time, since the computer may be busy
-_CALLERS = ("run_until_idle", "close_coroutine")  #: the simulator's functions that run the program's code
+_CALLERS = ("run_until_idle", "run_thread", "close_coroutine")  #: the simulator's functions that run the program's code
 
 
 @contextmanager
@@ -26,7 +26,7 @@ def watchdog(seconds: float) -> Iterator[None]:
             computing = f"has computed for {seconds:g} seconds in one step"
             timers.enter_context(_timer(signal.ITIMER_VIRTUAL, signal.SIGVTALRM, seconds, computing))
             if signal.getsignal(signal.SIGALRM) == signal.SIG_DFL:  # test runners use it for their own time limits
-                blocked = f"has been blocked for {_PATIENCE * seconds:g} seconds, perhaps on a lock or a pipe"
+                blocked = f"has been blocked for {_PATIENCE * seconds:g} seconds, perhaps on a pipe or in a C extension"
                 timers.enter_context(_timer(signal.ITIMER_REAL, signal.SIGALRM, _PATIENCE * seconds, blocked))
         yield
 

@@ -1,0 +1,411 @@
+"""The threads of one process, as greenlets, and the scheduler that decides which of them runs.
+
+Only one thread runs at a time, and it gives way only inside this module, so a seed determines the order. Within a step
+the order is that of PCT (Burckhardt et al., ASPLOS 2010): each thread draws a priority, the highest that can run does,
+and at a few random points the running thread drops below all that have not dropped. A step has no known length, so each
+point is such a change point with a fixed probability.
+
+Messages arrive at different times, so their handlers would never meet within a step. A thread may therefore also
+*stall* at a change point, while time passes. Its node is then in the middle of a change, and must not be observed.
+"""
+
+from __future__ import annotations
+
+import math
+from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_loop, current_task
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import cached_property
+from itertools import count
+from operator import attrgetter
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from greenlet import getcurrent, greenlet
+
+from pyspec.sim.cleanup import unwind
+from pyspec.sim.network import Network
+from pyspec.sim.process import CURRENT, Halt, Process
+
+if TYPE_CHECKING:
+    from threading import Thread
+
+#: Each incarnation draws one of these as the probability of a change point: for steps of few points, and of many.
+_CHANGE_RATES = (0.25, 0.06, 0.015, 0.004)
+#: A thread that makes so many calls without waiting is polling. It then sleeps for a slice after every few calls.
+_POLLING_CALLS, _CALLS_IN_SLICE = 3000, 20
+_SHORTEST_SLICE, _LONGEST_SLICE = 0.001, 0.016
+_PRIORITY = attrgetter("priority")
+
+
+class Fiber:
+    """One simulated thread."""
+
+    def __init__(self, body: Callable[[], object], thread: Thread | None) -> None:
+        self.greenlet = greenlet(body)
+        self.thread = thread  #: None if it acts as the main thread
+        self.priority = 0.0
+        self.priority_step = -1
+        self.is_waiting = True
+        self.is_done = False
+        self.is_traced = False
+        self.is_plain = False  #: it is inside a plain `start` or `client`, which may run an event loop of its own
+        self.timed_out = False
+        self.waits = 0  #: tells the timeout of this wait from those of earlier ones
+        self.calls_left = _POLLING_CALLS
+        self.slice = _SHORTEST_SLICE
+        self.lock_count = 0
+        self.awaited: object = None  #: the lock or fiber that it waits for without a timeout
+        self.host: Fiber | None = None  #: stands still until this fiber ends or waits
+        self.origin: list[tuple[str, int]] = []  #: the line that started it, or submitted its job
+        self.locals: dict[int, tuple[object, dict[str, Any]]] = {}
+
+    def is_alive(self) -> bool:
+        """Return whether the thread has neither ended nor been killed."""
+        return not self.is_done
+
+
+class Stalls:
+    """The periods in which threads stall. All nodes share them, so that between two all nodes can be observed."""
+
+    def __init__(self) -> None:
+        self.end = 0.0
+        self.next_start = 0.0
+        self.preemptions = 0  #: switches between two lines
+        self.has_threads = False
+
+
+class Threads:
+    """Runs the threads of a process. The main thread runs the node's event loop."""
+
+    def __init__(self, process: Process, network: Network, stalls: Stalls, loop: Any, inline_jobs: bool) -> None:
+        self.process = process
+        self.network = network
+        self.stalls = stalls
+        self.inline_jobs = inline_jobs
+        self._loop = loop
+        self._hub = getcurrent()
+        self.main = Fiber(self._serve_loop, None)
+        self._is_idle = True  #: the main thread's loop has nothing to do
+        self.current: Fiber | None = None
+        self.fibers: dict[Fiber, None] = {self.main: None}
+        self.is_used = False  #: the program has started a thread
+        self.may_stall = True
+        self.imports = 0  #: in progress; Python's locks for them are shared by all nodes
+        self.numbers = count(1)
+        self.names = count(1)
+        self.held: dict[object, Any] = {}  #: lock -> its holder
+        self.handed_over: set[object] = set()  #: locks that one thread has taken and another released
+        self.observer_met_lock = False
+        self.stalled: list[Fiber] = []
+        self.watchers: dict[Fiber, Callable[[], object]] = {}  #: wait for something that cannot wake them
+        self.pools: dict[object, Any] = {}  #: an executor from outside the node -> the node's own copy
+        self.before_resuming: Callable[[Fiber], None] | None = None
+        self._queues: dict[object, list[Fiber]] = {}
+        self._runnable: list[Fiber] = []
+        self._is_ending = False
+
+    @cached_property
+    def random(self) -> Callable[[], float]:
+        """The generator for all choices of the scheduler."""
+        return Random(f"{self.process.seed} threads").random
+
+    @cached_property
+    def _change_rate(self) -> float:
+        return _CHANGE_RATES[int(self.random() * len(_CHANGE_RATES))]
+
+    @property
+    def me(self) -> Fiber:
+        """The thread that is running."""
+        assert self.current is not None
+        return self.current
+
+    @property
+    def can_sleep(self) -> bool:
+        """Whether a sleep lets something else run. If not, it is cheaper to move the node's clock."""
+        return self.current is not None and (self.is_used or not (self.current is self.main or self.inline_jobs))
+
+    def run_until_idle(self) -> None:
+        """Run threads until all of them wait, or the process dies."""
+        process, runnable, loop = self.process, self._runnable, self._loop
+        earlier = self.stalled[:] if self.stalled else None
+        has_run = False
+        while not process.dead:
+            if self._is_idle and (loop._ready or process.woken or loop.jobs):
+                self._is_idle = False
+                self.wake(self.main)
+            if runnable:
+                fiber = runnable.pop() if len(runnable) == 1 else self._pop_highest()
+                self._resume(fiber)
+                has_run = True
+            elif earlier and has_run:  # what they were to race with may just have happened
+                for fiber in earlier:
+                    if fiber in self.stalled and self.random() < 0.5:
+                        self.wake(fiber)
+                earlier = None
+            elif not (self.watchers and self._wake_watchers()):
+                return
+
+    def _pop_highest(self) -> Fiber:
+        fiber = max(self._runnable, key=_PRIORITY)
+        self._runnable.remove(fiber)
+        return fiber
+
+    def _wake_watchers(self) -> bool:
+        for fiber, is_ready in list(self.watchers.items()):
+            if is_ready():
+                self.wake(fiber)
+        return bool(self._runnable)
+
+    def _resume(self, fiber: Fiber) -> None:
+        if self.before_resuming is not None:
+            self.before_resuming(fiber)
+        self.current = fiber
+        try:
+            fiber.greenlet.switch()
+        finally:
+            self.current = None
+            if fiber is not self.main or not self._is_idle:
+                _set_running_loop(self._loop)
+
+    def _serve_loop(self) -> None:
+        main = self.main
+        while not self.process.dead:
+            self._loop.run_until_idle()
+            if self.process.dead:
+                return
+            self._is_idle = main.is_waiting = True
+            main.calls_left = _POLLING_CALLS
+            self._hub.switch()
+
+    def spawn(self, function: Callable[[], object], thread: Thread | None, loop: Any = None) -> Fiber:
+        """Make a thread that can run from now on. `loop` is the event loop that it sees as running."""
+
+        def run_thread() -> None:
+            _set_running_loop(loop)
+            try:
+                function()
+            finally:
+                fiber.is_done = True
+                fiber.locals.clear()
+                self.fibers.pop(fiber, None)
+                self._release_host(fiber)
+                self.notify(fiber)
+
+        fiber = Fiber(run_thread, thread)
+        fiber.greenlet.parent = self._hub
+        self.fibers[fiber] = None
+        self.wake(fiber)
+        return fiber
+
+    def call_as_guest(self, function: Callable[[], object], thread: Thread | None) -> None:
+        """Call a function in place of the running thread, which goes on as soon as the function ends or waits."""
+        guest = self.spawn(function, thread, self._loop)
+        guest.host = self.me
+        guest.is_plain = True
+        self._suspend(None)
+
+    def _release_host(self, fiber: Fiber) -> None:
+        if fiber.host is not None:
+            self.wake(fiber.host)
+            fiber.host = None
+
+    def wake(self, fiber: Fiber) -> None:
+        """Let a thread that waits run again."""
+        if fiber.is_waiting:
+            fiber.is_waiting = False
+            fiber.awaited = None
+            if self.is_used and fiber.priority_step != self.process.step_index:
+                fiber.priority_step = self.process.step_index
+                fiber.priority = self.random()
+            self._runnable.append(fiber)
+
+    def wait(self, seconds: float | None) -> bool:
+        """Wait for `wake`, for at most a time on the node's clock; return whether it came."""
+        fiber = self.me
+        fiber.calls_left = _POLLING_CALLS
+        fiber.slice = _SHORTEST_SLICE
+        self._release_host(fiber)
+        return self._suspend(seconds)
+
+    def wait_for(self, key: object, seconds: float | None) -> bool:
+        """Wait for `notify(key)`; return whether it came in time."""
+        fiber = self.me
+        queue = self._queues.setdefault(key, [])
+        queue.append(fiber)
+        self.wait(seconds)
+        if fiber not in queue:  # also if the time was up: a notification must not get lost
+            return True
+        queue.remove(fiber)
+        if not queue:
+            del self._queues[key]
+        return False
+
+    def notify(self, key: object, most: int | None = None) -> None:
+        """Wake the threads that wait for a key, or the first few of them."""
+        if queue := self._queues.get(key):
+            for fiber in queue[:most]:
+                self.wake(fiber)
+            del queue[:most]
+            if not queue:
+                del self._queues[key]
+
+    def sleep(self, seconds: float) -> None:
+        """Let the other threads, and time, go on."""
+        if seconds > 0:
+            self.wait(seconds)
+        else:
+            self.count_call()
+            self.me.priority = self.random() - 1
+            self._give_way()
+
+    def _suspend(self, seconds: float | None) -> bool:
+        fiber, machine = self.me, self.process.machine
+        if self.process.dead:
+            raise Halt
+        fiber.waits += 1
+        fiber.is_waiting = True
+        fiber.timed_out = False
+        if seconds is not None and seconds < math.inf:
+            time = machine.time + seconds / machine.rate
+            machine.scheduler.add(
+                time, machine, self._time_out, (fiber, fiber.waits, machine.offset + time * machine.rate)
+            )
+        self._switch()
+        return not fiber.timed_out
+
+    def _time_out(self, timeout: tuple[Fiber, int, float]) -> None:
+        fiber, wait, due = timeout
+        if fiber.waits != wait or not fiber.is_waiting or self.process.dead:
+            return
+        machine = self.process.machine
+        time = (due - machine.offset) / machine.rate
+        if time > machine.scheduler.now + 1e-6:  # the clock has been slowed down
+            machine.scheduler.add(time, machine, self._time_out, timeout)
+            return
+        fiber.timed_out = True
+        self.wake_from_outside([fiber])
+        self.process.step("timer")
+
+    def wake_from_outside(self, fibers: list[Fiber]) -> None:
+        """Wake threads just before a step, with priorities for that step."""
+        for fiber in fibers:
+            fiber.priority_step = -1
+            self.wake(fiber)
+
+    def _switch(self) -> None:
+        # asyncio keeps the running loop, and from Python 3.14 on the running task, for each real thread.
+        loop = _get_running_loop()
+        task = None if loop is None else current_task(loop)
+        if task is not None:
+            _leave_task(loop, task)
+        self._hub.switch()
+        _set_running_loop(loop)
+        if task is not None:
+            _enter_task(loop, task)
+
+    @contextmanager
+    def outside_loop(self) -> Iterator[None]:
+        """Hide the node's event loop from a plain function that runs a loop of its own."""
+        fiber, loop = self.me, _get_running_loop()
+        if not fiber.is_plain or loop is not self._loop:
+            yield
+            return
+        task = current_task(loop)
+        if task is not None:
+            _leave_task(loop, task)
+        _set_running_loop(None)
+        try:
+            yield
+        finally:
+            _set_running_loop(loop)
+            if task is not None:
+                _enter_task(loop, task)
+
+    def reach_point(self) -> None:
+        """Mark a place at which the program synchronizes, and so at which another thread may go first."""
+        if self.imports or self.process.dead:
+            return
+        if self.random() < self._change_rate:
+            self.change_thread()
+        elif self._runnable or self._is_idle:
+            self._give_way()
+
+    def change_thread(self) -> bool:
+        """Put the running thread behind the others, or stall it; return whether that let anything else happen."""
+        self.me.priority = self.random() - 1
+        return self._stall() or self._give_way()
+
+    def _give_way(self) -> bool:
+        fiber = self.me
+        if self._is_idle and self._loop._ready:
+            self._is_idle = False
+            self.wake(self.main)
+        if not any(other.priority > fiber.priority for other in self._runnable):
+            return False
+        self._runnable.append(fiber)
+        self._switch()
+        return True
+
+    def _stall(self) -> bool:
+        fiber, stalls, machine = self.me, self.stalls, self.process.machine
+        longest = self.network.conditions.stall
+        if not (longest and self.may_stall) or (self._runnable and self.random() < 0.5):
+            return False
+        if machine.time >= stalls.next_start:
+            length = longest * self.random()
+            stalls.end = machine.time + length
+            stalls.next_start = stalls.end + length
+        elif machine.time >= stalls.end:
+            return False
+        self.stalled.append(fiber)
+        self._suspend((stalls.end - machine.time) * machine.rate)
+        self.stalled.remove(fiber)
+        return True
+
+    def count_call(self) -> None:
+        """Note a call with which a thread can poll. A thread that does so must not keep time from passing."""
+        fiber = self.me
+        fiber.calls_left -= 1
+        if fiber.calls_left > 0 or self.imports or not self.can_sleep:
+            return
+        if fiber.lock_count and fiber.calls_left > -_POLLING_CALLS:  # what it polls for may need that lock
+            return
+        seconds = fiber.slice
+        self.wait(seconds)
+        fiber.calls_left = _CALLS_IN_SLICE
+        fiber.slice = min(2 * seconds, _LONGEST_SLICE)
+
+    def freeze(self) -> None:
+        """Stop the running thread of a dead process for good, unless it is the main one, which ends the step."""
+        fiber = self.current
+        if fiber is not None and fiber is not self.main and not self._is_ending and getcurrent() is fiber.greenlet:
+            self._hub.switch()
+
+    def end(self) -> None:
+        """Free the threads of a dead process, without running another line of them."""
+        self._is_ending = True
+        for fiber in list(self.fibers):
+            self.current = fiber
+            if fiber is self.main and self._is_idle and fiber.greenlet:
+                fiber.greenlet.switch()
+            else:
+                unwind(fiber.greenlet)
+            fiber.is_done = True
+            fiber.locals.clear()
+            fiber.thread = fiber.awaited = None
+        self.current = None
+        _set_running_loop(self._loop)
+        for table in (self.fibers, self.held, self.handed_over, self.watchers, self.pools, self._queues):
+            table.clear()
+        self._runnable.clear()
+        self.stalled.clear()
+
+
+def running_threads() -> Threads | None:
+    """Return the threads of the node whose program is running; None for observers, imports and real threads."""
+    process = CURRENT.process
+    if process is None or process.quiet:
+        return None
+    threads = process.threads
+    return None if threads is None or threads.current is None else threads

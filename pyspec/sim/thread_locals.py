@@ -1,0 +1,90 @@
+"""Gives each simulated thread its own attributes of every `threading.local`, whenever that was made."""
+
+from __future__ import annotations
+
+import gc
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from pyspec.sim.fibers import running_threads
+from pyspec.sim.patching import Patch
+
+_real_get = threading.local.__getattribute__
+_MISSING = object()
+
+
+def _simulated_attributes(local: Any) -> dict[str, Any] | None:
+    """Return the attributes of the running thread; None for the main thread and for real ones."""
+    threads = running_threads()
+    if threads is None or threads.me.thread is None:
+        return None
+    known = threads.me.locals
+    if id(local) not in known:
+        known[id(local)] = local, {}
+        if type(local).__init__ is not object.__init__:
+            args, kwargs = _arguments(local)
+            type(local).__init__(local, *args, **kwargs)
+    return known[id(local)][1]
+
+
+def _arguments(local: object) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    """Return what a local was made with. It shows that only to the collector: a tuple, and then perhaps a dict."""
+    parts = gc.get_referents(local)
+    position = max(index for index, part in enumerate(parts) if type(part) is tuple)
+    after = parts[position + 1]
+    has_keywords = type(after) is dict and all(type(key) is str for key in after)
+    return parts[position], after if has_keywords else {}
+
+
+def _class_attribute(local: object, name: str) -> Any:
+    for base in type(local).__mro__:
+        if name in vars(base):
+            return vars(base)[name]
+    return _MISSING
+
+
+def _missing(local: object, name: str) -> AttributeError:
+    return AttributeError(f"{type(local).__name__!r} object has no attribute {name!r}")
+
+
+def _get(local: Any, name: str) -> Any:
+    attributes = _simulated_attributes(local)
+    if attributes is None:
+        return _real_get(local, name)
+    if name == "__dict__":
+        return attributes
+    shared = _class_attribute(local, name)
+    if name in attributes and not hasattr(type(shared), "__set__"):
+        return attributes[name]
+    if shared is _MISSING:
+        raise _missing(local, name)
+    return type(shared).__get__(shared, local, type(local)) if hasattr(type(shared), "__get__") else shared
+
+
+def _attributes(local: Any) -> dict[str, Any]:
+    attributes = _simulated_attributes(local)
+    return _real_get(local, "__dict__") if attributes is None else attributes
+
+
+def _set(local: Any, name: str, value: object) -> None:
+    attributes, shared = _attributes(local), _class_attribute(local, name)
+    if hasattr(type(shared), "__set__"):
+        shared.__set__(local, value)
+    else:
+        attributes[name] = value
+
+
+def _delete(local: Any, name: str) -> None:
+    attributes, shared = _attributes(local), _class_attribute(local, name)
+    if hasattr(type(shared), "__delete__"):
+        shared.__delete__(local)
+    elif attributes.pop(name, _MISSING) is _MISSING:
+        raise _missing(local, name)
+
+
+def patches() -> Iterator[Patch]:
+    """Yield the patches for thread-local data."""
+    yield Patch(threading.local, "__getattribute__", _get)
+    yield Patch(threading.local, "__setattr__", _set)
+    yield Patch(threading.local, "__delattr__", _delete)

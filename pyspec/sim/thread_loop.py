@@ -1,0 +1,123 @@
+"""The event loops that a program makes itself, for `asyncio.run` or a thread. Each blocks its thread as usual."""
+
+from __future__ import annotations
+
+import asyncio
+import selectors
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from pyspec.sim.fibers import Fiber, Threads
+from pyspec.sim.locks import in_threads
+from pyspec.sim.loop import BaseLoop
+from pyspec.sim.patching import Patch
+from pyspec.sim.polling import wait_for_events
+from pyspec.sim.threads import function_in_threads
+
+_real_init = asyncio.SelectorEventLoop.__init__
+_real_run = asyncio.BaseEventLoop.run_forever
+
+
+class _Selector(selectors.SelectSelector):
+    """Waits for simulated sockets, or until another thread gives the loop something to do."""
+
+    def __init__(self, threads: Threads) -> None:
+        super().__init__()
+        self._threads = threads
+        self._waiting: Fiber | None = None
+        self._is_interrupted = False
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        keys = {key.fd: key for key in self.get_map().values()}
+        wanted = {number: key.events for number, key in keys.items()}
+        self._waiting = self._threads.me
+        ready = wait_for_events(self._threads.process, wanted, timeout, lambda: self._is_interrupted)
+        self._waiting = None
+        self._is_interrupted = False
+        return [(keys[number], events) for number, events in ready.items()]
+
+    def interrupt(self) -> None:
+        """End the wait."""
+        self._is_interrupted = True
+        if self._waiting is not None:
+            self._threads.wake(self._waiting)
+
+
+class ThreadLoop(BaseLoop):
+    """asyncio's selector loop. Its tasks and errors are kept with those of the node's main loop."""
+
+    _selector: _Selector
+
+    def __init__(self, threads: Threads) -> None:
+        main = threads.process.loop  # type: ignore[attr-defined]  # a process with threads has a loop
+        self._threads = threads
+        self._process = threads.process
+        self._report = main._report
+        self._signals = set()
+        self.tasks = main.tasks
+        self.failed = main.failed
+        self._open_loops = main.others
+        self._open_loops[self] = None
+        super().__init__(_Selector(threads))
+        self._debug = False
+
+    def run_forever(self) -> None:
+        with self._threads.outside_loop():
+            self._check_closed()  # type: ignore[attr-defined]  # private to asyncio
+            self._check_running()  # type: ignore[attr-defined]  # private to asyncio
+            # Unlike asyncio's, this leaves the hooks for asynchronous generators alone: all threads share them.
+            self._thread_id: int | None = id(self._threads.me)
+            asyncio._set_running_loop(self)
+            try:
+                self._run_until_stopped()
+            finally:
+                self._stopping = False
+                self._thread_id = None
+                asyncio._set_running_loop(None)
+
+    def _run_until_stopped(self) -> None:
+        while True:
+            self._run_once()  # type: ignore[attr-defined]  # private to asyncio
+            if self._stopping or self._process.dead:
+                return
+
+    def run_until_complete(self, future: Any) -> Any:
+        with self._threads.outside_loop():
+            return super().run_until_complete(future)
+
+    def close(self) -> None:
+        super().close()
+        self._open_loops.pop(self, None)
+
+    def _write_to_self(self) -> None:
+        if self._selector is not None:
+            self._selector.interrupt()
+
+    def _close_self_pipe(self) -> None:
+        """Do nothing: there is none."""
+
+
+def _initialize(threads: Threads, loop: Any, selector: Any = None) -> None:
+    if type(loop) is asyncio.SelectorEventLoop:
+        loop.__class__ = ThreadLoop
+        loop.__init__(threads)
+    else:
+        _real_init(loop, selector)
+
+
+def _run_other_loop(threads: Threads, loop: Any) -> None:
+    if not any(key.fd in threads.process.sockets for key in loop._selector.get_map().values()):
+        threads.process.refuse("runs an event loop that was made outside the node; import its module with me.load")
+    hooks = sys.get_asyncgen_hooks()
+    try:
+        _real_run(loop)
+    finally:
+        sys.set_asyncgen_hooks(*hooks)
+
+
+def patches() -> Iterator[Patch]:
+    """Yield the patches for new event loops."""
+    yield function_in_threads(asyncio.events, "new_event_loop", ThreadLoop)
+    yield in_threads(asyncio.SelectorEventLoop, "__init__", _initialize)
+    yield in_threads(asyncio.BaseEventLoop, "run_forever", _run_other_loop)

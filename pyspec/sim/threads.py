@@ -1,0 +1,229 @@
+"""Simulated versions of `threading.Thread`, of a thread's identity, and of thread pools."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import copy
+import queue
+import signal
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+from types import MethodType
+from typing import Any
+
+from pyspec.sim.deadlocks import report_deadlock
+from pyspec.sim.fibers import Fiber, Threads, running_threads
+from pyspec.sim.locks import in_threads
+from pyspec.sim.patching import Patch
+from pyspec.sim.preemption import calling_line, synchronize
+from pyspec.sim.process import CURRENT, Halt
+
+_FIRST_IDENT = 1 << 40
+_Thread: Any = threading.Thread
+_real_join, _real_is_alive = _Thread.join, _Thread.is_alive
+_real_submit, _real_shutdown = ThreadPoolExecutor.submit, ThreadPoolExecutor.shutdown
+_real_current, _real_ident, _real_native_id = threading.current_thread, _thread.get_ident, _thread.get_native_id
+_real_run = asyncio.run
+
+
+class _Ended:
+    """What Python 3.13 asks about a thread. After the simulation, all its threads have ended."""
+
+    def is_done(self) -> bool:
+        return True
+
+    def join(self, timeout: float | None = None) -> None:
+        """Return at once."""
+
+
+def function_in_threads(owner: object, name: str, simulated: Callable[..., object]) -> Patch:
+    """Patch a function to call `simulated(threads, ...)` in a simulated thread, and the original anywhere else."""
+
+    def call(real: Callable[..., object], /, *args: object, **kwargs: object) -> object:
+        threads = running_threads()
+        return real(*args, **kwargs) if threads is None else simulated(threads, *args, **kwargs)
+
+    call.__name__ = call.__qualname__ = name
+    return Patch(owner, name, MethodType(call, getattr(owner, name)))
+
+
+def mark_started(threads: Threads, thread: Any) -> None:
+    """Give a thread object its identity, and the state that Python expects of one that was started."""
+    thread._ident = thread._native_id = _FIRST_IDENT + (threads.process.machine.index << 24) + next(threads.numbers)
+    thread._started._flag = thread._is_stopped = True
+    thread._handle = thread._os_thread_handle = _Ended()
+
+
+def _start(threads: Threads, thread: Any) -> None:
+    if not thread._initialized:
+        raise RuntimeError("thread.__init__() not called")
+    if thread._started._flag:
+        if getattr(thread, "_sim_threads", threads) is not threads:
+            threads.process.refuse("starts a thread object that all nodes share; import its module with me.load")
+        raise RuntimeError("threads can only be started once")
+    if threads.process.dead:
+        raise Halt
+    mark_started(threads, thread)
+    threads.is_used = threads.stalls.has_threads = True
+    thread._sim_threads = threads
+    thread._sim_fiber = threads.spawn(partial(_run, threads, thread), thread)
+    thread._sim_fiber.origin = calling_line()
+    synchronize(threads, sys._getframe(2))
+
+
+def _run(threads: Threads, thread: Any) -> None:
+    try:
+        if (context := vars(thread).get("_context")) is not None and sys.version_info >= (3, 14):
+            context.run(thread.run)
+        else:
+            thread.run()
+    except (SystemExit, Halt):
+        pass
+    except KeyboardInterrupt:
+        raise
+    except BaseException as problem:  # noqa: BLE001 - reported in `errors`
+        threads.process.record_error(problem)
+
+
+def _start_function(threads: Threads, function: Callable[..., object], args: Any, kwargs: Any = None) -> int | None:
+    thread = threading.Thread(target=function, args=args, kwargs=kwargs, daemon=True)
+    thread.start()
+    return thread.ident
+
+
+def _join(thread: Any, timeout: float | None = None) -> None:
+    fiber: Fiber | None = vars(thread).get("_sim_fiber")
+    threads = running_threads()
+    if threads is None or not thread._started._flag:
+        if fiber is None:
+            _real_join(thread, timeout)
+        return
+    if thread is _current_thread(threads):
+        raise RuntimeError("cannot join current thread")
+    if fiber is None:  # the main thread, which ends with the process
+        threads.wait(timeout)
+    elif timeout is not None and timeout <= 0:
+        threads.sleep(0)
+    elif not fiber.is_done:
+        if timeout is None:
+            threads.me.awaited = fiber
+            report_deadlock(threads, None)
+        threads.wait_for(fiber, timeout)
+
+
+def _is_alive(thread: Any) -> bool:
+    fiber: Fiber | None = vars(thread).get("_sim_fiber")
+    if fiber is None:
+        return bool(_real_is_alive(thread))
+    if (threads := running_threads()) is not None:
+        threads.count_call()
+    return fiber.is_alive()
+
+
+def _current_thread(threads: Threads) -> threading.Thread:
+    return threads.me.thread or _real_current()
+
+
+def _ident(real: Callable[[], int], threads: Threads) -> int | None:
+    thread = threads.me.thread
+    return real() if thread is None else thread.ident
+
+
+def _enumerate(threads: Threads) -> list[threading.Thread]:
+    return [threading.main_thread(), *(fiber.thread for fiber in threads.fibers if fiber.thread is not None)]
+
+
+def _numbering(kind: type) -> Iterator[Patch]:
+    """Hash the objects that a node makes by their order, so that sets of them iterate alike in every run."""
+    real = vars(kind)["__init__"]
+
+    def initialize(threads: Threads, self: Any, /, *args: Any, **kwargs: Any) -> None:
+        vars(self).setdefault("_sim_number", next(threads.numbers))
+        real(self, *args, **kwargs)
+
+    yield in_threads(kind, "__init__", initialize)
+    yield Patch(kind, "__hash__", lambda self: vars(self).get("_sim_number") or object.__hash__(self))
+
+
+def _own_pool(threads: Threads, pool: Any) -> Any:
+    """Return the node's copy of a pool that a module holds: the threads of another node or run are of no use."""
+    if "_sim_number" in vars(pool) and vars(pool).setdefault("_sim_threads", threads) is threads:
+        return pool
+    if pool not in threads.pools:
+        own = threads.pools[pool] = copy.copy(pool)
+        own._work_queue = queue.SimpleQueue()
+        own._idle_semaphore = threading.Semaphore(0)
+        own._threads = set()
+        own._shutdown = False
+    return threads.pools[pool]
+
+
+def _submit(threads: Threads, pool: Any, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> Any:
+    job = partial(function, *args, **kwargs)
+    if not threads.inline_jobs:
+        if threads.is_used:
+            synchronize(threads, sys._getframe(2))
+        return _real_submit(_own_pool(threads, pool), _run_job, threads, job, calling_line())
+    future: Future[object] = Future()
+    try:
+        future.set_result(job())
+    except Exception as problem:  # noqa: BLE001 - the caller gets it from the future
+        future.set_exception(problem)
+    return future
+
+
+def _run_job(threads: Threads, job: Callable[[], object], origin: list[tuple[str, int]]) -> object:
+    """A job takes time, before or after it has its effect, so that messages and timers can overtake it."""
+    threads.me.origin = origin
+    seconds = threads.network.conditions.stall * threads.random()
+    choice = threads.random()
+    if seconds and choice < 0.4:
+        threads.wait(seconds)
+    result = job()
+    if seconds and choice > 0.6:
+        threads.wait(seconds)
+    return result
+
+
+def _shut_down(threads: Threads, pool: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:
+    _real_shutdown(_own_pool(threads, pool), wait, cancel_futures=cancel_futures)
+
+
+def _run_coroutine(threads: Threads, /, *args: Any, **kwargs: Any) -> object:
+    with threads.outside_loop():
+        return _real_run(*args, **kwargs)
+
+
+def call_in_own_thread(function: Callable[[], object]) -> None:
+    """Call a function that may block, such as a client, without blocking the event loop that calls it."""
+    threads = CURRENT.process.threads if CURRENT.process is not None else None
+    assert threads is not None
+    thread = None
+    if threads.is_used:
+        thread = threading.Thread(name=f"client-{next(threads.numbers)}", daemon=True)
+        mark_started(threads, thread)
+    threads.call_as_guest(function, thread)
+
+
+def patches() -> Iterator[Patch]:
+    """Yield the patches for threads and pools."""
+    yield in_threads(threading.Thread, "start", _start)
+    yield Patch(threading.Thread, "join", _join)
+    yield Patch(threading.Thread, "is_alive", _is_alive)
+    for kind in (threading.Thread, Future, ThreadPoolExecutor):
+        yield from _numbering(kind)
+    yield in_threads(ThreadPoolExecutor, "submit", _submit)
+    yield in_threads(ThreadPoolExecutor, "shutdown", _shut_down)
+    yield function_in_threads(_thread, "start_new_thread", _start_function)
+    yield function_in_threads(_thread, "get_ident", partial(_ident, _real_ident))
+    yield function_in_threads(_thread, "get_native_id", partial(_ident, _real_native_id))
+    yield function_in_threads(threading, "current_thread", _current_thread)
+    yield function_in_threads(threading, "enumerate", _enumerate)
+    yield function_in_threads(threading, "active_count", lambda threads: len(_enumerate(threads)))
+    yield function_in_threads(threading, "_newname", lambda threads, template: template % next(threads.names))
+    yield function_in_threads(signal, "pause", lambda threads: threads.wait(None))
+    yield function_in_threads(asyncio, "run", _run_coroutine)
