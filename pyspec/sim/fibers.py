@@ -60,10 +60,6 @@ class Fiber:
         self.origin: list[tuple[str, int]] = []  #: the line that started it, or submitted its job
         self.locals: dict[int, tuple[object, dict[str, Any]]] = {}
 
-    def is_alive(self) -> bool:
-        """Return whether the thread has neither ended nor been killed."""
-        return not self.is_done
-
 
 class Stalls:
     """The periods in which threads stall. All nodes share them, so that between two all nodes can be observed."""
@@ -71,18 +67,17 @@ class Stalls:
     def __init__(self) -> None:
         self.end = 0.0
         self.next_start = 0.0
-        self.preemptions = 0  #: switches between two lines
         self.has_threads = False
 
 
 class Threads:
     """Runs the threads of a process. The main thread runs the node's event loop."""
 
-    def __init__(self, process: Process, network: Network, stalls: Stalls, loop: Any, inline_jobs: bool) -> None:
+    def __init__(self, process: Process, network: Network, stalls: Stalls, loop: Any) -> None:
         self.process = process
         self.network = network
         self.stalls = stalls
-        self.inline_jobs = inline_jobs
+        self.inline_jobs = process.machine.version == 1  #: an executor job or a timed wait blocks the node
         self._loop = loop
         self._hub = getcurrent()
         self.main = Fiber(self._serve_loop, None)
@@ -91,6 +86,7 @@ class Threads:
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
         self.may_stall = True
+        self.met_break: tuple[str, str] | None = None  #: the peer and the event, if a thread has read of a break late
         self.imports = 0  #: in progress; Python's locks for them are shared by all nodes
         self.numbers = count(1)
         self.names = count(1)

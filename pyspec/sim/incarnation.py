@@ -40,7 +40,6 @@ class Run:
         self.errors: list[ProgramError] = []
         self.losses: dict[int, list[str]] = {}
         self.stalls = Stalls()
-        self.inline_jobs = False
         self.unpreempted: Collection[CodeType] = ()
 
 
@@ -54,7 +53,7 @@ class Incarnation(Node):
         super().__init__(machine, f"{seed} {machine.name} {machine.starts}", run.network, run.machines)
         self._run = run
         self.loop = Loop(self, self._report)
-        self.threads = Threads(self, run.network, run.stalls, self.loop, run.inline_jobs)
+        self.threads = Threads(self, run.network, run.stalls, self.loop)
         self._preemptor = Preemptor(self.threads, run.unpreempted)
         self.program: Any = None
         self.is_last = False  #: the simulation is ending, so nothing restarts from this disk
@@ -101,6 +100,8 @@ class Incarnation(Node):
         outer = self._enter()
         try:
             data = self._execute(kind, data)
+            if self.threads.met_break is not None and kind != "client":
+                kind, (sender, data) = "network", self.threads.met_break
             causes, self.causes = self.causes, ()
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
@@ -126,6 +127,7 @@ class Incarnation(Node):
         # What a broken connection causes must happen in the step that reports it.
         threads.may_stall = kind != "network"
         threads.observer_met_lock = False
+        threads.met_break = None
         try:
             if threads.is_used and (share := self.network.conditions.preemption):
                 self._preemptor.run_until_idle(share)
@@ -225,8 +227,10 @@ class Incarnation(Node):
             return
         self.report_failed_tasks()
         self.dead = True
-        if self.disk.has_unobserved_writers and not self.is_last:
-            # Writes through a memory map or SQLite cannot be stopped, so the next incarnation gets a copy.
+        self.disk.note_unobserved_writes()
+        has_unobserved_files = bool(self.disk.out_of_reach) and self.machine.version > 1
+        if (self.disk.has_unobserved_writers or has_unobserved_files) and not self.is_last:
+            # Writes by C code cannot be stopped, nor its locks released, so the next incarnation gets a copy.
             with outside():
                 self._saved_folder = shutil.copytree(self.disk.root, self.disk.root + ".saved", symlinks=True)
 
@@ -238,10 +242,14 @@ class Incarnation(Node):
 
     def crash(self, step: Step) -> None:
         """Close what the dead process had open, apply a power loss to its disk, and report the step."""
+        self._count_crash()
+        if self.power_loss and self.machine.version > 1:
+            self.machine.reasons.add("off")
         self.release()
         self.machine.scheduler.open(self.machine, "paused")
-        for peer in self.host.peers:
-            self.announce_link(self.machines[peer], False)
+        if not self.machine.is_off:
+            for peer in self.host.peers:
+                self.announce_link(self.machines[peer], False)
         with self.finalizing():
             self.close_tasks()
             gc.collect()
@@ -255,6 +263,18 @@ class Incarnation(Node):
             self.disk.sync_all()
         if self._run.observer is not None:
             self._run.observer(step)
+
+    def _count_crash(self) -> None:
+        machine, effects = self.machine, self.machine.effects
+        effects["crash"] += 1
+        if self.writes_left is not None and (self.writes_left < 0 or (self.writes_left == 0 and self.dies_after_step)):
+            effects["crash_in_write"] += 1
+        # Without files, connections or a reading of the monotonic clock, a power loss is no more than a kill.
+        is_connected = self.links_up or any(found.remote for found in self.sockets.values())
+        if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):
+            effects["power_loss"] += 1
+        if self.power_loss and self.disk.loses_default_commits and self.disk.has_databases:
+            effects["sqlite_rollback"] += 1
 
     def release(self) -> None:
         """Close the files, sockets and real resources of the dead process."""

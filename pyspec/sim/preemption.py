@@ -136,4 +136,4 @@ class Preemptor:
         if not threads.process.dead and threads.random() * (lines[line] + _FREE_SWITCHES) < _FREE_SWITCHES * 0.7:
             has_switched = threads.change_thread()
             lines[line] += has_switched
-            threads.stalls.preemptions += has_switched
+            threads.process.machine.effects["preemption"] += has_switched

@@ -121,7 +121,7 @@ def _is_alive(thread: Any) -> bool:
         return bool(_real_is_alive(thread))
     if (threads := running_threads()) is not None:
         threads.count_call()
-    return fiber.is_alive()
+    return not fiber.is_done
 
 
 def _current_thread(threads: Threads) -> threading.Thread:
