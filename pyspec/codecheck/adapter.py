@@ -8,7 +8,7 @@ import os
 import traceback
 from collections.abc import Mapping
 from dataclasses import dataclass
-from types import MappingProxyType
+from types import CodeType, MappingProxyType
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
@@ -24,7 +24,7 @@ from pyspec.lang.queries.phrases import load_vocabulary
 ATTRIBUTE = "__pyspec_implements__"
 MOST_NODES = 32
 CRASHES = ("crash", "power_loss", "crash_in_write")
-FAULTS = ("delay", "pause", "partition", "reset", "loss", "duplication", "reordering", *CRASHES)
+FAULTS = ("delay", "pause", "preemption", "partition", "reset", "loss", "duplication", "reordering", *CRASHES)
 #: Correct programs may rely on the absence of these, so they are injected only on request.
 OPTIONAL_FAULTS = ("drift", "unreliable_send")
 #: The methods of an adapter, with their parameters.
@@ -82,6 +82,12 @@ class Adapter:
     def nodes(self) -> tuple[str, ...]:
         """The names of the nodes."""
         return tuple(self.roles)
+
+    @property
+    def own_code(self) -> list[CodeType]:
+        """The methods that run inside a node but are no part of the program."""
+        methods = (getattr(self.cls, name, None) for name in ("start", "client"))
+        return [method.__code__ for method in methods if inspect.isfunction(method)]
 
     def has(self, method: str) -> bool:
         """Returns whether the class defines an optional method."""
@@ -253,7 +259,7 @@ def _faults(given: Declaration, checker: Checker | None) -> frozenset[str]:
 
 
 def _allowed(checker: Checker) -> set[str]:
-    allowed = {"delay", "pause", *checker.network}
+    allowed = {"delay", "pause", "preemption", *checker.network}
     if checker.crashes:
         allowed |= set(CRASHES)
     if "loss" in allowed:

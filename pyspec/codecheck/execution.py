@@ -24,10 +24,11 @@ from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.tracing import SourceLine, Tracer, is_program
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.inference import Observation, Outcome
-from pyspec.sim import Conditions, Host, ProgramError, Simulation, SimulationError, Step
+from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
 
 INSTANT = 1e-7  # of the time scale: far less than any latency
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
+STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
 SETTLING = 20  # the fault-free period before `finish`, in time scales
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
@@ -49,7 +50,7 @@ class Signature(NamedTuple):
 class Failure:
     """What went wrong in a run."""
 
-    kind: str  # "rejected", "violated", "assertion", "exception"; or "unknown" if the checker gave up
+    kind: str  # "rejected", "violated", "assertion", "exception", "deadlock"; or "unknown" if the checker gave up
     index: int  # of the step
     reason: tuple[str, ...]
     differing: tuple[str, ...] = ()  # the variables that the checker could not explain
@@ -72,8 +73,15 @@ class Run:
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
+        conditions = replace(conditions, stall=STALL * schedule.timescale)
         self.sim = Simulation(
-            adapter.nodes, self._start, schedule.seed, self._observe, conditions=conditions, version=schedule.form
+            adapter.nodes,
+            self._start,
+            schedule.seed,
+            self._observe,
+            conditions=conditions,
+            version=schedule.form,
+            unpreempted=adapter.own_code,
         )
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
@@ -185,7 +193,7 @@ class Run:
             return
         for action, arguments in dict.fromkeys(filter(None, (event.ending() for _, event in self.applied))):
             getattr(self.sim, action)(*arguments)
-        self.sim.conditions = Conditions(_latencies(self.schedule.latency))
+        self.sim.conditions = Conditions(_latencies(self.schedule.latency), stall=0.0)
         self._step_limit += 10 * self.adapter.steps
         self._advance(self.sim.now + SETTLING * self.schedule.timescale)
         if self.failure is None:
@@ -247,17 +255,25 @@ class Run:
             return
         if step.kind == "start" and program is None:
             raise error("E0872", "`start` returned None", self.adapter.place_of("start"), "return the node")
-        if self._check is not None:
+        if self._check is not None and not self._is_any_midway():
             self._assert("check", self._check)
+            if self.failure is not None and self._is_any_midway():  # it took a lock that a thread holds
+                self.failure = None
+
+    def _is_any_midway(self) -> bool:
+        return self.sim.has_threads and any(map(self.sim.is_midway, self._views))
 
     def _read_view(self, step: Step, program: Any) -> tuple[Any, View | None, Signature | None]:
         """Returns the checker's snapshot of the node's view, the variables that changed, and the signature."""
         node, old = step.node, self._views[step.node]
+        has_threads = self.sim.has_threads
+        if has_threads and self.sim.is_midway(node):
+            return None, None, None
         try:
             new = self._view(program)  # type: ignore[misc]
         except Exception as problem:  # noqa: BLE001 - the user's code
             raise self.adapter.raised("view", problem) from None
-        if new is None:
+        if new is None or (has_threads and self.sim.is_midway(node)):  # it took a lock that a thread holds
             return None, None, None
         if new == old and node in self._snapshots:
             return self._snapshots[node], None, None
@@ -307,6 +323,7 @@ class Run:
         for raised in errors:
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
+                kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
                 self.failure = Failure(kind, raised.step, _describe(raised.exception, raised.traceback))
 
     def _is_failure(self, raised: ProgramError) -> bool:
@@ -319,7 +336,7 @@ class Run:
             if raised.in_start:
                 self._tolerate("a node did not start: it raised", problem, raised.traceback)
             return False
-        if isinstance(problem, AssertionError) or raised.in_start:
+        if isinstance(problem, AssertionError | Deadlock) or raised.in_start:
             return True
         if frames and frames[-1].function == "client" and frames[-1].file == self.adapter.place_of("client").file:
             raise self.adapter.raised("client", problem, place)

@@ -70,6 +70,8 @@ class Nemesis:
         self.waiting: dict[str, list[Waiting]] = defaultdict(list)
         self.serving = self.nodes[0]  # the last node that broadcast, or at which a client call had an effect
         self.added = self.injections = 0
+        # A generator of its own keeps the runs of a program without threads as they are.
+        self.thread_random = Random(f"{seed} threads") if "preemption" in self.faults and not start else None
 
     def attach(self) -> None:
         """Observes the run, and schedules the takeover. Call it before the first step."""
@@ -120,6 +122,13 @@ class Nemesis:
         if "delay" in self.faults and random.random() < 0.25:
             self._add(0, "latency", self.scale * self._between(0.03, 0.6))
 
+    def _draw_preemption(self, random: Random) -> None:
+        if random.random() < 0.6:
+            self._add(0, "preemption", random.choice((0.03, 0.1, 0.3)))
+            # A long stall lets more messages meet, but it is also a pause, which the program may not have to survive.
+            if "pause" in self.faults and random.random() < 0.6:
+                self._add(0, "stall", self.scale * random.choice((0.2, 0.5, 1)))
+
     def _repeat(self, gap: float, action: Callable[[], None]) -> None:
         def again() -> None:
             action()
@@ -144,6 +153,9 @@ class Nemesis:
             self._call(0, self.serving if self.random.random() < 0.5 else self.random.choice(self.nodes))
 
     def _on_step(self, step: Step, signature: Signature | None) -> None:
+        if self.thread_random is not None and self.run.sim.has_threads:
+            self._draw_preemption(self.thread_random)
+            self.thread_random = None
         if signature is None:
             return
         for change in signature.changes:

@@ -36,6 +36,8 @@ ACTIONS = MappingProxyType(
         "reordering": (("probability",), "{0:.0%} of datagrams are reordered"),
         "splitting": (("probability",), "{0:.0%} of writes to streams arrive in two pieces"),
         "coalescing": (("probability",), "{0:.0%} of writes to streams arrive with the next"),
+        "preemption": (("probability",), "threads are switched before {0:.0%} of the lines"),
+        "stall": (("positive",), "a thread stalls for up to {0:.3g} s"),
     }
 )
 #: The action that ends each lasting fault.

@@ -28,6 +28,7 @@ class Probe:
     def __init__(self, adapter: Adapter) -> None:
         self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST))
         self.run.settles = False
+        self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout
         self.run.execute(lambda: self.run.sim.at(SHORTEST, self._without_faults))
 
     def timescale(self) -> float:
@@ -55,7 +56,7 @@ class Probe:
             return
         if starting:
             message = f"`start` has not returned for {starting[0]} after {now:.3g} s without faults"
-            hint = "run the node's main loop with asyncio.create_task, and return the node"
+            hint = "run the node's main loop with asyncio.create_task or in a thread, and return the node"
             raise error("E0872", message, run.adapter.place_of("start"), hint)
         for link in permutations(run.adapter.nodes, 2):
             run.add(0, "hold", *link)

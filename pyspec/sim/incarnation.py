@@ -115,7 +115,7 @@ class Incarnation(Node):
             if self.fault is None:
                 raise
         finally:
-            self.quiet = False
+            self.quiet = self.threads.observer_met_lock = False
             self._leave(outer)
         if self.fault is not None:
             raise self.fault
@@ -126,7 +126,6 @@ class Incarnation(Node):
         threads = self.threads
         # What a broken connection causes must happen in the step that reports it.
         threads.may_stall = kind != "network"
-        threads.observer_met_lock = False
         threads.met_break = None
         try:
             if threads.is_used and (share := self.network.conditions.preemption):

@@ -38,11 +38,17 @@ def in_threads(owner: type, name: str, simulated: Callable[..., object]) -> Patc
         if (process := CURRENT.process) is not None:
             if process.dead and name in ("wait", "get"):  # in a finalizer
                 raise Halt
-            if process.threads is not None and name in ("acquire", "__enter__") and self in process.threads.held:
+            if process.threads is not None and name in ("acquire", "__enter__") and _is_held_anywhere(self):
                 process.threads.observer_met_lock = True
         return real(self, *args, **kwargs)
 
     return Patch(owner, name, method)
+
+
+def _is_held_anywhere(lock: object) -> bool:
+    """An observer may ask about the lock of any node."""
+    machines = getattr(CURRENT.process, "machines", {}).values()
+    return any(machine.process is not None and lock in machine.process.threads.held for machine in machines)
 
 
 def _enter(threads: Threads, lock: Any) -> bool:
@@ -133,9 +139,7 @@ def _locked(owner: type) -> Patch:
         if (threads := running_threads()) is not None:
             threads.count_call()
             return lock in threads.held
-        # An observer may ask about the lock of any node.
-        machines = getattr(CURRENT.process, "machines", {}).values()
-        return real(lock) or any(one.process is not None and lock in one.process.threads.held for one in machines)
+        return real(lock) or _is_held_anywhere(lock)
 
     return Patch(owner, "locked", locked)
 

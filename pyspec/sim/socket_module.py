@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio.constants
 import socket
+import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
@@ -76,6 +77,7 @@ def patches() -> Iterator[Patch]:
     yield substitute(socket, "gethostname", lambda node: node.name)
     # With faults, writes to a broken connection are routine; asyncio would log a warning for each.
     yield Patch(asyncio.constants, "LOG_THRESHOLD_FOR_CONNLOST_WRITES", float("inf"))
+    yield substitute(urllib.request, "getproxies", lambda node: {})  # those of the environment are not nodes
     yield substitute(socket, "socketpair", _socket_pair)
     yield substitute(socket, "setdefaulttimeout", lambda node, timeout: setattr(node, "socket_timeout", timeout))
     yield substitute(socket, "getdefaulttimeout", lambda node: node.socket_timeout)

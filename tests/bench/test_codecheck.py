@@ -1,4 +1,4 @@
-"""`make bench`: the search on the primary-backup example and on PySyncObj, and its memory over time.
+"""`make bench`: the search on the primary-backup example, its twin with threads and PySyncObj, and its memory over time.
 
 The simulator alone runs a sample of the same schedules without views, checker or coverage. `BENCH_RUNS` sets the number
 of runs of the example; PySyncObj, whose runs are longer, gets a tenth.
@@ -59,5 +59,10 @@ def test_checked_steps(publish, monkeypatch) -> None:
     monkeypatch.syspath_prepend(EXAMPLE.parent / "libraries")
     runs = int(os.environ.get("BENCH_RUNS", "1000"))
     measure("primary-backup", Reference("test_replica", "TestReplica").load(), runs)
+    measure(
+        "primary-backup with threads",
+        Reference("tests.codecheck.programs.threaded_replica", "TestThreads").load(),
+        runs,
+    )
     measure("PySyncObj", Reference("test_pysyncobj", "TestWithoutSnapshots").load(), runs // 10)
     publish("Checking your code")

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+import multiprocessing
 import os
 import pickle
-import queue
-import select
-import selectors
+import signal
 import socket
+import ssl
 import subprocess
 import sys
 import threading
 import time
+import types
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -21,18 +23,16 @@ import pytest
 from pyspec.sim import EndlessStep, Host, Simulation, SimulationError, Step, Unsupported, outside
 
 REFUSED: dict[str, tuple[Callable[[], Any], str]] = {
-    "thread": (lambda: threading.Thread(target=int).start(), "starts a thread"),
-    "timer thread": (lambda: threading.Timer(1, int).start(), "starts a thread"),
     "subprocess": (lambda: subprocess.run([sys.executable, "-c", ""]), "starts a process"),
     "system": (lambda: os.system("true"), "starts a process"),
     "async subprocess": (lambda: asyncio.create_subprocess_exec("true").send(None), "starts a process"),
-    "socket pair": (lambda: socket.socketpair(), "uses a real socket"),
+    "multiprocessing": (lambda: multiprocessing.Process(target=int).start(), "multiprocessing"),
+    "queue of processes": (lambda: multiprocessing.SimpleQueue().get(), "uses multiprocessing"),
+    "alarm": (lambda: signal.alarm(1), "sends a signal"),
+    "TLS": (lambda: ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(socket.socket()), "TLS on a blocking socket"),
+    "in a thread": (lambda: threading.Thread(target=os.system, args=["true"]).start(), "starts a process"),
+    "in a job": (lambda: ThreadPoolExecutor().submit(os.system, "true").result(), "starts a process"),
     "unix socket": (lambda: socket.socket(socket.AF_UNIX), "uses a real socket"),
-    "blocking connect": (lambda: socket.create_connection(("127.0.0.1", 7000)), "blocking socket"),
-    "blocking queue": (lambda: queue.Queue().get(), "blocks until another thread"),
-    "second loop": (lambda: asyncio.new_event_loop(), "event loop of its own"),
-    "selector": (lambda: selectors.DefaultSelector(), "creates a selector"),
-    "poll": (lambda: select.poll().poll(), "without a timeout"),
     "pipe": (lambda: asyncio.get_running_loop().add_reader(0, int), "real file descriptor"),
 }
 
@@ -53,6 +53,18 @@ def test_the_program_cannot_hide_a_refusal(name: str) -> None:
         sim.run(1)
     copy = pickle.loads(pickle.dumps(raised.value))
     assert (copy.node, copy.file, copy.line) == ("a", __file__, action.__code__.co_firstlineno)
+
+
+def test_a_library_that_works_in_c_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    library: Any = types.ModuleType("grpc._server")
+    library.create_server = lambda: "real"
+    monkeypatch.setitem(sys.modules, library.__name__, library)
+    with (
+        Simulation(["a"], lambda me: library.create_server()) as sim,
+        pytest.raises(Unsupported, match="gRPC") as raised,
+    ):
+        sim.run(1)
+    assert raised.value.file == __file__ and library.create_server() == "real"
 
 
 def test_a_real_listener_is_never_reached() -> None:
@@ -100,13 +112,12 @@ def sleeps(me: Host) -> None:
         time.sleep(1)
 
 
-def deadlocks(me: Host) -> None:
-    with (lock := threading.Lock()):
-        lock.acquire()
+def blocks(me: Host) -> None:
+    os.read(os.pipe()[0], 1)
 
 
 @pytest.mark.parametrize(
-    ("start", "seconds"), [(polls, 60), (sleeps, 60), (computes, 0.1), (computes_and_catches, 0.1), (deadlocks, 0.05)]
+    ("start", "seconds"), [(polls, 60), (sleeps, 60), (computes, 0.1), (computes_and_catches, 0.1), (blocks, 0.05)]
 )
 def test_endless_steps(start: Any, seconds: float) -> None:
     with Simulation(["a"], start, step_seconds=seconds) as sim, pytest.raises(EndlessStep) as raised:

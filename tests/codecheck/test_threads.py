@@ -1,0 +1,102 @@
+"""Checking programs with threads: races and deadlocks are found, shrunk and replayed; correct programs pass."""
+
+import threading
+import time
+from contextlib import nullcontext
+
+import pytest
+
+import pyspec
+from pyspec.base.user_modules import Reference
+from pyspec.codecheck import campaign
+from pyspec.codecheck.search import prepared
+from tests.codecheck.conftest import checked
+from tests.codecheck.planted import EXAMPLE
+from tests.codecheck.programs import threaded_replica
+
+
+class Bank:
+    """Its bugs were written by a model."""
+
+    def __init__(self, bug):
+        self.bug = bug
+        self.lock = nullcontext() if bug == "no lock" else threading.Lock()
+        self.audit = threading.Lock()
+        self.left = 100
+        self.right = 0
+
+    def move(self):
+        if self.bug == "two sections":
+            with self.lock:
+                left = self.left
+            with self.lock:
+                self.left = left - 1
+                self.right += 1
+            return
+        with self.lock:
+            left = self.left
+            self.left = left - 1
+            self.right += 1
+
+    def inspect(self):
+        while self.bug == "order":
+            time.sleep(0.1)
+            with self.audit, self.lock:
+                pass
+
+    def serve(self):
+        self.move()
+        with self.lock, self.audit:
+            pass
+
+
+def bank(bug, **options):
+    @pyspec.implements(nodes=["bank", "a", "b"], timescale=1, **options)
+    class Adapter:
+        def start(self, me):
+            node = Bank(bug)
+            me.on_message = lambda sender, message: threading.Thread(target=node.serve).start()
+            if me.name == "bank":
+                threading.Thread(target=node.inspect).start()
+            else:
+                me.every(0.5, lambda: me.send("bank", "move"))
+            return node
+
+        def view(self, node):
+            return {"left": node.left}
+
+        def check(self, nodes):
+            assert all(node.left + node.right == 100 for node in nodes.values())
+
+    return Adapter
+
+
+@pytest.mark.parametrize(
+    ("bug", "faults", "kind"),
+    [("no lock", ["preemption"], "assertion"), ("two sections", [], "assertion"), ("order", [], "deadlock")],
+)
+def test_a_planted_bug_is_found_and_replayed(bug, faults, kind):
+    cls = bank(bug, faults=faults)
+    found = checked(cls, runs=100).counterexample
+    assert found.kind == kind and [event.action for event in found.schedule.events] == faults
+    assert campaign.replay(prepared(cls), found.schedule).counterexample.reason == found.reason
+
+
+def test_a_change_under_a_lock_is_never_seen_half_done():
+    assert checked(bank(None), runs=15).verdict == "passed"
+
+
+@pytest.mark.parametrize("runs", [8, pytest.param(1000, marks=pytest.mark.slow)])
+def test_the_threaded_twin_of_the_example_passes(runs):
+    assert checked(threaded_replica.TestThreads, runs).verdict == "passed"
+
+
+@pytest.mark.parametrize("is_correct", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_the_http_example(monkeypatch, is_correct):
+    folder = EXAMPLE.parent / "http_store"
+    monkeypatch.syspath_prepend(folder)
+    cls = Reference("test_store", "TestStore").load()
+    if not is_correct:
+        unlocked = property(lambda store: nullcontext(), lambda store, lock: None)
+        monkeypatch.setattr(Reference("store", "Store").load(), "lock", unlocked, raising=False)
+    assert checked(cls, runs=2 if is_correct else 300).verdict == ("passed" if is_correct else "failed")
