@@ -45,7 +45,7 @@ class Fiber:
         self.greenlet = greenlet(body)
         self.thread = thread  #: None if it acts as the main thread
         self.priority = 0.0
-        self.priority_step = -1
+        self.priority_round = -1
         self.is_waiting = True
         self.is_done = False
         self.is_traced = False
@@ -99,6 +99,7 @@ class Threads:
         self.before_resuming: Callable[[Fiber], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
         self._runnable: list[Fiber] = []
+        self._round = 0  #: counts the steps, for each of which a thread draws a priority
         self._is_ending = False
 
     @cached_property
@@ -140,6 +141,7 @@ class Threads:
                         self.wake(fiber)
                 earlier = None
             elif not (self.watchers and self._wake_watchers()):
+                self._round += 1
                 return
 
     def _pop_highest(self) -> Fiber:
@@ -173,6 +175,12 @@ class Threads:
             self._is_idle = main.is_waiting = True
             main.calls_left = _POLLING_CALLS
             self._hub.switch()
+
+    def begin_use(self) -> None:
+        """Note that the program starts a thread. Until then the scheduler has had no choice."""
+        if not self.is_used:
+            self.is_used = self.stalls.has_threads = True
+            self.me.priority = self.random()
 
     def spawn(self, function: Callable[[], object], thread: Thread | None, loop: Any = None) -> Fiber:
         """Make a thread that can run from now on. `loop` is the event loop that it sees as running."""
@@ -211,8 +219,8 @@ class Threads:
         if fiber.is_waiting:
             fiber.is_waiting = False
             fiber.awaited = None
-            if self.is_used and fiber.priority_step != self.process.step_index:
-                fiber.priority_step = self.process.step_index
+            if self.is_used and fiber.priority_round != self._round:
+                fiber.priority_round = self._round
                 fiber.priority = self.random()
             self._runnable.append(fiber)
 
@@ -280,14 +288,8 @@ class Threads:
             machine.scheduler.add(time, machine, self._time_out, timeout)
             return
         fiber.timed_out = True
-        self.wake_from_outside([fiber])
+        self.wake(fiber)
         self.process.step("timer")
-
-    def wake_from_outside(self, fibers: list[Fiber]) -> None:
-        """Wake threads just before a step, with priorities for that step."""
-        for fiber in fibers:
-            fiber.priority_step = -1
-            self.wake(fiber)
 
     def _switch(self) -> None:
         # asyncio keeps the running loop, and from Python 3.14 on the running task, for each real thread.

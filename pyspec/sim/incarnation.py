@@ -128,7 +128,7 @@ class Incarnation(Node):
         threads.may_stall = kind != "network"
         threads.met_break = None
         try:
-            if threads.is_used and (share := self.network.conditions.preemption):
+            if (share := self.network.conditions.preemption) and (threads.is_used or not self.started):
                 self._preemptor.run_until_idle(share)
             else:
                 threads.run_until_idle()

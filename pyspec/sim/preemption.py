@@ -133,7 +133,8 @@ class Preemptor:
         threads = self._threads
         if running_threads() is not threads or threads.before_resuming is None or threads.imports:
             return
-        if not threads.process.dead and threads.random() * (lines[line] + _FREE_SWITCHES) < _FREE_SWITCHES * 0.7:
+        is_possible = threads.is_used and not threads.process.dead
+        if is_possible and threads.random() * (lines[line] + _FREE_SWITCHES) < _FREE_SWITCHES * 0.7:
             has_switched = threads.change_thread()
             lines[line] += has_switched
             threads.process.machine.effects["preemption"] += has_switched

@@ -211,7 +211,8 @@ class Socket(socket.socket):
         process, events = self.process, self.ready()
         fibers = [fiber for fiber in self.waiters if process.interests[fiber].get(self.number, 0) & events]
         assert process.threads is not None
-        process.threads.wake_from_outside(fibers)
+        for fiber in fibers:
+            process.threads.wake(fiber)
         return bool(fibers)
 
     def _wait_until(self, event: int, flags: int = 0) -> None:

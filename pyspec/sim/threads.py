@@ -68,7 +68,7 @@ def _start(threads: Threads, thread: Any) -> None:
     if threads.process.dead:
         raise Halt
     mark_started(threads, thread)
-    threads.is_used = threads.stalls.has_threads = True
+    threads.begin_use()
     thread._sim_threads = threads
     thread._sim_fiber = threads.spawn(partial(_run, threads, thread), thread)
     thread._sim_fiber.origin = calling_line()

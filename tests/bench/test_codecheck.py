@@ -1,4 +1,4 @@
-"""`make bench`: the search on the primary-backup example, its twin with threads and PySyncObj, and its memory over time.
+"""`make bench`: the search on the primary-backup example, its twin with threads and PySyncObj, and its memory.
 
 The simulator alone runs a sample of the same schedules without views, checker or coverage. `BENCH_RUNS` sets the number
 of runs of the example; PySyncObj, whose runs are longer, gets a tenth.

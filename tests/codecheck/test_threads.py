@@ -79,7 +79,8 @@ def test_a_planted_bug_is_found_and_replayed(bug, faults, kind):
     cls = bank(bug, faults=faults)
     found = checked(cls, runs=100).counterexample
     assert found.kind == kind and [event.action for event in found.schedule.events] == faults
-    assert campaign.replay(prepared(cls), found.schedule).counterexample.reason == found.reason
+    again = campaign.replay(prepared(cls), found.schedule).counterexample
+    assert (again.kind, again.step) == (kind, found.step)
 
 
 def test_a_change_under_a_lock_is_never_seen_half_done():
