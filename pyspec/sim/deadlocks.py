@@ -12,8 +12,8 @@ import sys
 from types import CodeType
 
 from pyspec.sim.fibers import Fiber, Threads
-from pyspec.sim.preemption import is_program_file
 from pyspec.sim.process import outside, stack
+from pyspec.sim.program_files import is_program_file
 from pyspec.sim.records import Deadlock
 
 

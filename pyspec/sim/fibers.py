@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import math
 from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_loop, current_task
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cached_property
@@ -26,14 +27,16 @@ from greenlet import getcurrent, greenlet
 from pyspec.sim.cleanup import unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
+from pyspec.sim.program_files import calling_line
 
 if TYPE_CHECKING:
     from threading import Thread
 
 #: Each incarnation draws one of these as the probability of a change point: for steps of few points, and of many.
 _CHANGE_RATES = (0.25, 0.06, 0.015, 0.004)
-#: A thread that makes so many calls without waiting is polling. It then sleeps for a slice after every few calls.
-_POLLING_CALLS, _CALLS_IN_SLICE = 3000, 20
+#: A thread that makes so many calls without waiting is polling. It then sleeps for a slice after every few rounds.
+_POLLING_CALLS, _ROUNDS_IN_SLICE = 2000, 8
+_CALLS_UNDER_LOCK = 300
 _SHORTEST_SLICE, _LONGEST_SLICE = 0.001, 0.016
 _PRIORITY = attrgetter("priority")
 
@@ -54,6 +57,7 @@ class Fiber:
         self.waits = 0  #: tells the timeout of this wait from those of earlier ones
         self.calls_left = _POLLING_CALLS
         self.slice = _SHORTEST_SLICE
+        self.rounds: Counter[tuple[str, int]] = Counter()  #: how often each line has polled since the last slice
         self.lock_count = 0
         self.awaited: object = None  #: the lock or fiber that it waits for without a timeout
         self.host: Fiber | None = None  #: stands still until this fiber ends or waits
@@ -367,11 +371,19 @@ class Threads:
         fiber.calls_left -= 1
         if fiber.calls_left > 0 or self.imports or not self.can_sleep:
             return
-        if fiber.lock_count and fiber.calls_left > -_POLLING_CALLS:  # what it polls for may need that lock
+        if fiber.lock_count and fiber.calls_left > -_CALLS_UNDER_LOCK:  # what it polls for may need that lock
             return
+        # It sleeps at the first line that it keeps coming back to, and so not within the work that it polls for.
+        line = next(iter(calling_line()), ("", 0))
+        fiber.rounds[line] += 1
+        if fiber.rounds[line] <= _ROUNDS_IN_SLICE:
+            return
+        if line != min(other for other, rounds in fiber.rounds.items() if rounds >= fiber.rounds[line] - 1):
+            return
+        fiber.rounds.clear()
         seconds = fiber.slice
         self.wait(seconds)
-        fiber.calls_left = _CALLS_IN_SLICE
+        fiber.calls_left = 0
         fiber.slice = min(2 * seconds, _LONGEST_SLICE)
 
     def freeze(self) -> None:

@@ -22,7 +22,7 @@ from pyspec.sim.files import close_all
 from pyspec.sim.host import Host, Node, Unopened
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network
-from pyspec.sim.preemption import Preemptor
+from pyspec.sim.preemption import SPINNING, Preemptor
 from pyspec.sim.process import CURRENT, Halt, Machine, outside
 from pyspec.sim.records import Kind, ProgramError, Step
 from pyspec.sim.threads import call_in_own_thread
@@ -54,7 +54,7 @@ class Incarnation(Node):
         self._run = run
         self.loop = Loop(self, self._report)
         self.threads = Threads(self, run.network, run.stalls, self.loop)
-        self._preemptor = Preemptor(self.threads, run.unpreempted)
+        self.preemptor = Preemptor(self.threads, run.unpreempted)
         self.program: Any = None
         self.is_last = False  #: the simulation is ending, so nothing restarts from this disk
         self._just_started = False
@@ -102,6 +102,8 @@ class Incarnation(Node):
             data = self._execute(kind, data)
             if self.threads.met_break is not None and kind != "client":
                 kind, (sender, data) = "network", self.threads.met_break
+            if machine.rate != 1 and (self.clock_reads or kind == "timer"):
+                machine.effects["drift"] += 1
             causes, self.causes = self.causes, ()
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
@@ -127,17 +129,20 @@ class Incarnation(Node):
         # What a broken connection causes must happen in the step that reports it.
         threads.may_stall = kind != "network"
         threads.met_break = None
+        share = self.network.conditions.preemption
         try:
-            if (share := self.network.conditions.preemption) and (threads.is_used or not self.started):
-                self._preemptor.run_until_idle(share)
-            else:
-                threads.run_until_idle()
+            if (share or SPINNING) and (threads.is_used or not self.started):
+                self.preemptor.start(share)
+            threads.run_until_idle()
         except SystemExit as problem:
             if problem.code:
                 self._record(problem, in_start=not self.started)
             self.die()
         except Halt:
             pass
+        finally:
+            if threads.before_resuming is not None:
+                self.preemptor.stop()
         if self.loop.failed:
             self._watch_failed_tasks()
         if self.dies_after_step:
@@ -236,6 +241,7 @@ class Incarnation(Node):
     def kill(self) -> None:
         """Kill the process between two steps."""
         self.die()
+        self.machine.effects["crash"] += 1
         self._run.steps += 1
         self.crash(Step(self._run.steps - 1, self.machine.scheduler.now, self.name, "crash", (), None, None, ()))
 
@@ -265,9 +271,8 @@ class Incarnation(Node):
 
     def _count_crash(self) -> None:
         machine, effects = self.machine, self.machine.effects
-        effects["crash"] += 1
         if self.writes_left is not None and (self.writes_left < 0 or (self.writes_left == 0 and self.dies_after_step)):
-            effects["crash_in_write"] += 1
+            effects.update(("crash", "crash_in_write"))
         # Without files, connections or a reading of the monotonic clock, a power loss is no more than a kill.
         is_connected = self.links_up or any(found.remote for found in self.sockets.values())
         if self.power_loss and (self.disk.is_written or is_connected or machine.has_read_uptime):

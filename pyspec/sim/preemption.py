@@ -1,45 +1,21 @@
-"""Switches threads between two lines of the program, and tells the program from what it is built on."""
+"""Switches threads between two lines of the program."""
 
 from __future__ import annotations
 
-import os
 import sys
-import sysconfig
-from collections.abc import Callable, Collection
-from functools import cache
+from collections.abc import Callable, Collection, Iterable
 from types import CodeType, FrameType
 from typing import Any
 from zlib import crc32
 
-from pyspec.base.program import PACKAGE
 from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.process import stack
+from pyspec.sim.program_files import is_program_file
 
-#: Their threads switch only where they wait. They fill caches in the first run alone, which must equal later runs.
-_FRAMEWORKS = frozenset(
-    """_pytest aiohttp annotated_types anyio attr blinker bottle certifi charset_normalizer cheroot click coverage
-    cryptography fastapi flask google h11 h2 httpcore httpcore2 httpx httpx2 idna itsdangerous jinja2 loguru markupsafe
-    msgpack multidict numpy opentelemetry pluggy propcache pydantic pydantic_core requests rich six.py sniffio
-    sqlalchemy starlette structlog tornado typing_extensions.py typing_inspection urllib3 uvicorn waitress werkzeug yaml
-    yarl""".split()  # noqa: SIM905 - a list would take a line for each
-)
-_STANDARD_LIBRARY = os.path.join(sysconfig.get_path("stdlib"), "")
-_OWN = os.path.join(PACKAGE, "")
-#: A lock that these take stands for the call that the program made.
-_PRIMITIVES = tuple(_STANDARD_LIBRARY + name for name in ("threading.py", "queue.py", f"concurrent{os.sep}"))
 _FREE_SWITCHES = 3  #: at a chosen line; after so many, the chance falls, so that a line in a loop does not take all
+#: The functions in which a thread was found to loop without a call that the simulator sees. Each line counts as one.
+SPINNING: set[CodeType] = set()
 Trace = Callable[[FrameType, str, Any], Any]
-
-
-@cache
-def is_program_file(file: str) -> bool | None:
-    """Return whether a file belongs to the program; None for one of Python's modules for threads."""
-    for folder in ("site-packages", "dist-packages"):
-        if folder in file:
-            return file.rpartition(folder + os.sep)[2].partition(os.sep)[0] not in _FRAMEWORKS
-    if file.startswith(_PRIMITIVES):
-        return None
-    return not file.startswith(("<", _STANDARD_LIBRARY, _OWN))
 
 
 def synchronize(threads: Threads, caller: FrameType | None) -> None:
@@ -53,14 +29,6 @@ def synchronize(threads: Threads, caller: FrameType | None) -> None:
         caller = caller.f_back
 
 
-def calling_line() -> list[tuple[str, int]]:
-    """Return the innermost line of the program on the stack, if there is one."""
-    for frame in stack(sys._getframe(1)):
-        if is_program_file(frame.f_code.co_filename):
-            return [(frame.f_code.co_filename, frame.f_lineno)]
-    return []
-
-
 class Preemptor:
     """Chooses a share of the program's lines, and changes the thread before them.
 
@@ -71,39 +39,51 @@ class Preemptor:
         self._threads = threads
         self._exempt = exempt
         self._share = 0.0
+        self._spinning = 0
         self._chosen: dict[CodeType, dict[int, int]] = {}  #: the chosen lines of a function, and their switches so far
         self._outer: Trace | None = None
 
-    def run_until_idle(self, share: float) -> None:
-        """Run the threads with a trace function. One that is already installed still gets its events."""
+    def start(self, share: float) -> None:
+        """Install the trace function. One that is already installed still gets its events."""
         threads = self._threads
-        if share != self._share:
+        if (share, len(SPINNING)) != (self._share, self._spinning):
             self._share = share
+            self._spinning = len(SPINNING)
             self._chosen.clear()
             for fiber in threads.fibers:
                 fiber.is_traced = False
-        self._outer = sys.gettrace()
-        threads.before_resuming = self._trace_frames
-        sys.settrace(self._on_call)
-        try:
-            threads.run_until_idle()
-        finally:
-            sys.settrace(self._outer)
-            threads.before_resuming = None
+        if threads.before_resuming is None:
+            self._outer = sys.gettrace()
+            threads.before_resuming = self._trace_fiber
+            sys.settrace(self._on_call)
 
-    def _trace_frames(self, fiber: Fiber) -> None:
+    def stop(self) -> None:
+        """Remove the trace function."""
+        sys.settrace(self._outer)
+        self._threads.before_resuming = None
+
+    def interrupt_spinning(self, frames: list[FrameType]) -> None:
+        """Let the running thread, which has these frames, sleep now and then like any other that polls."""
+        SPINNING.update(frame.f_code for frame in frames if is_program_file(frame.f_code.co_filename))
+        self.start(self._share)
+        self._trace_frames(frames)
+
+    def _trace_fiber(self, fiber: Fiber) -> None:
         if not fiber.is_traced:
             fiber.is_traced = True
-            for frame in stack(fiber.greenlet.gr_frame):
-                if lines := self._lines_of(frame.f_code):
-                    frame.f_trace = self._tracer(lines, getattr(frame.f_trace, "outer", frame.f_trace))
+            self._trace_frames(stack(fiber.greenlet.gr_frame))
+
+    def _trace_frames(self, frames: Iterable[FrameType]) -> None:
+        for frame in frames:
+            if (lines := self._lines_of(frame.f_code)) or frame.f_code in SPINNING:
+                frame.f_trace = self._tracer(lines, getattr(frame.f_trace, "outer", frame.f_trace))
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Trace | None:
         outer = None if self._outer is None else self._outer(frame, event, argument)
         if not is_program_file(frame.f_code.co_filename):
             return outer
         lines = self._lines_of(frame.f_code)
-        return self._tracer(lines, outer) if lines else outer
+        return self._tracer(lines, outer) if lines or (SPINNING and frame.f_code in SPINNING) else outer
 
     def _lines_of(self, code: CodeType) -> dict[int, int]:
         lines = self._chosen.get(code)
@@ -123,6 +103,8 @@ class Preemptor:
             if event == "line" and frame.f_lineno in lines:
                 # Python traces nothing while a trace function runs, and that would hold for the other threads too.
                 sys.call_tracing(self._preempt, (lines, frame.f_lineno))
+            if SPINNING and event == "line" and frame.f_code in SPINNING and running_threads() is self._threads:
+                sys.call_tracing(self._threads.count_call, ())
             if outer is not None:
                 outer(frame, event, argument)
 

@@ -19,8 +19,9 @@ from pyspec.sim.deadlocks import report_deadlock
 from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.locks import in_threads
 from pyspec.sim.patching import Patch
-from pyspec.sim.preemption import calling_line, synchronize
+from pyspec.sim.preemption import synchronize
 from pyspec.sim.process import CURRENT, Halt
+from pyspec.sim.program_files import calling_line
 
 _FIRST_IDENT = 1 << 40
 _Thread: Any = threading.Thread

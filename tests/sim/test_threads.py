@@ -17,6 +17,7 @@ from typing import Any
 import pytest
 
 from pyspec.sim import Conditions, Deadlock, Host, Simulation
+from pyspec.sim.preemption import SPINNING
 from tests.sim.helpers import simulated
 from tests.sim.test_like_threading import together
 
@@ -177,3 +178,39 @@ def test_a_sleep_follows_a_clock_that_slows_down() -> None:
         sim.at(1, partial(sim.drift, "a", 0.5))
         sim.run(10)
         assert sim.program("a") == pytest.approx(2, abs=0.05)
+
+
+def test_a_thread_that_spins_without_any_call_lets_time_pass() -> None:
+    def start(me: Host) -> float:
+        ready: list[int] = []
+
+        def spin() -> None:
+            while not ready:
+                pass
+
+        began = time.monotonic()
+        together(spin, lambda: (time.sleep(0.1), ready.append(1)))
+        return time.monotonic() - began
+
+    try:
+        assert 0.1 < simulated(start, step_seconds=0.5) == simulated(start) < 0.2
+    finally:
+        SPINNING.clear()
+
+
+def test_a_thread_that_polls_does_not_sleep_within_its_work() -> None:
+    state, seen = [0, 0], set()
+
+    def poll() -> None:
+        while True:
+            if time.monotonic() > state[0] / 100 + began[0]:
+                state[0] += 1
+                time.time()
+                state[1] += 1
+
+    began: list[float] = []
+    with Simulation(
+        ["a"], lambda me: began.append(time.monotonic()) or spawn(poll), 0, lambda step: seen.add(state[0] - state[1])
+    ) as sim:
+        sim.run(1)
+    assert seen == {0} and state[0] > 90
