@@ -51,6 +51,12 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
     if event == "sqlite3.connect":
         sqlite.route_next_connection(CURRENT.process)
     if (process := CURRENT.process) is None:
+        if (
+            event in ("socket.connect", "socket.sendto")
+            and isinstance(args[1], tuple)
+            and args[1][0] in CURRENT.node_ips
+        ):
+            raise RuntimeError(f"{args[1][0]} is a simulated node, which only `start` and `client` can reach")
         return
     if event in _REFUSED:
         # Observers and imports may run tools such as a compiler, but nothing may reach the network.

@@ -198,6 +198,7 @@ class Process:
 
 class _Current(threading.local):
     process: Process | None = None
+    node_ips: frozenset[str] = frozenset()  #: of the open simulation; a real socket must not go to them
     # These stay the real ones while those of `threading.local` are patched.
     __getattribute__ = threading.local.__getattribute__
     __setattr__ = threading.local.__setattr__

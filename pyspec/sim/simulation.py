@@ -31,7 +31,7 @@ from pyspec.sim import (
     threads,
     timestamps,
 )
-from pyspec.sim.addresses import Directory
+from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted
 from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.host import Host
@@ -136,6 +136,8 @@ class Simulation:
             for generator in generators:  # they were seeded before the simulation, perhaps by the operating system
                 resources.callback(generator.setstate, generator.getstate())
                 generator.seed(f"{self.seed} shared")
+            resources.callback(setattr, CURRENT, "node_ips", CURRENT.node_ips)
+            CURRENT.node_ips = frozenset(machine.ip for machine in self._machines.values() if not is_local(machine.ip))
             COLLECTOR.take_over()
             resources.callback(COLLECTOR.hand_back)
             resources.enter_context(watchdog(self._step_seconds))

@@ -80,6 +80,13 @@ def test_a_real_listener_is_never_reached() -> None:
             listener.accept()
 
 
+def test_code_outside_the_nodes_cannot_connect_to_one() -> None:
+    with Simulation(["a"], lambda me: me) as sim:
+        sim.run(1)
+        with pytest.raises(RuntimeError, match="simulated node"):
+            sys.audit("socket.connect", None, sim.program("a").addresses["a"])
+
+
 def test_a_host_that_is_no_node_is_named() -> None:
     async def start(me: Host) -> None:
         await asyncio.open_connection("b.localhost", 7000)
