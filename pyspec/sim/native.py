@@ -6,9 +6,10 @@ import functools
 import sys
 from collections.abc import Callable
 from contextlib import suppress
+from types import FrameType
 from typing import Any
 
-from pyspec.sim.process import CURRENT
+from pyspec.sim.process import CURRENT, stack
 
 _GRPC_CALLS = [
     f"_{kind}MultiCallable.{method}"
@@ -37,11 +38,18 @@ _ENTRANCES = {
     "multiprocessing.queues": ("multiprocessing", ["Queue.get", "Queue.put", "SimpleQueue.get", "SimpleQueue.put"]),
     "multiprocessing.connection": ("multiprocessing", ["_ConnectionBase.recv", "_ConnectionBase.recv_bytes"]),
 }
+_PACKAGES = frozenset(name.partition(".")[0] for name in _ENTRANCES)
+
+
+def _package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def _refuse_inside(library: str) -> None:
     if (process := CURRENT.process) is not None:
-        process.refuse(f"uses {library}, whose threads or input and output are outside Python and cannot be simulated")
+        frames = [one for one in stack(sys._getframe()) if _package_of(one) not in _PACKAGES]
+        message = f"uses {library}, whose threads or input and output are outside Python and cannot be simulated"
+        process.refuse(message, frames=frames)
 
 
 def _guarded(library: str, real: Any) -> Callable[..., Any]:

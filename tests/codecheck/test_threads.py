@@ -12,7 +12,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.search import prepared
 from tests.codecheck.conftest import checked
 from tests.codecheck.planted import EXAMPLE
-from tests.codecheck.programs import threaded_replica
+from tests.codecheck.programs import threaded_election, threaded_replica
 
 
 class Bank:
@@ -101,3 +101,8 @@ def test_the_http_example(monkeypatch, is_correct):
         unlocked = property(lambda store: nullcontext(), lambda store, lock: None)
         monkeypatch.setattr(Reference("store", "Store").load(), "lock", unlocked, raising=False)
     assert checked(cls, runs=2 if is_correct else 300).verdict == ("passed" if is_correct else "failed")
+
+
+@pytest.mark.slow
+def test_an_election_over_xmlrpc_and_sqlite_passes():
+    assert checked(threaded_election.TestElection, runs=20).verdict == "passed"
