@@ -66,12 +66,25 @@ class _Tripwire:
 
     def __del__(self) -> None:
         if self._armed:
-            sys.settrace(_trace_nothing)
+            sys.settrace(trace_nothing)
             self._frame.f_trace = _Tripwire(self._frame, self._armed)
 
 
-def _trace_nothing(frame: FrameType, event: str, argument: object) -> None:
+def trace_nothing(frame: FrameType, event: str, argument: object) -> None:
     """Leave new frames alone. Python calls the trace function of a frame only while there is a global one."""
+
+
+def trace_current_stack() -> None:
+    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began."""
+    tracer = sys.gettrace()
+    sys.settrace(None)
+    sys.settrace(tracer)
+
+
+def stop_tracing_nothing() -> None:
+    """Remove `trace_nothing`, if it has been left installed."""
+    if sys.gettrace() is trace_nothing:
+        sys.settrace(None)
 
 
 def unwind(thread: greenlet) -> None:
@@ -85,7 +98,7 @@ def unwind(thread: greenlet) -> None:
     for frame in frames:
         frame.f_trace = _Tripwire(frame, armed)
     thread.parent = getcurrent()
-    sys.settrace(_trace_nothing)
+    sys.settrace(trace_nothing)
     try:
         with suppress(Exception, Halt, SystemExit):
             thread.throw(Halt)

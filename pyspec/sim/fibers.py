@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any
 
 from greenlet import getcurrent, greenlet
 
-from pyspec.sim.cleanup import unwind
+from pyspec.sim.cleanup import trace_current_stack, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.program_files import calling_line
@@ -52,6 +52,7 @@ class Fiber:
         self.is_waiting = True
         self.is_done = False
         self.is_traced = False
+        self.has_new_tracers = False
         self.is_plain = False  #: it is inside a plain `start` or `client`, which may run an event loop of its own
         self.timed_out = False
         self.waits = 0  #: tells the timeout of this wait from those of earlier ones
@@ -301,10 +302,18 @@ class Threads:
         task = None if loop is None else current_task(loop)
         if task is not None:
             _leave_task(loop, task)
-        self._hub.switch()
+        self._leave(self.me)
         _set_running_loop(loop)
         if task is not None:
             _enter_task(loop, task)
+
+    def _leave(self, fiber: Fiber) -> None:
+        try:
+            self._hub.switch()
+        finally:
+            if fiber.has_new_tracers:
+                fiber.has_new_tracers = False
+                trace_current_stack()
 
     @contextmanager
     def outside_loop(self) -> Iterator[None]:
@@ -390,7 +399,7 @@ class Threads:
         """Stop the running thread of a dead process for good, unless it is the main one, which ends the step."""
         fiber = self.current
         if fiber is not None and fiber is not self.main and not self._is_ending and getcurrent() is fiber.greenlet:
-            self._hub.switch()
+            self._leave(fiber)
 
     def end(self) -> None:
         """Free the threads of a dead process, without running another line of them."""
@@ -400,6 +409,7 @@ class Threads:
             if fiber is self.main and self._is_idle and fiber.greenlet:
                 fiber.greenlet.switch()
             else:
+                fiber.has_new_tracers = True
                 unwind(fiber.greenlet)
             fiber.is_done = True
             fiber.locals.clear()

@@ -8,6 +8,7 @@ from types import CodeType, FrameType
 from typing import Any
 from zlib import crc32
 
+from pyspec.sim.cleanup import trace_nothing
 from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.process import stack
 from pyspec.sim.program_files import is_program_file
@@ -59,7 +60,8 @@ class Preemptor:
 
     def stop(self) -> None:
         """Remove the trace function."""
-        sys.settrace(self._outer)
+        # From Python 3.12 on, turning tracing off and on rewrites every function that runs.
+        sys.settrace(trace_nothing if self._outer is None and sys.version_info >= (3, 12) else self._outer)
         self._threads.before_resuming = None
 
     def interrupt_spinning(self, frames: list[FrameType]) -> None:
@@ -71,6 +73,7 @@ class Preemptor:
     def _trace_fiber(self, fiber: Fiber) -> None:
         if not fiber.is_traced:
             fiber.is_traced = True
+            fiber.has_new_tracers = bool(fiber.greenlet)
             self._trace_frames(stack(fiber.greenlet.gr_frame))
 
     def _trace_frames(self, frames: Iterable[FrameType]) -> None:

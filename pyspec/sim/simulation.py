@@ -32,7 +32,7 @@ from pyspec.sim import (
     timestamps,
 )
 from pyspec.sim.addresses import Directory, is_local
-from pyspec.sim.cleanup import COLLECTOR, muted
+from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
 from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
@@ -142,6 +142,7 @@ class Simulation:
             resources.callback(COLLECTOR.hand_back)
             resources.enter_context(watchdog(self._step_seconds))
             resources.enter_context(closing_async_generators())
+            resources.callback(stop_tracing_nothing)
             resources.callback(self._end_all)
             for machine in self._machines.values():
                 self._boot(machine)

@@ -62,6 +62,18 @@ def test_only_preemption_finds_a_race_without_a_lock() -> None:
     assert {simulated(start, seed, conditions=Conditions(preemption=0.5)) for seed in range(20)} == {1, 2}
 
 
+def test_preemption_reaches_a_function_that_was_already_waiting() -> None:
+    def work() -> None:
+        for _ in range(20):
+            time.sleep(0.1)
+
+    with Simulation(["a"], lambda me: spawn(work)) as sim:
+        sim.run(0.5)
+        sim.conditions = Conditions(preemption=1)
+        sim.run(3)
+        assert sim.effects["preemption"] > 0
+
+
 def test_a_deadlock_names_the_line_of_each_thread() -> None:
     def start(me: Host) -> Host:
         one, other = threading.Lock(), threading.RLock()
