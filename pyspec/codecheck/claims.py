@@ -89,6 +89,8 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
     reach = totals.reach
     for fault in sorted(adapter.faults):
         excused = is_replay or fault not in adapter.named_faults
+        if fault == "preemption" and excused and not reach.has_threads:
+            continue
         if fault in DISK_FAULTS and reach.out_of_reach:
             yield SkippedClaim(fault, f"out of reach: {name_files(sorted(reach.out_of_reach))}", excused)
         elif reach.effects[fault]:

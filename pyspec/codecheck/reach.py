@@ -17,13 +17,14 @@ class Reach:
     viewed: set[str] = field(default_factory=set)  # the nodes that showed a view
     out_of_reach: dict[str, str] = field(default_factory=dict)  # file -> why
     default_commits: set[str] = field(default_factory=set)  # SQLite's databases with its default settings
+    has_threads: bool = False
 
     @classmethod
     def of(cls, run: Run) -> Reach:
         """Reads a run that has ended."""
         sim = run.sim
         viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
-        return cls(sim.effects, run.judged, viewed, sim.out_of_reach, sim.default_commits)
+        return cls(sim.effects, run.judged, viewed, sim.out_of_reach, sim.default_commits, sim.has_threads)
 
     def add(self, other: Reach) -> None:
         """Counts another run."""
@@ -32,3 +33,4 @@ class Reach:
         self.viewed |= other.viewed
         self.out_of_reach |= other.out_of_reach
         self.default_commits |= other.default_commits
+        self.has_threads |= other.has_threads

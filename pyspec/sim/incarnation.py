@@ -131,7 +131,7 @@ class Incarnation(Node):
         threads.met_break = None
         share = self.network.conditions.preemption
         try:
-            if (share or SPINNING) and (threads.is_used or not self.started):
+            if (share or SPINNING.functions) and (threads.is_used or not self.started):
                 self.preemptor.start(share)
             threads.run_until_idle()
         except SystemExit as problem:

@@ -14,9 +14,23 @@ from pyspec.sim.process import stack
 from pyspec.sim.program_files import is_program_file
 
 _FREE_SWITCHES = 3  #: at a chosen line; after so many, the chance falls, so that a line in a loop does not take all
-#: The functions in which a thread was found to loop without a call that the simulator sees. Each line counts as one.
-SPINNING: set[CodeType] = set()
 Trace = Callable[[FrameType, str, Any], Any]
+
+
+class _Spinning:
+    """The functions in which a thread has looped without a call that the simulator sees. Each line counts as one.
+
+    Finding one takes a second and more, so all simulations of a process share what is known.
+    """
+
+    functions: frozenset[CodeType] = frozenset()
+
+
+SPINNING = _Spinning()
+
+
+def _spins(frame: FrameType) -> bool:
+    return bool(SPINNING.functions) and frame.f_code in SPINNING.functions
 
 
 def synchronize(threads: Threads, caller: FrameType | None) -> None:
@@ -47,9 +61,9 @@ class Preemptor:
     def start(self, share: float) -> None:
         """Install the trace function. One that is already installed still gets its events."""
         threads = self._threads
-        if (share, len(SPINNING)) != (self._share, self._spinning):
+        if (share, len(SPINNING.functions)) != (self._share, self._spinning):
             self._share = share
-            self._spinning = len(SPINNING)
+            self._spinning = len(SPINNING.functions)
             self._chosen.clear()
             for fiber in threads.fibers:
                 fiber.is_traced = False
@@ -66,7 +80,7 @@ class Preemptor:
 
     def interrupt_spinning(self, frames: list[FrameType]) -> None:
         """Let the running thread, which has these frames, sleep now and then like any other that polls."""
-        SPINNING.update(frame.f_code for frame in frames if is_program_file(frame.f_code.co_filename))
+        SPINNING.functions |= {frame.f_code for frame in frames if is_program_file(frame.f_code.co_filename)}
         self.start(self._share)
         self._trace_frames(frames)
 
@@ -78,7 +92,7 @@ class Preemptor:
 
     def _trace_frames(self, frames: Iterable[FrameType]) -> None:
         for frame in frames:
-            if (lines := self._lines_of(frame.f_code)) or frame.f_code in SPINNING:
+            if (lines := self._lines_of(frame.f_code)) or _spins(frame):
                 frame.f_trace = self._tracer(lines, getattr(frame.f_trace, "outer", frame.f_trace))
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Trace | None:
@@ -86,7 +100,7 @@ class Preemptor:
         if not is_program_file(frame.f_code.co_filename):
             return outer
         lines = self._lines_of(frame.f_code)
-        return self._tracer(lines, outer) if lines or (SPINNING and frame.f_code in SPINNING) else outer
+        return self._tracer(lines, outer) if lines or _spins(frame) else outer
 
     def _lines_of(self, code: CodeType) -> dict[int, int]:
         lines = self._chosen.get(code)
@@ -106,7 +120,7 @@ class Preemptor:
             if event == "line" and frame.f_lineno in lines:
                 # Python traces nothing while a trace function runs, and that would hold for the other threads too.
                 sys.call_tracing(self._preempt, (lines, frame.f_lineno))
-            if SPINNING and event == "line" and frame.f_code in SPINNING and running_threads() is self._threads:
+            if event == "line" and _spins(frame) and running_threads() is self._threads:
                 sys.call_tracing(self._threads.count_call, ())
             if outer is not None:
                 outer(frame, event, argument)

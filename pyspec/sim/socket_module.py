@@ -13,7 +13,8 @@ from pyspec.sim.host import Node
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt
 from pyspec.sim.socket_handles import SocketHandle
-from pyspec.sim.sockets import DatagramSocket, Socket, StreamSocket, refuse_address
+from pyspec.sim.sockets import DatagramSocket, Socket, refuse_address
+from pyspec.sim.streams import StreamSocket
 
 _PROTOCOLS = {socket.SOCK_STREAM: socket.IPPROTO_TCP, socket.SOCK_DGRAM: socket.IPPROTO_UDP}
 _CLASSES: dict[int, type[Socket]] = {socket.SOCK_STREAM: StreamSocket, socket.SOCK_DGRAM: DatagramSocket}

@@ -96,7 +96,7 @@ def test_nodes_are_named_after_their_roles():
 def test_only_faults_that_the_specification_allows_are_injected(tmp_path):
     text = "protocol p\nnetwork fifo\nmessage M from N to N\nrole N:\n    done: bool = false\n    on M: done = true\n"
     (tmp_path / "p.pspec").write_text(text + "model ci: N = 2\n")
-    assert prepare(adapter(tmp_path / "p.pspec", faults=None)).faults == {"delay", "pause"}
+    assert prepare(adapter(tmp_path / "p.pspec", faults=None)).faults == {"delay", "pause", "preemption"}
     assert {"crash", "power_loss", "loss"} <= prepare(adapter(faults=None)).faults
     changed = prepare(adapter(faults={"crash": False, "drift": True})).faults
     assert "drift" in changed and not changed & {"crash", "power_loss", "crash_in_write"}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from threading import Thread
 from typing import Any
 
 from pyspec.sim import Host, Simulation
@@ -15,6 +16,29 @@ def simulated(main: Callable[[Host], Any], seed: int = 0, seconds: float = 100, 
         sim.run(seconds)
         assert not sim.errors, sim.errors[0].traceback
         return sim.program("a")
+
+
+def outcome(function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    """Return the result of a call, or the class of its exception."""
+    try:
+        return function(*args, **kwargs)
+    except Exception as problem:  # noqa: BLE001 - its class is the result
+        return type(problem)
+
+
+def together(*functions: Callable[[], Any]) -> list[Any]:
+    """Call each function in a thread of its own, and return the outcomes."""
+    results: list[Any] = [None] * len(functions)
+
+    def run(index: int) -> None:
+        results[index] = outcome(functions[index])
+
+    threads = [Thread(target=run, args=[index]) for index in range(len(functions))]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    return results
 
 
 class Chat:

@@ -28,7 +28,7 @@ from typing import Any
 import pytest
 
 from pyspec.sim import Conditions
-from tests.sim.helpers import simulated
+from tests.sim.helpers import outcome, simulated, together
 
 HOST = "127.0.0.1"
 SCENARIOS: list[Callable[[], Any]] = []
@@ -48,27 +48,6 @@ class Defaults(threading.local):
 
 LOCK, CONDITION, JOBS = Lock(), threading.Condition(), queue.Queue[int]()
 LOCAL, DEFAULTS, POOL = threading.local(), Defaults(1, second=2), futures.ThreadPoolExecutor(2)
-
-
-def outcome(function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-    try:
-        return function(*args, **kwargs)
-    except Exception as problem:  # noqa: BLE001 - its class is the result
-        return type(problem)
-
-
-def together(*functions: Callable[[], Any]) -> list[Any]:
-    results: list[Any] = [None] * len(functions)
-
-    def run(index: int) -> None:
-        results[index] = outcome(functions[index])
-
-    threads = [Thread(target=run, args=[index]) for index in range(len(functions))]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    return results
 
 
 @contextmanager

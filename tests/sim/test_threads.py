@@ -18,8 +18,7 @@ import pytest
 
 from pyspec.sim import Conditions, Deadlock, Host, Simulation
 from pyspec.sim.preemption import SPINNING
-from tests.sim.helpers import simulated
-from tests.sim.test_like_threading import together
+from tests.sim.helpers import simulated, together
 
 SHARED_LOCK = threading.Lock()
 
@@ -207,7 +206,7 @@ def test_a_thread_that_spins_without_any_call_lets_time_pass() -> None:
     try:
         assert 0.1 < simulated(start, step_seconds=0.5) == simulated(start) < 0.2
     finally:
-        SPINNING.clear()
+        SPINNING.functions = frozenset()
 
 
 def test_a_thread_that_polls_does_not_sleep_within_its_work() -> None:
