@@ -298,7 +298,7 @@ class Threads:
 
     def _switch(self) -> None:
         # asyncio keeps the running loop, and from Python 3.14 on the running task, for each real thread.
-        loop = _get_running_loop()
+        loop: Any = _get_running_loop()
         task = None if loop is None else current_task(loop)
         if task is not None:
             _leave_task(loop, task)

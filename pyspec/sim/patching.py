@@ -20,6 +20,7 @@ _MISSING = object()
 _UNTOUCHED = ("pyspec.sim.", "posix.", "_io.", "_socket.", "_signal.", "_pytest.", "hypothesis.", "coverage.")
 _DEPTH = 5  #: module, class, method, tuple of defaults, and a decorator or an object on the way
 _SLOTS = ("__getattribute__", "__setattr__", "__delattr__")  #: Python does not look these up in the class
+_WORDS_OF_CLASS = 48  #: the flags are among the first so many words of a class, and no class is shorter
 _IMMUTABLE = 1 << 8  #: Py_TPFLAGS_IMMUTABLETYPE
 
 
@@ -207,7 +208,7 @@ def _assign(owner: Any, name: str, value: object) -> None:
 
 def _assign_slot(owner: type, name: str, value: object) -> None:
     """Assign a special method of a class that is written in C. Only `setattr` updates its table of functions."""
-    words = (ctypes.c_ulong * (type.__basicsize__ // ctypes.sizeof(ctypes.c_ulong))).from_address(id(owner))
+    words = (ctypes.c_ulong * _WORDS_OF_CLASS).from_address(id(owner))
     position = list(words).index(owner.__flags__)
     words[position] &= ~_IMMUTABLE
     try:

@@ -14,7 +14,7 @@ from pyspec.sim.process import stack
 from pyspec.sim.program_files import is_program_file
 
 _FREE_SWITCHES = 3  #: at a chosen line; after so many, the chance falls, so that a line in a loop does not take all
-Trace = Callable[[FrameType, str, Any], Any]
+Trace = Callable[[FrameType, Any, Any], Any]
 
 
 class _Spinning:

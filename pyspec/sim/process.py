@@ -21,7 +21,7 @@ from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, SimulationError
 from pyspec.sim.scheduler import Gate, Scheduler
 
 if TYPE_CHECKING:
-    from pyspec.sim.fibers import Threads
+    from pyspec.sim.fibers import Fiber, Threads
 
 EPOCH = 1_700_000_000.0  #: `time.time()` at time 0
 UPTIME = 100_000.0  #: the monotonic clock at time 0, in version 1 of the model
@@ -108,7 +108,7 @@ class Process:
         self.sockets: dict[int, Any] = {}
         self.ports: dict[tuple[int, int], Any] = {}  #: (socket type, port) -> the socket bound to it
         self.woken: dict[int, Any] = {}  #: sockets that may have become ready
-        self.interests: dict[object, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
+        self.interests: dict[Fiber, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
         self.threads: Threads | None = None
         self.socket_timeout: float | None = None  #: of new sockets
         self.cwd: str | None = None  #: None until the program changes its working directory

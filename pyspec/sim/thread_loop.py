@@ -99,9 +99,10 @@ class ThreadLoop(BaseLoop):
 
 
 def _initialize(threads: Threads, loop: Any, selector: Any = None) -> None:
-    if type(loop) is asyncio.SelectorEventLoop:
+    is_plain = type(loop) is asyncio.SelectorEventLoop
+    if is_plain:
         loop.__class__ = ThreadLoop
-        loop.__init__(threads)
+        ThreadLoop.__init__(loop, threads)
     else:
         _real_init(loop, selector)
 

@@ -10,7 +10,7 @@ import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, _base
 from functools import partial
 from types import MethodType
 from typing import Any
@@ -190,6 +190,11 @@ def _run_job(threads: Threads, job: Callable[[], object], origin: list[tuple[str
     return result
 
 
+def _order_futures(threads: Threads, locking: Any, futures: Any) -> None:
+    """`wait` and `as_completed` lock their futures in the order of the addresses, which differs from run to run."""
+    locking.futures = sorted(futures, key=hash)
+
+
 def _shut_down(threads: Threads, pool: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:
     _real_shutdown(_own_pool(threads, pool), wait, cancel_futures=cancel_futures)
 
@@ -217,6 +222,7 @@ def patches() -> Iterator[Patch]:
     yield Patch(threading.Thread, "is_alive", _is_alive)
     for kind in (threading.Thread, Future, ThreadPoolExecutor):
         yield from _numbering(kind)
+    yield in_threads(_base._AcquireFutures, "__init__", _order_futures)
     yield in_threads(ThreadPoolExecutor, "submit", _submit)
     yield in_threads(ThreadPoolExecutor, "shutdown", _shut_down)
     yield function_in_threads(_thread, "start_new_thread", _start_function)

@@ -8,6 +8,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable
+from concurrent.futures import Future, _base
 from contextlib import suppress
 from functools import partial
 from itertools import permutations
@@ -44,6 +45,14 @@ def test_the_seed_decides_the_order_and_every_order_occurs() -> None:
     orders = [simulated(start, seed) for seed in range(60)]
     assert set(orders) == set(permutations(range(3)))
     assert orders[:10] == [simulated(start, seed) for seed in range(10)]
+
+
+def test_waiting_for_futures_does_not_depend_on_their_addresses() -> None:
+    def start(me: Host) -> list[int]:
+        jobs = [Future[int]() for _ in range(20)]
+        return [jobs.index(job) for job in _base._AcquireFutures(jobs[::-1]).futures]
+
+    assert simulated(start) == list(range(20))
 
 
 def test_only_preemption_finds_a_race_without_a_lock() -> None:
