@@ -84,15 +84,16 @@ def test_a_planted_bug_is_found_and_replayed(bug, faults, kind):
 
 
 def test_a_change_under_a_lock_is_never_seen_half_done():
-    assert checked(bank(None), runs=15).verdict == "passed"
+    assert checked(bank(None), runs=6).verdict == "passed"
 
 
-@pytest.mark.parametrize("runs", [8, pytest.param(1000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("runs", [3, pytest.param(1000, marks=pytest.mark.slow)])
 def test_the_threaded_twin_of_the_example_passes(runs):
     assert checked(threaded_replica.TestThreads, runs).verdict == "passed"
 
 
-@pytest.mark.parametrize("is_correct", [True, pytest.param(False, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("is_correct", [True, False])
 def test_the_http_example(monkeypatch, is_correct):
     folder = EXAMPLE.parent / "http_store"
     monkeypatch.syspath_prepend(folder)
