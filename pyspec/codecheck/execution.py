@@ -101,6 +101,10 @@ class Run:
         self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
+        # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
+        self._stalls_hide_views = adapter.checker is None
+        if not self._stalls_hide_views:
+            self.sim.stall_only_while(self._is_unchanged)
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
@@ -291,6 +295,13 @@ class Run:
             if self.failure is not None and self._is_any_midway():  # it took a lock that a thread holds
                 self.failure = None
 
+    def _is_unchanged(self, node: str) -> bool:
+        program = self.sim.program(node)
+        try:
+            return program is not None and self._view is not None and self._view(program) == self._views[node]
+        except Exception:  # noqa: BLE001 - the user's code, on a change that is half done
+            return False
+
     def _is_any_midway(self) -> bool:
         return self.sim.has_threads and any(map(self.sim.is_midway, self._views))
 
@@ -298,13 +309,15 @@ class Run:
         """Returns the checker's snapshot of the node's view, the variables that changed, and the signature."""
         node, old = step.node, self._views[step.node]
         has_threads = self.sim.has_threads
-        if has_threads and self.sim.is_midway(node):
+        if has_threads and self.sim.is_midway(node, self._stalls_hide_views):
             return None, None, None
         try:
             new = self._view(program)  # type: ignore[misc]
         except Exception as problem:  # noqa: BLE001 - the user's code
             raise self.adapter.raised("view", problem) from None
-        if new is None or (has_threads and self.sim.is_midway(node)):  # it took a lock that a thread holds
+        if new is None or (
+            has_threads and self.sim.is_midway(node, stalls=False)
+        ):  # it took a lock that a thread holds
             return None, None, None
         if new == old and node in self._snapshots:
             return self._snapshots[node], None, None

@@ -73,6 +73,7 @@ class Stalls:
         self.end = 0.0
         self.next_start = 0.0
         self.has_threads = False
+        self.is_unchanged: Callable[[str], bool] | None = None  #: if set, a node stalls only while this holds
 
 
 class Threads:
@@ -363,16 +364,31 @@ class Threads:
         longest = self.network.conditions.stall
         if not (longest and self.may_stall) or (self._runnable and self.random() < 0.5):
             return False
+        if stalls.end <= machine.time < stalls.next_start or not self._is_unchanged():
+            return False
         if machine.time >= stalls.next_start:
             length = longest * self.random()
             stalls.end = machine.time + length
             stalls.next_start = stalls.end + length
-        elif machine.time >= stalls.end:
-            return False
         self.stalled.append(fiber)
         self._suspend((stalls.end - machine.time) * machine.rate)
         self.stalled.remove(fiber)
         return True
+
+    def _is_unchanged(self) -> bool:
+        process, is_unchanged = self.process, self.stalls.is_unchanged
+        if is_unchanged is None:
+            return True
+        process.quiet = True
+        try:
+            return not process.sent_to and is_unchanged(process.name)
+        finally:
+            process.quiet = self.observer_met_lock = False
+
+    def end_stalls(self) -> None:
+        """Let the stalled threads go on."""
+        for fiber in self.stalled:
+            self.wake(fiber)
 
     def count_call(self) -> None:
         """Note a call with which a thread can poll. A thread that does so must not keep time from passing."""

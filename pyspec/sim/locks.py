@@ -85,6 +85,7 @@ def _wait_until_free(threads: Threads, lock: Any, seconds: float | None, wanted:
     machine = threads.process.machine
     end = None if seconds is None else machine.time + seconds / machine.rate
     while lock in threads.held:
+        threads.end_stalls()  # or this thread might be left waiting for one, with a change half done
         if end is None:
             wanted.owner.awaited = lock
             report_deadlock(threads, wanted.code)

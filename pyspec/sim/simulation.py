@@ -227,10 +227,14 @@ class Simulation:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
 
-    def is_midway(self, node: str) -> bool:
+    def stall_only_while(self, is_unchanged: Callable[[str], bool]) -> None:
+        """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""
+        self._run.stalls.is_unchanged = is_unchanged
+
+    def is_midway(self, node: str, stalls: bool = True) -> bool:
         """Return whether a thread of the node is stalled, or holds a lock that the observer has just taken."""
         process = self._process(self._machine(node))
-        return process is not None and (bool(process.threads.stalled) or process.threads.observer_met_lock)
+        return process is not None and ((stalls and bool(process.threads.stalled)) or process.threads.observer_met_lock)
 
     def at(self, time: float, callback: Callable[[], object]) -> None:
         """Call the callback at a virtual time, outside any node."""
@@ -462,7 +466,7 @@ class Simulation:
     def _forget(self) -> None:
         self._scheduler.events.clear()
         self._requests.clear()
-        self._run.observer = None
+        self._run.observer = self._run.stalls.is_unchanged = None
         for machine in self._machines.values():
             machine.backlog.clear()
             machine.disk.files.clear()
