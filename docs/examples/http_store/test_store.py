@@ -7,7 +7,7 @@ from store import Store
 import pyspec
 
 
-@pyspec.implements(nodes=["primary", "backup"], faults={"crash": False}, timescale=1, runs=20)
+@pyspec.implements(nodes=["primary", "backup"], faults={"crash": False}, timescale=1, runs=50, steps=200)
 class TestStore:
     def __init__(self):
         self.acknowledged = []
