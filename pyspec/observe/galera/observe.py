@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.observe.binlog import files
 from pyspec.observe.binlog.compare import compare_logs
 from pyspec.observe.comparison import Comparison
 from pyspec.observe.progress import Progress
@@ -24,6 +25,8 @@ from pyspec.observe.sources import Event, Observation, recorded, unfit
 SPEC = "galera"
 SOURCES = "a recording of clients (.jsonl): what each transaction read and wrote; or each node's binary logs"
 RECORDED = True  #: reads JSON lines itself
+IRRELEVANT = files.IRRELEVANT
+EVIDENCE = files.EVIDENCE
 
 FIELDS = ("trx", "node", "reads", "writes", "gtid")
 
@@ -50,6 +53,11 @@ def observe(sources: Sequence[Path]) -> Observation:
     notes = (f"{len(nodes)} nodes: {', '.join(nodes)}; {len(events):,} transactions were committed",)
     steps = _steps(order, [event for event in events if not event["writes"]], nodes)
     return Observation({"": [list(steps)]}, nodes, notes, {"MAX": max(1, len(order))})
+
+
+def is_result(event: Event) -> bool:
+    """Whether an event has a result that the specification constrains: the rows that a transaction read."""
+    return bool(event.get("reads"))
 
 
 def _unfit(event: Event, problem: str, hint: str) -> SpecError:

@@ -1,0 +1,21 @@
+"""The fast search alone explains the runs of a correct program."""
+
+import pytest
+
+from tests.inference.raft_runs import make_checker, observe, observe_repair
+
+
+@pytest.mark.parametrize("causal", [True, False])
+@pytest.mark.parametrize("seeds", [range(20, 26), pytest.param(range(100), marks=pytest.mark.slow)])
+def test_a_log_that_is_overwritten_in_pieces(causal, seeds):
+    """A piece with an entry too many comes close to the view, and no later message removes that entry (seed 23)."""
+    checker = make_checker(values="xy")
+    for seed in seeds:
+        assert checker.check(observe_repair(checker, seed, "xy", causal), effort=0).verdict == "accepted", seed
+
+
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 20), marks=pytest.mark.slow)])
+def test_random_runs_with_partitions_and_crashes(seeds):
+    checker = make_checker()
+    for seed in seeds:
+        assert checker.check(observe(checker, seed, 400), effort=0).verdict == "accepted", seed
