@@ -9,6 +9,8 @@ import pytest
 import pyspec
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
 from tests.codecheck.conftest import checked
 from tests.codecheck.planted import EXAMPLE
@@ -81,6 +83,15 @@ def test_a_planted_bug_is_found_and_replayed(bug, faults, kind):
     assert found.kind == kind and [event.action for event in found.schedule.events] == faults
     again = campaign.replay(prepared(cls), found.schedule).counterexample
     assert (again.kind, again.step) == (kind, found.step)
+
+
+def test_the_events_for_threads_replay_from_a_file(tmp_path):
+    adapter = prepared(bank(None))
+    schedule = Schedule(1, 1.0, 5.0, (Event(0.1, "preemption", (0.5,)), Event(0.2, "stall", (0.3,))))
+    (tmp_path / "saved.json").write_text(schedule.to_text())
+    saved = read_schedule(str(tmp_path / "saved.json"), adapter.nodes)
+    first, second = (Run(adapter, one).execute() for one in (schedule, saved))
+    assert first.steps == second.steps and first.sim.effects["preemption"] > 0
 
 
 def test_a_change_under_a_lock_is_never_seen_half_done():
