@@ -12,6 +12,14 @@ from pyspec.sim import Step
 
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
+CLIENT_ERRORS = frozenset(
+    {
+        *("requests.ConnectionError", "requests.Timeout", "requests.ChunkedEncodingError"),
+        *("httpx.NetworkError", "httpx.TimeoutException", "httpx.RemoteProtocolError"),
+        *("aiohttp.ClientConnectionError", "aiohttp.ClientPayloadError", "http.IncompleteRead"),
+        *("urllib3.TimeoutError", "urllib3.ProtocolError", "urllib3.MaxRetryError"),
+    }
+)
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
@@ -24,7 +32,14 @@ def is_expected(problem: BaseException, ignore: tuple[type[BaseException], ...])
     if isinstance(problem, BaseExceptionGroup):
         return all(is_expected(member, ignore) for member in problem.exceptions)
     unreachable = isinstance(problem, OSError) and problem.errno in NETWORK_ERRNOS
-    return unreachable or isinstance(problem, NETWORK_ERRORS + ignore)
+    return unreachable or isinstance(problem, NETWORK_ERRORS + ignore) or _is_network_error_of_client(problem)
+
+
+def _is_network_error_of_client(problem: BaseException) -> bool:
+    """HTTP clients have classes of their own for connection errors and timeouts."""
+    names = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(problem).__mro__}
+    reason = getattr(problem, "reason", None) if "urllib.URLError" in names else None
+    return bool(names & CLIENT_ERRORS) or (isinstance(reason, OSError) and is_expected(reason, ()))
 
 
 def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ()) -> bool:

@@ -10,12 +10,14 @@ from contextlib import ExitStack, contextmanager
 from itertools import takewhile
 from types import FrameType
 
+from pyspec.sim.incarnation import Incarnation
 from pyspec.sim.process import CURRENT, halt_at_next_line, stack
 from pyspec.sim.records import EndlessStep
 
 _TICKS = 10
+_SPINNING_TICKS = 2  #: a thread that has computed for so long is taken to wait for another in a loop
 _PATIENCE = 12  #: a step may take this many times its CPU limit in real time, since the computer may be busy
-_CALLERS = ("run_until_idle", "close_coroutine")  #: the simulator's functions that run the program's code
+_CALLERS = ("run_until_idle", "run_thread", "close_coroutine")  #: the simulator's functions that run the program's code
 
 
 @contextmanager
@@ -26,7 +28,7 @@ def watchdog(seconds: float) -> Iterator[None]:
             computing = f"has computed for {seconds:g} seconds in one step"
             timers.enter_context(_timer(signal.ITIMER_VIRTUAL, signal.SIGVTALRM, seconds, computing))
             if signal.getsignal(signal.SIGALRM) == signal.SIG_DFL:  # test runners use it for their own time limits
-                blocked = f"has been blocked for {_PATIENCE * seconds:g} seconds, perhaps on a lock or a pipe"
+                blocked = f"has been blocked for {_PATIENCE * seconds:g} seconds, perhaps on a pipe or in a C extension"
                 timers.enter_context(_timer(signal.ITIMER_REAL, signal.SIGALRM, _PATIENCE * seconds, blocked))
         yield
 
@@ -46,6 +48,9 @@ def _timer(which: int, number: int, seconds: float, message: str) -> Iterator[No
         watched, ticks = step, ticks + 1 if step == watched else 0
         frames = list(stack(frame))
         inner = list(takewhile(lambda one: one.f_code.co_name not in _CALLERS, frames))
+        may_spin = which == signal.ITIMER_VIRTUAL and ticks >= _SPINNING_TICKS
+        if may_spin and isinstance(process, Incarnation) and process.threads.can_sleep:
+            process.preemptor.interrupt_spinning(inner)
         if ticks >= _TICKS and len(inner) < len(frames):
             if process.dead:  # it has caught the first interruption
                 tracers.append(sys.gettrace())

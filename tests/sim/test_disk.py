@@ -307,7 +307,8 @@ def test_a_reply_that_does_not_await_its_write_gets_ahead_of_it() -> None:
         sim.run(0)
         sim.kill("a", after_writes=0)
         sim.call("a", reply_early)
-    assert (steps[-1].kind, steps[-1].sent_to) == ("crash", ("a",))
+        sim.run(1)
+    assert steps[-1].kind == "crash" and steps[1].sent_to == ("a",)
 
 
 def test_the_full_sync_of_macos_counts(monkeypatch: pytest.MonkeyPatch) -> None:
