@@ -45,6 +45,7 @@ def load(
     from pyspec.base.source import Source
     from pyspec.check.ask import Asker
     from pyspec.check.statemodel import StateModel
+    from pyspec.check.widening import Widening
     from pyspec.lang import load_spec, load_text
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import instantiate
@@ -66,7 +67,8 @@ def load(
     source = read(Path(path)) if path is not None else Source("<text>", text or "")
     asker = Asker(source, model, overrides, chosen)
     loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
-    return StateModel(instance, _native if engine.available() else None, asker, partial(_assess, spec, loaded))
+    native = _native if engine.available() else None
+    return StateModel(instance, native, asker, partial(_assess, spec, loaded), Widening(spec, instance, overrides))
 
 
 def stateful(path: str | Path, /, **options: Any) -> Callable[[type], Any]:

@@ -7,12 +7,13 @@ import html
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Protocol
+from typing import Any, Protocol
 
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_walks
 from pyspec.check.search import check
 from pyspec.check.simulate import simulate
+from pyspec.check.widening import Widening
 from pyspec.lang import core
 from pyspec.lang.core.action_names import find_actions
 from pyspec.model.data.domains import describe
@@ -70,12 +71,14 @@ class StateModel:
         native: Engine | None = None,
         asker: Asker | None = None,
         assessor: Assessor | None = None,
+        widening: Widening | None = None,
     ) -> None:
         self.instance = instance
         self.asker = asker
         self.machine = Machine(instance)
         self._native = native
         self._assessor = assessor
+        self._widening = widening
         self._runners = {runner.name: runner for runner in self.machine.runners}
 
     def __repr__(self) -> str:
@@ -185,19 +188,31 @@ class StateModel:
         Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
         """
         if engine == "python" or (engine == "auto" and self._native is None):
-            engine, result = "python", check(self.instance, **options)  # type: ignore[arg-type]
+            engine = "python"
+            result = self._search(check, options)
         elif self._native is None:
             raise ValueError("there is no C compiler on this machine: use engine='python'")
         else:
-            result = self._native(self.instance, **options)
+            result = self._search(self._native, options)
         return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
-        result = simulate(self.instance, runs=runs, steps=depth, seed=seed)
+        result = self._search(simulate, {"runs": runs, "steps": depth, "seed": seed})
         scope = scope_of_walks(self.instance, result, runs, seed)
         passed = result.verdict != "violated" and all(omission.excused for omission in scope.skipped)
         return replace(result, assess=partial(Assessment, passed, (), scope))
+
+    def _search(self, engine: Engine, options: Mapping[str, Any]) -> CheckResult:
+        """Runs an engine, and again while it exceeds a default capacity, unless the search is saved or distributed."""
+        if self._widening is None or any(options.get(name) for name in ("checkpoint", "resume", "ranks")):
+            return engine(self.instance, **options)
+
+        def search_once(instance: Instance, _: object, spent: float) -> CheckResult:
+            most = options.get("max_seconds")
+            return engine(instance, **({**options, "max_seconds": max(most - spent, 0.001)} if most else options))
+
+        return self._widening.search(search_once)
 
     # --------------------------------------------------------------------------------------------- names
 

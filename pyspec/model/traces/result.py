@@ -87,6 +87,7 @@ class CheckResult:
     beyond: int = 0  # states visited by a second search, for more important properties
     notes: tuple[str, ...] = ()  # what a reduction did, and how sure the answer is
     assess: Callable[[], Assessment] | None = field(default=None, compare=False)  # set by `StateModel`
+    widened: tuple[tuple[str, int], ...] = ()  # the default capacities that were raised, by kind of collection
 
     @property
     def ok(self) -> bool:

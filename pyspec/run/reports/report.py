@@ -70,7 +70,7 @@ def of_result(result: CheckResult, file: str) -> EngineReport:
     from pyspec.check.growth import bounded
     from pyspec.model.traces.result import by_weight
 
-    return {
+    report: EngineReport = {
         "file": file,
         "protocol": result.protocol,
         "model": result.model,
@@ -100,6 +100,7 @@ def of_result(result: CheckResult, file: str) -> EngineReport:
         "flaws": list(result.flaws),
         "expectations": [],
     }
+    return {**report, "widened": dict(result.widened)} if result.widened else report
 
 
 def of_errors(problems: Iterable[Diagnostic], file: str | None, code: int = exits.WRONG) -> ErrorReport:

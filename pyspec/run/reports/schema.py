@@ -137,6 +137,7 @@ class EngineReport(TypedDict):
     cached: bool
     flaws: list[str]  # those that were switched on
     expectations: list[ExpectationReport]
+    widened: NotRequired[dict[str, int]]  # the default capacities that were raised, if any
 
 
 class ContextFields(TypedDict):

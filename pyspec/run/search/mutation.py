@@ -75,6 +75,7 @@ class Plain:
     distinct: int
     seconds: float
     draft: bool
+    widened: tuple[tuple[str, int], ...] = ()  # the default capacities that it needs
 
 
 @dataclass(frozen=True)
@@ -117,6 +118,9 @@ def _in_model(
     pool: ProcessPoolExecutor, workers: int, request: Request, spec: Spec, mutants: Sequence[Mutant]
 ) -> list[MutantResult]:
     plain = _plain(request, spec)
+    # Otherwise every mutant would be killed by an overflow that the original has too.
+    capacities = ((f"capacity {kind}", str(capacity)) for kind, capacity in plain.widened)
+    request = replace(request, consts=(*request.consts, *capacities))
     each = replace(
         request,
         max_states=max(FEW, GROWTH * plain.distinct),
@@ -159,15 +163,19 @@ def _compared(request: Request, spec: Spec, mutants: dict[int, Mutant]) -> dict[
 
 
 def _plain(request: Request, spec: Spec) -> Plain:
+    from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
 
     instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
     began = time.process_time()
-    result = execute(replace(request, max_seconds=seconds_left(request.max_seconds)), instance, None)
+    result = Widening(spec, instance, dict(request.consts)).search(
+        lambda sized, *_: execute(replace(request, max_seconds=seconds_left(request.max_seconds)), sized, None)
+    )
     _require_time_left()
     if result.verdict != "holds":
         raise error("E0710", f"{spec.name} does not hold ({result.verdict}) even without mutation; fix that first")
-    return Plain(_counts(result), result.distinct, result.seconds, draft=time.process_time() - began < SHORT)
+    draft = time.process_time() - began < SHORT
+    return Plain(_counts(result), result.distinct, result.seconds, draft, result.widened)
 
 
 def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[_Searched]:

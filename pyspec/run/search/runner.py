@@ -182,8 +182,10 @@ def search(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check.claims import scope_of_search
+    from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
+    from pyspec.run.search.capacities import search_widening
 
     given = request
     request = in_generated_names(request, spec)
@@ -191,7 +193,16 @@ def search(
     request = apply_without(request, spec)
     full_only = request.symmetry and not first.symmetry
     usable = done is not None and not (full_only and done.symmetry)  # a reduced search has other counts
-    result = execute_on(first, instance, progress, together, done if usable else None, expects)
+    widening = Widening(spec, instance, dict(request.consts))
+    if usable and done is not None and done.widened:
+        widening = replace(widening, instance=widening.widen(dict(done.widened)))
+
+    def search_once(asked: Request, sized: Instance) -> CheckResult:
+        is_done = usable and sized is widening.instance
+        return execute_on(asked, sized, progress, together, done if is_done else None, expects)
+
+    result = search_widening(widening, first, checkpoint_folder(first), search_once)
+    instance = widening.widen(dict(result.widened))
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
     lints = lint(spec) if is_pristine(given) and spec.origin is None else ()

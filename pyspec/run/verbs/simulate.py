@@ -101,6 +101,7 @@ def walk_model(
 ) -> Report:
     """The report on random walks of a model, `without` some of its properties. Raises SpecError."""
     from pyspec.check.claims import scope_of_walks
+    from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import describe_constants, instantiate
 
     def select(whole: Instance) -> Instance:
@@ -113,9 +114,12 @@ def walk_model(
     overrides = dict(as_constants(consts))
     path = tla.fitted(path, "roomy", overrides.items())
     with refusing_after(max_seconds):
-        instance = instantiate(load(path), model, overrides, as_names(flaws))
-        origin = instance.spec.origin
-        walked = origin.in_original_terms(origin.searched(instance, overrides, walk)) if origin else walk(instance)
+        spec = load(path)
+        instance = instantiate(spec, model, overrides, as_names(flaws))
+        if spec.origin is None:
+            walked = Widening(spec, instance, overrides).search(lambda sized, *_: walk(sized))
+        else:
+            walked = spec.origin.in_original_terms(spec.origin.searched(instance, overrides, walk))
     scope = scope_of_walks(select(instance), walked, runs, seed)
     context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
     return {**of_result(walked, path), **context, **scope.to_json()}

@@ -1,0 +1,205 @@
+"""Repeats a search with larger default capacities while it exceeds one that the author did not write.
+
+A default capacity is no part of the specification: it only makes a collection fit into a packed state. So a larger one
+removes an error and changes no step. The exception is a type whose values are enumerated, such as that of a parameter.
+There the capacity decides which values are tried, and it is never widened.
+
+Doubling a capacity may square the number of states, so a collection that grows without end must be recognized before
+the search is repeated. `_find_largest` tries to continue the run to the error up to the largest capacity.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import bodies, descendants
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Bag, Map, Rec, Value
+from pyspec.model.instances.given import DEFAULT_CAPACITY, Override
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.interpreter.machine import Machine, Runner
+from pyspec.model.traces.result import CheckResult, overall
+from pyspec.model.traces.trace import Trace
+
+#: A capacity for some of "seq", "bag" and "set".
+DefaultCapacities = Mapping[str, int]
+#: Searches an instance, given the capacities that were widened for it and the seconds that earlier searches took.
+WideningSearch = Callable[[Instance, DefaultCapacities, float], CheckResult]
+
+#: A collection that outgrows these is taken to grow without end.
+MAX_CAPACITY = {kind: 16 * capacity for kind, capacity in DEFAULT_CAPACITY.items()}
+#: The steps that `_find_largest` tries without finding a larger collection: a fraction of a second.
+PATIENCE = 3_000
+_FULL = re.compile(r"(.+) would hold (\d+) elements, its capacity is (\d+)")
+_KINDS: dict[type, str] = {ty.Seq: "seq", ty.Bag: "bag", ty.Set: "set"}
+
+
+@dataclass(frozen=True)
+class Widening:
+    """The instance of a specification with `overrides`, as it is written, from which wider ones are made."""
+
+    spec: core.Spec
+    instance: Instance
+    overrides: Mapping[str, Override]
+
+    def widen(self, capacities: DefaultCapacities) -> Instance:
+        """The instance with these default capacities, except for those that the author has set."""
+        settings = [
+            core.Setting("capacity", kind, core.Lit(ty.Int(), capacity))
+            for kind, capacity in capacities.items()
+            if self._is_default(kind)
+        ]
+        if not settings:
+            return self.instance
+        model = replace(self.instance.model, settings=(*self.instance.model.settings, *settings))
+        return instantiate(self.spec, model, self.overrides, self.instance.flaws)
+
+    def search(self, search: WideningSearch, start: DefaultCapacities | None = None) -> CheckResult:
+        """The result of a search that exceeds no default capacity, or of one whose collection grows without end."""
+        capacities = dict(start or {})
+        instance = self.widen(capacities)
+        result = search(instance, capacities, 0.0)
+        while result.error is not None and (kinds := self._find_full(result.error, instance, capacities)):
+            error = result.error
+            place, size, _ = _read_overflow(error)
+            if (roomy := self._try_widening(capacities | {kind: MAX_CAPACITY[kind] for kind in kinds})) is None:
+                break
+            size = max(size, _find_largest(roomy, instance, place, result.error_trace))
+            if size > (most := min(MAX_CAPACITY[kind] for kind in kinds)):
+                note = f"{place} seems to grow without end: a run takes it beyond {most} elements"
+                result = replace(result, notes=(*result.notes, note))
+                break
+            if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
+                verdict = overall([prop.verdict for prop in result.properties], failed=False, stopped=True)
+                result = replace(result, error=None, error_trace=None, verdict=verdict)
+                break
+            wider = capacities | dict.fromkeys(kinds, 1 << (size - 1).bit_length())
+            instance = self.widen(wider)
+            again = search(instance, wider, result.seconds)
+            if again.error is not None and again.error.message == error.message:
+                break  # the author wrote this capacity, and it only equals the default
+            capacities = wider
+            compiling = result.compile_seconds + again.compile_seconds
+            result = replace(again, seconds=result.seconds + again.seconds, compile_seconds=compiling)
+        if not capacities:
+            return result
+        lines = " and ".join(f"`capacity {kind} = {capacity}`" for kind, capacity in capacities.items())
+        note = f"a default capacity was too small, so the search was repeated; {lines} in the model saves that"
+        return replace(result, widened=tuple(capacities.items()), notes=(*result.notes, note))
+
+    def _is_default(self, kind: str) -> bool:
+        is_set = any((setting.kind, setting.name) == ("capacity", kind) for setting in self.instance.model.settings)
+        return not is_set and f"capacity {kind}" not in self.overrides
+
+    def _find_full(self, error: Diagnostic, instance: Instance, capacities: DefaultCapacities) -> list[str]:
+        """The kinds of collections whose default capacity an error may be about."""
+        if error.code != "E0608" or not _FULL.fullmatch(error.message) or self.spec.origin is not None:
+            return []
+        place, _, capacity = _read_overflow(error)
+        current = {**DEFAULT_CAPACITY, **capacities}
+        kinds = [kind for kind in current if current[kind] == capacity and self._is_default(kind)]
+        if not any(var.name == place for var in instance.spec.vars):
+            return [kind for kind in kinds if f"`capacity {kind} " in (error.hint or "")]
+        full = set(_list_kinds(instance.var(place).type, capacity))
+        # A capacity that the author wrote stays as it is in a wider instance.
+        widened = ((kind, self._try_widening({**capacities, kind: 2 * capacity})) for kind in kinds if kind in full)
+        return [kind for kind, wider in widened if wider and wider.var(place).type != instance.var(place).type]
+
+    def _try_widening(self, capacities: DefaultCapacities) -> Instance | None:
+        """The wider instance; None if it would enumerate other values, and so be another model."""
+        try:
+            wider = self.widen(capacities)
+        except SpecError:  # too many values to enumerate
+            return None
+        return wider if _list_enumerated(wider) == _list_enumerated(self.instance) else None
+
+
+def _read_overflow(error: Diagnostic) -> tuple[str, int, int]:
+    """The place, the number of elements and the capacity."""
+    parts = _FULL.fullmatch(error.message)
+    assert parts is not None
+    return parts[1], int(parts[2]), int(parts[3])
+
+
+def _list_kinds(of: ty.Type, capacity: int) -> Iterator[str]:
+    """The kinds of the collections in a type that have this capacity."""
+    if isinstance(of, ty.Seq | ty.Bag | ty.Set) and of.capacity == capacity:
+        yield _KINDS[type(of)]
+    for part in type_parts(of):
+        yield from _list_kinds(part, capacity)
+
+
+def _list_enumerated(instance: Instance) -> list[ty.Type]:
+    """The types whose values are tried. A test of membership tries none, and must grow with what it tests."""
+    nodes = list(descendants((*bodies(instance.spec), *instance.limits, instance.view)))
+    tested = {id(node.args[1]) for node in nodes if isinstance(node, core.Op) and node.op in ("set.in", "set.subset")}
+    domains = [node.of for node in nodes if isinstance(node, core.Domain) and id(node) not in tested]
+    return domains + [of for prop in instance.spec.properties for _, of in prop.params]
+
+
+def _find_largest(roomy: Instance, tight: Instance, place: str, trace: Trace | None) -> int:
+    """The size of the largest collection that a best-first search from the end of a trace reaches in `roomy`.
+
+    It takes only the actions of the trace: a shortest run to an overflow consists of what makes the collection grow.
+    """
+    if trace is None or not (states := trace.states()):
+        return 0
+    machine = Machine(roomy, only=())
+    taken = {step.action for step in trace.steps}
+    runners = [runner for runner in machine.runners if runner.name in taken]
+    wider = [var.name for var in roomy.spec.vars if var.type != tight.var(var.name).type]
+    watched = [place] if place in wider else wider
+    order = itertools.count()  # among equals, breadth first
+    start = machine.state(states[-1].values())
+    queue = [(0, next(order), start)]
+    seen = {start}
+    largest = 0
+    tries = 0
+    while queue and tries < PATIENCE:
+        for after in _take_steps(machine, runners, heapq.heappop(queue)[2]):
+            tries += 1
+            if isinstance(after, int):
+                return after
+            if after not in seen:
+                seen.add(after)
+                values = after.values()
+                size = max((_measure(values[name]) for name in watched), default=0)
+                if size > largest:
+                    largest = size
+                    tries = 0
+                heapq.heappush(queue, (-size, next(order), after))
+    return min(largest, *MAX_CAPACITY.values())  # only an overflow shows that there is no room
+
+
+def _take_steps(machine: Machine, runners: list[Runner], state: State) -> Iterator[State | int]:
+    """The successors of a state within the limits, and for an action that overflows, the size that it needs."""
+    for runner in runners:
+        try:
+            if machine.within_limits(state):
+                for args in machine.arguments(runner, state):
+                    yield from machine.runs(runner, state, args)
+        except EvaluationError as problem:
+            if (full := _FULL.fullmatch(problem.message)) and int(full[3]) in MAX_CAPACITY.values():
+                yield int(full[2])
+
+
+def _measure(value: Value) -> int:
+    """The size of the largest collection in a value."""
+    if isinstance(value, Map):
+        return max(map(_measure, value.values()), default=0)
+    if isinstance(value, Rec):
+        return max(map(_measure, value._values), default=0)
+    if isinstance(value, Bag):
+        return max([len(value), *(_measure(item) for item, _ in value.counts())])
+    if isinstance(value, tuple | frozenset):
+        return max([len(value), *map(_measure, value)])
+    return 0
