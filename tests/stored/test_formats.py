@@ -21,6 +21,7 @@ from pyspec.explorer import places
 from pyspec.native.search import levels
 from pyspec.native.search import saved as searches
 from pyspec.run.reports import snapshot
+from pyspec.run.search import capacities
 from pyspec.run.verbs.prove import exporting
 from refinement.harness import saving
 from refinement.raft import MAPPING
@@ -34,6 +35,7 @@ VERSIONS = {
     **{name: protocol.find(name).codec.version for name in protocol.names()},
     "`check --checkpoint`": searches.FORM,
     "`check --mpi --checkpoint`": levels.FORM,
+    "`capacities.json`": capacities.FORM,
     "`check --json`": traces.FORM,
     "`check --snapshot`": snapshot.FORM,
     "`--at`": places.FORM,
