@@ -79,7 +79,7 @@ def _of_network(trace: Trace, instance: Instance) -> str | None:
     source = _find_repeated_action(trace, instance, "action") or _find_repeated_action(trace, instance, "handler")
     if source is None:
         return None
-    name = _pick_unused_name(instance, source, ("sent", "times", "rounds", "sent_so_far"))
+    name = pick_unused_name(instance, source, ("sent", "times", "rounds", "sent_so_far"))
     where = (
         f"`{name}: 0..{_FEW} = 0` in `role {source.role}`" if source.role else f"`var {name}: 0..{_FEW} = 0` above it"
     )
@@ -151,7 +151,7 @@ def _own(place: str, instance: Instance, condition: str) -> str | None:
         return None
     role, _, field = place.rpartition(".")
     if var.kind == "field" and isinstance(var.type, ty.Map):
-        node = _pick_unused_name(instance, None, ("s", "p", "node", "each_node"))
+        node = pick_unused_name(instance, None, ("s", "p", "node", "each_node"))
         return f"all {node} in {role}: {condition.format(f'{node}.{field}')}"
     return None if isinstance(var.type, ty.Map) else condition.format(place)
 
@@ -162,7 +162,7 @@ def _inside(place: str, action: core.Action) -> str:
     return field if role and role == action.role else place
 
 
-def _pick_unused_name(instance: Instance, action: core.Action | None, names: tuple[str, ...]) -> str:
+def pick_unused_name(instance: Instance, action: core.Action | None, names: tuple[str, ...]) -> str:
     """The first of these names that the specification does not use."""
     spec = instance.spec
     declared = [*(v.name for v in spec.vars), *(c.name for c in spec.consts), *(f.name for f in spec.functions)]

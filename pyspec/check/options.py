@@ -41,6 +41,7 @@ class SearchOptions:
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
+    explain: bool = False  # take a sample of the states if the search does not finish
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
 

@@ -12,13 +12,14 @@ left. Finishing the level makes the counts independent of the order within it, s
 
 from __future__ import annotations
 
+import itertools
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, Literal
 
-from pyspec.base.deadline import seconds_left
+from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check import laws
 from pyspec.check.canonical import Canonical, affordable_sorts
@@ -38,6 +39,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
+from pyspec.model.traces.sample import LEVELS, SAMPLE_SIZE, StateSample, spread
 from pyspec.model.traces.trace import Failing, Trace
 from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_state, unless_empty
 
@@ -336,6 +338,9 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
     search = Search(instance, options)
     search.run()
     result = _Report(search).result()
+    if options.explain and result.stopped_by:
+        with uninterrupted():  # the time limit may be what ended the search
+            result = replace(result, sample=_take_sample(search))
     # Whether a quantifier fails can depend on the order of the elements, so an error under symmetry is reported only
     # with a run that shows it.
     if search.canonical.sorts and search.error is not None:
@@ -351,6 +356,17 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
     if instance.view is None:
         return with_prefixes(instance, result, again)
     return with_liveness(instance, tuple(p.name for p in search.lively), result, again)
+
+
+def _take_sample(search: Search) -> StateSample:
+    levels: list[list[State]] = [[] for _ in range(search.depth + 2)]
+    for state, link in search.links.items():
+        if state not in search.outside:
+            levels[link.level].append(state)
+    totals = tuple(itertools.accumulate(map(len, levels[:-1])))
+    last = spread(levels[-2], SAMPLE_SIZE // 2)
+    others = spread([state for level in (*levels[:-2], levels[-1]) for state in level], SAMPLE_SIZE - len(last))
+    return StateSample(totals[-LEVELS:], tuple(map(State.values, last)), tuple(map(State.values, others)))
 
 
 def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> CheckResult | None:

@@ -13,6 +13,7 @@ from pyspec.base.expectation import Expectation
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
+from pyspec.model.traces.sample import StateSample
 from pyspec.model.traces.trace import Trace
 
 Verdict = Literal["holds", "violated", "incomplete", "unknown"]
@@ -88,6 +89,7 @@ class CheckResult:
     notes: tuple[str, ...] = ()  # what a reduction did, and how sure the answer is
     assess: Callable[[], Assessment] | None = field(default=None, compare=False)  # set by `StateModel`
     widened: tuple[tuple[str, int], ...] = ()  # the default capacities that were raised, by kind of collection
+    sample: StateSample | None = field(default=None, compare=False)  # of an unfinished search, with `explain`
 
     @property
     def ok(self) -> bool:

@@ -15,6 +15,7 @@
 #define P_DEADLOCK (N_INVARIANTS + N_STEPS + N_GOALS)
 #define P_ERROR (P_DEADLOCK + 1)
 #define NO_ACTION (-1)
+#define LEVELS 64
 #define MOST_PICKS 64
 #define MOST_LABELS 32
 #define T_WORDS ((N_TRANSITIONS + 63) / 64) /* of a set of transitions: stubborn.h */
@@ -78,6 +79,7 @@ typedef struct Search {
     U level, pending, distinct, generated, depth, outside; /* pending: new states of the level being built */
     int bad_state, bad_step; /* this round: a finding that ends the search, by phase */
     U undecided;
+    U total[LEVELS]; /* a ring: the distinct states up to each level; 0 for those before a resumption */
 #ifdef W_MAX
     U fired[AT_LEAST_1(N_ACTIONS)];
     uint8_t cover[AT_LEAST_1(N_COVER)];

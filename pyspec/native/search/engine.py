@@ -35,6 +35,7 @@ from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, 
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
+from pyspec.native.search.sampling import take_sample
 from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
 
 __all__ = [
@@ -216,6 +217,9 @@ def _search(
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
+            if asked.explain and result.stopped_by and not search.abandoned:
+                with uninterrupted():  # the time limit may be what ended the search
+                    result = replace(result, sample=take_sample(search))
             state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple, Self
 
+from pyspec.model.traces.sample import LEVELS
 from pyspec.native.codegen.model import Generated
 
 U64, I64, P = c.c_uint64, c.c_int64, c.c_void_p
@@ -177,6 +178,31 @@ class Search:
                     yield at + i, to[i] >> 16, tuple(to[i + 1 : i + 1 + size])
                 i += size + 1
             at += i
+
+    def list_totals(self) -> tuple[int, ...]:
+        """The number of states up to each of the last complete levels, as far as this process has seen them."""
+        self.lib.search_total.restype = U64
+        levels = range(self.progress().depth + 1)[-LEVELS:]
+        return tuple(filter(None, (self.lib.search_total(self.handle, U64(level)) for level in levels)))
+
+    def count_chunks(self) -> int:
+        """The number of chunks of the log that hold the last complete level."""
+        self.lib.search_chunks.restype = U64
+        return int(self.lib.search_chunks(self.handle))
+
+    def read_chunk(self, number: int, *, is_next: bool) -> Iterator[tuple[int, tuple[int, ...]]]:
+        """The states in a chunk of the last complete level or of the next, each after the position of its parent."""
+        place = (U64 * 2)()
+        self.lib.search_chunk(self.handle, int(is_next), U64(number), place)
+        words = (U64 * place[1])()
+        if self.lib.search_log(self.handle, U64(place[0]), U64(place[1]), words):
+            raise OSError("the log of states cannot be read")
+        at = 0
+        while at < len(words):
+            size = words[at] & 0xFFFF
+            if size:
+                yield words[at] >> 16, tuple(words[at + 1 : at + 1 + size])
+            at += size + 1
 
     def successors(self, words: list[int] | None) -> list[Successor]:
         """The successors of a packed state, or with None the initial states. Evaluation errors omit some."""

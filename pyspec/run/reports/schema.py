@@ -106,6 +106,36 @@ class MistakeReport(TypedDict):
     sentence: str
 
 
+class VariableReport(TypedDict):
+    """A variable of an unfinished search."""
+
+    name: str
+    values: int  # distinct ones in the sample
+    actions: list[str]  # that change it
+
+
+class SuggestionReport(TypedDict):
+    """A line that may let a search finish, and where it goes."""
+
+    kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof"]
+    where: Literal["command", "model", "specification", "remove", "shell"]
+    line: str
+    why: str
+
+
+class GrowthReport(TypedDict):
+    """Why a search did not finish, and what to try."""
+
+    levels: list[int]  # the states in each of the last complete levels
+    factor: float | None  # from one level to the next
+    estimate: int | None  # of all states, by extrapolation
+    at_most: int | None  # the states that the types allow, if that is within sight
+    sampled: int
+    variables: list[VariableReport]
+    unread: list[str]  # the variables that no guard reads
+    suggestions: list[SuggestionReport]
+
+
 class EngineReport(TypedDict):
     """What an engine found in one model. `CheckResult` explains the fields."""
 
@@ -150,6 +180,7 @@ class ContextFields(TypedDict):
     asked: NotRequired[list[str]]  # the properties named with --property
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]
+    growth: NotRequired[GrowthReport]  # if it did not finish
     # Only of random walks:
     seed: NotRequired[int]
     runs: NotRequired[int]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.growth import write_growth
 from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
@@ -270,4 +271,6 @@ def write(out: Printer, report: Report, *, strict: bool = False) -> None:
     for known in report.get("known_mistakes", ()):
         out.print(Line(f"{plain(known['property'])} allows this run with a declared flaw (a hint, not a proof):"))
         out.print(Line(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))
+    if "growth" in report:
+        write_growth(out, report["growth"])
     out.print(conclusion(report, strict=strict))

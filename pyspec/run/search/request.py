@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 NEUTRAL = frozenset(
     {
         *("max_states", "max_seconds", "memory"),  # a search that a budget ends is incomplete
+        "explain",  # it concerns only a search that does not finish
         *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
         *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
         *("path", "use_cache", "progress"),  # the key has the texts instead of their place

@@ -10,7 +10,7 @@ from functools import lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from pyspec.base.deadline import refusing_after
+from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
@@ -118,7 +118,7 @@ def models(path: str, request: Request) -> list[str | None]:
 
 def run(request: Request, progress: ProgressLine | None = None, spec: core.Spec | None = None) -> Report:
     """The report of a request, from the cache or from a search. A flaw that changes nothing is an error in it."""
-    return without_idle_flaws(request, cached_or_search(request, progress, spec), spec)
+    return without_idle_flaws(request, cached_or_search(replace(request, explain=True), progress, spec), spec)
 
 
 def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None) -> Report:
@@ -214,6 +214,12 @@ def search(
         "files": list(spec.files),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
+    if result.sample is not None and result.verdict != "violated":
+        from pyspec.run.search.advice import explain_growth
+
+        with uninterrupted():  # the time limit may be what ended the search
+            if growth := explain_growth(request, spec, instance, result):
+                context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]

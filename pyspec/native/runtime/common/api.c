@@ -100,6 +100,17 @@ API int search_record(Search *g, U at, U *words, U *parent) {
     return log_read(&g->log, words, at + 1, (U)n) ? -1 : n;
 }
 
+/* The distinct states up to a level, if it is one of the last LEVELS. */
+API U search_total(const Search *g, U level) { return g->total[level % LEVELS]; }
+
+/* The chunks of the last complete level, and the log position and length of one of those or of the next level. */
+API U search_chunks(const Search *g) { return g->now.n; }
+API void search_chunk(const Search *g, int next, U number, U *to) {
+    Chunk c = (next ? g->next : g->now).item[number];
+    to[0] = c.at;
+    to[1] = c.n;
+}
+
 API U search_log_end(Search *g) { return g->log.end; }
 
 /* n words of the log: records one after the other, and gaps of zero words. 0 or an errno. */

@@ -47,6 +47,7 @@ void next_level(Search *g) {
     g->now_taken = g->verified_chunks = 0;
     g->level++;
     g->depth = g->level;
+    g->total[g->level % LEVELS] = g->distinct;
     close_level(g);
 }
 
@@ -90,7 +91,7 @@ void first_level(Cx *cx) {
     write_out(cx);
     collect(cx, 1);
     spill_verify(g);
-    g->distinct = g->pending;
+    g->distinct = g->total[0] = g->pending;
     g->pending = 0;
     g->now = g->next;
     memset(&g->next, 0, sizeof g->next);

@@ -1,0 +1,44 @@
+"""Takes a sample of states from the log of a search that has stopped. The search itself does no work for it."""
+
+from __future__ import annotations
+
+from pyspec.model.traces.sample import SAMPLE_SIZE, StateSample, spread
+from pyspec.native.codegen.layout import Known, decode_state
+from pyspec.native.search.library import NO_PARENT, Search
+
+#: How many chunks of a level are read. Neighbours in a chunk have the same parent, so one chunk would be no sample.
+CHUNKS = 40
+
+
+def take_sample(search: Search) -> StateSample:
+    """The sample of a search whose threads have ended."""
+    last, following = (_read_level(search, is_next=is_next) for is_next in (False, True))
+    others = spread(following, SAMPLE_SIZE // 2)
+    # The levels of a deep and narrow search have few states, so the runs to them fill the sample.
+    parents = list(dict.fromkeys(parent for parent, _ in last))
+    seen = {NO_PARENT, *parents}
+    for at in parents:
+        if len(last) + len(others) >= SAMPLE_SIZE:
+            break
+        if at != NO_PARENT:
+            words, parent = search.record(at)
+            others.append((parent, tuple(words)))
+            if parent not in seen:
+                seen.add(parent)
+                parents.append(parent)
+    made = search.made
+    known: Known = {}
+    level, rest = (
+        tuple(decode_state(made.em, made.layout, list(words), known) for _, words in records)
+        for records in (last, others)
+    )
+    return StateSample(search.list_totals(), level, rest)
+
+
+def _read_level(search: Search, *, is_next: bool) -> list[tuple[int, tuple[int, ...]]]:
+    """Some states of the last complete level or of the next, each with the position of its parent."""
+    progress = search.progress()
+    chunks = spread(range(progress.chunks_next if is_next else search.count_chunks()), CHUNKS)
+    return spread(
+        [record for chunk in chunks for record in search.read_chunk(chunk, is_next=is_next)], SAMPLE_SIZE // 2
+    )

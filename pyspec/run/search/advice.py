@@ -1,0 +1,175 @@
+"""Explains an unfinished search: how it grows, which variables make it large, and what to try."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import shlex
+from collections.abc import Iterator, Sequence
+
+from pyspec.base.words import count
+from pyspec.check.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
+from pyspec.check.graph import LIVENESS
+from pyspec.check.shrinking_lines import lower_constants, write_limit, write_view
+from pyspec.lang import core
+from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.symmetry import symmetric_sorts
+from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.sample import StateSample
+from pyspec.run.reports.progress import Growth
+from pyspec.run.reports.schema import GrowthReport, SuggestionReport, VariableReport
+from pyspec.run.search.request import Request
+
+MAX_VARIABLES = 3
+MAX_SUGGESTIONS = 5
+#: An extrapolation to more than this many times the visited states is not reported.
+MAX_EXTRAPOLATION = 10
+#: A variable with this many times the values of the next is the cause of the growth.
+DOMINANCE = 8
+
+
+def explain_growth(request: Request, spec: core.Spec, instance: Instance, result: CheckResult) -> GrowthReport | None:
+    """The explanation of a result that has a sample."""
+    sample = result.sample
+    if sample is None or not sample.level:
+        return None
+    parts = list_contributions(instance, sample, {action.name: action.fired for action in result.actions})
+    levels = [after - before for before, after in itertools.pairwise(sample.totals)][-5:]
+    estimate = Growth(list(sample.totals)).estimate() if len(levels) == 5 else None
+    possible = count_possible_states(instance)
+    if estimate is not None and not result.distinct < estimate <= min(MAX_EXTRAPOLATION * result.distinct, possible):
+        estimate = None
+    suggestions = list(_suggest_budget(result, estimate))
+    if spec.origin is None:
+        suggestions = [*_suggest(request, spec, instance, result, sample, parts, suggestions)]
+    else:
+        parts = [part for part in parts if part.var.name in spec.origin.variables]
+    return {
+        "levels": levels,
+        "factor": round((levels[-1] / levels[-3:][0]) ** (1 / len(levels[-3:-1])), 2) if len(levels) > 1 else None,
+        "estimate": estimate and _round(estimate),
+        "at_most": int(possible) if possible <= 1000 * result.distinct else None,
+        "sampled": len(sample.level) + len(sample.others),
+        "variables": [_of_variable(part, spec) for part in parts[:MAX_VARIABLES]],
+        "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps],
+        "suggestions": suggestions[:MAX_SUGGESTIONS],
+    }
+
+
+def _round(number: float) -> int:
+    return int(float(f"{number:.2g}"))
+
+
+def _name(generated: str, spec: core.Spec) -> str:
+    return generated if spec.origin is None else spec.origin.name(generated)
+
+
+def _of_variable(part: Contribution, spec: core.Spec) -> VariableReport:
+    actions = list(dict.fromkeys(_name(action, spec) for action in part.actions))
+    return {"name": _name(part.var.name, spec), "values": part.values, "actions": actions}
+
+
+def _suggest(
+    request: Request,
+    spec: core.Spec,
+    instance: Instance,
+    result: CheckResult,
+    sample: StateSample,
+    parts: Sequence[Contribution],
+    budget: Sequence[SuggestionReport],
+) -> Iterator[SuggestionReport]:
+    """First what loses nothing, then what searches less, then what helps only some models."""
+    views = list(_suggest_view(instance, parts))
+    limits = sorted(_suggest_limits(instance, sample, parts), key=lambda limit: not limit[1])[:1]
+    has_one_cause = len(parts) == 1 or (len(parts) > 1 and parts[0].values >= DOMINANCE * parts[1].values)
+    is_view_first = has_one_cause and not parts[0].is_observed
+    is_limit_first = has_one_cause and any(is_closing for _, is_closing in limits)
+    yield from _suggest_symmetry(request, instance, result)
+    if is_view_first:
+        yield from views
+    yield from budget
+    if is_limit_first:
+        yield limits[0][0]
+    if lowered := lower_constants(spec, instance, dict(request.consts), parts):
+        options = " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in lowered.items())
+        yield {"kind": "constants", "where": "command", "line": options, "why": "the largest variables depend on these"}
+    if not is_limit_first:
+        yield from (limit for limit, _ in limits)
+    if not is_view_first:
+        yield from views
+    yield from _suggest_methods(request, instance, parts)
+
+
+def _suggest_budget(result: CheckResult, estimate: int | None) -> Iterator[SuggestionReport]:
+    if estimate is None:
+        return
+    # The extrapolation tends to be low, since the last levels shrink more slowly than it assumes.
+    states = 4 * estimate
+    seconds = result.compile_seconds + (result.seconds - result.compile_seconds) * states / result.distinct
+    lines = {"states": f"--max-states {_round(states)}", "time": f"--max-seconds {_round(math.ceil(seconds))}"}
+    if line := lines.get(result.stopped_by or ""):
+        yield {"kind": "budget", "where": "command", "line": line, "why": "the end seems to be within reach"}
+
+
+def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult) -> Iterator[SuggestionReport]:
+    """The one line or option that keeps the search from using a symmetry. The notes name those in the actions."""
+    sorts = instance.symmetric
+    switch = next((line for line in instance.model.settings if line.kind == "symmetry" and not line.on), None)
+    if switch is not None:
+        sorts = _find_symmetric(instance)
+    factor = math.prod(math.factorial(len(instance.sort(name).elements or ())) for name in sorts)
+    if result.symmetry or factor == 1:
+        return
+    why = f"symmetry of {', '.join(sorts)} leaves up to {count(factor)} times fewer states"
+    asked = [prop for prop in result.properties if request.only is None or prop.name in request.only]
+    safety = [prop.name for prop in asked if prop.kind not in (*LIVENESS, "law")]
+    if any(prop.kind in LIVENESS for prop in asked):
+        if safety and request.symmetry and switch is None:
+            line = " ".join(f"--property {shlex.quote(name)}" for name in safety)
+            yield {"kind": "symmetry", "where": "command", "line": line, "why": f"without liveness, {why}"}
+    elif switch is not None:
+        yield {"kind": "symmetry", "where": "remove", "line": "symmetry off", "why": why}
+    elif not request.symmetry:
+        yield {"kind": "symmetry", "where": "remove", "line": "--no-symmetry", "why": why}
+    elif pinned := [expect for expect in instance.model.expects if expect.kind in ("states", "generated")]:
+        yield {"kind": "symmetry", "where": "remove", "line": f"expect {pinned[0].number} {pinned[0].kind}", "why": why}
+
+
+def _find_symmetric(instance: Instance) -> tuple[str, ...]:
+    """The sorts that would be reduced without `symmetry off`."""
+    sorts = {name: instance.sort(name) for name in instance.spec.sorts}
+    return () if instance.view is not None else symmetric_sorts(instance.spec, sorts, instance.limits)[0]
+
+
+def _suggest_view(instance: Instance, parts: Sequence[Contribution]) -> Iterator[SuggestionReport]:
+    hidden = [part.var.name for part in parts if not part.is_observed]
+    is_safety = not any(prop.kind in LIVENESS for prop in instance.spec.properties)  # liveness ignores a view
+    if hidden and is_safety and instance.view is None and (line := write_view(instance, hidden)):
+        yield {"kind": "view", "where": "model", "line": line, "why": f"no guard or property reads {', '.join(hidden)}"}
+
+
+def _suggest_limits(
+    instance: Instance, sample: StateSample, parts: Sequence[Contribution]
+) -> Iterator[tuple[SuggestionReport, bool]]:
+    for part in parts[:MAX_VARIABLES]:
+        if limit := write_limit(instance, sample, part.var):
+            line, is_closing = limit
+            why = f"{'all' if is_closing else 'many'} of the deepest states in the sample are beyond it"
+            yield {"kind": "limit", "where": "model", "line": line, "why": why}, is_closing
+
+
+def _suggest_methods(request: Request, instance: Instance, parts: Sequence[Contribution]) -> Iterator[SuggestionReport]:
+    spec = instance.spec
+    largest = {part.var.name for part in parts[:MAX_VARIABLES]}
+    bags = [message for message in spec.messages if message.network == "bag" and message.var in largest]
+    if any(message.duplicating for message in bags):
+        why = "in place of the bag: it includes loss and duplication without counting copies"
+        yield {"kind": "network", "where": "specification", "line": "network set", "why": why}
+    is_plain = not (request.partial_order or request.bitstate or request.checkpoint or request.resume or request.ranks)
+    unseen = len(list(find_unseen_actions(instance)))
+    if is_plain and request.engine != "python" and instance.view is None and 2 * unseen >= len(spec.actions):
+        why = f"no property sees {unseen} of the {len(spec.actions)} actions"
+        yield {"kind": "partial order", "where": "command", "line": "--partial-order", "why": why}
+    if any(prop.kind == "invariant" for prop in spec.properties):
+        line = f"pyspec prove {shlex.quote(request.path)} --suggest"
+        yield {"kind": "proof", "where": "shell", "line": line, "why": "a proof visits no states"}
