@@ -15,6 +15,7 @@ from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.check.definitions import name_fairness
 from pyspec.check.fair import Fair, Label
 from pyspec.check.inclusion import Inclusion, unmatched_run
+from pyspec.check.monitors import LostUpdate, find_unseen
 from pyspec.check.projection import Projection, Side
 from pyspec.check.search import Budget
 from pyspec.model.data.errors import EvaluationError
@@ -47,6 +48,7 @@ class Behaviour:
     is_still: bool = False  # whether no step of either version changes what is compared
     #: For each version, the steps of its fairness conditions by name. Known only if both have the same state graph.
     fair_steps: tuple[Mapping[str, Hashable], Mapping[str, Hashable]] = field(default_factory=lambda: ({}, {}))
+    unseen: tuple[str, ...] = ()  # the monitors of the old version with a lost update that no run shows
 
 
 def compare(
@@ -57,6 +59,7 @@ def compare(
     max_seconds: float | None = None,
     *,
     with_fairness: bool = False,
+    lost_updates: Sequence[LostUpdate] = (),
 ) -> Behaviour:
     """Searches for a run that only `new` has, and for one that only `old` has. Each search has the given limits."""
     if not projection.has_state:
@@ -76,6 +79,12 @@ def compare(
     are_equal = added.verdict == removed.verdict == "none"
     behaviour = Behaviour(added, removed, before.limited or after.limited, (len(before), len(after)))
     behaviour = replace(behaviour, is_still=are_equal and before.has_one_label())
+    if are_equal and lost_updates:
+        try:
+            with time_limit(max_seconds):
+                behaviour = replace(behaviour, unseen=tuple(find_unseen(old, before.states, lost_updates)))
+        except OutOfTime:
+            return _not_compared(_OUT_OF_TIME)
     if with_fairness and are_equal and not projection.omitted:  # a label then is a whole state
         try:
             with time_limit(max_seconds):
@@ -138,6 +147,11 @@ class _Version:
 
     def __len__(self) -> int:
         return len(self._states)
+
+    @property
+    def states(self) -> Sequence[State]:
+        """The states that were visited."""
+        return self._states
 
     def has_one_label(self) -> bool:
         """Whether no visited step changes what is compared."""

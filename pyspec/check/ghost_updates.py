@@ -34,7 +34,8 @@ class GhostUpdates:
             return isinstance(node, core.Assert) or (isinstance(node, core.Assign) and node.var in claimed)
 
         while True:
-            inputs = tuple(node for action in self._spec.actions for node in _list_inputs(action.body, matters))
+            actions = [action for action in self._spec.actions if any(map(matters, descendants(action.body)))]
+            inputs = tuple((action.params, *_list_inputs(action.body, matters)) for action in actions)
             further = (ghosts & self.find_reads(inputs)) - claimed
             if not further:
                 return claimed

@@ -20,6 +20,8 @@ _EDITS = (
     (r"n < Top", "n < 1"),
     (r"(?m)^(CONSTANT Max = )\d", r"\g<1>1"),
 )
+#: A monitor that is no ghost. It never fires, so no run shows a change of its update.
+_MONITOR = ("var fault_seen: bool = false", "action watch_faults:\n    if fault_seen: alarm = true")
 
 
 def mutate_text(text: str, random: Random) -> str:
@@ -42,11 +44,12 @@ def weaken_claim(subject: Subject, random: Random) -> tuple[Subject, Subject]:
     # A random weakening may be an equivalent formula. One that reads a new variable, which stays false, is not.
     old = replace(
         subject,
-        declarations=(*subject.declarations, "var alarm: bool = false", "def excuse(): false"),
+        declarations=(*subject.declarations, "var alarm: bool = false", "def excuse(): false", *_MONITOR),
         claims=(*subject.claims, Claim("calm", "invariant calm: not alarm or excuse()")),
     )
     weaker = [
         old.substitute(r"def excuse\(\): false", "def excuse(): alarm"),
+        old.substitute("if fault_seen:", "if fault_seen and alarm:"),
         old.substitute("calm: not alarm", "calm: alarm or not alarm"),
         replace(old, declarations=(*old.declarations, f"assume wish: eventually {random.choice(subject.atoms)}")),
     ]

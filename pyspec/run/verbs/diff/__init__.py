@@ -144,7 +144,14 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
     else:
         verdicts = (_verdicts(old), _verdicts(new))
         limits = (new.request.max_states, new.request.max_seconds)
-        behaviour = compare(before, after, projection, *limits, with_fairness=definitions.differ_in_fairness)
+        behaviour = compare(
+            before,
+            after,
+            projection,
+            *limits,
+            with_fairness=definitions.differ_in_fairness,
+            lost_updates=definitions.lost_updates,
+        )
         scope = diff_scope.of_comparison(projection, behaviour, definitions, *verdicts)
     changes = _changes(*verdicts)
     if behaviour.limited:

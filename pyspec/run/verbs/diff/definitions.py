@@ -9,6 +9,7 @@ from dataclasses import replace
 from pyspec.check.behaviour import Behaviour
 from pyspec.check.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
 from pyspec.check.ghost_updates import GhostUpdates
+from pyspec.check.monitors import list_lost_updates
 from pyspec.check.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
@@ -39,6 +40,7 @@ class DefinitionComparison:
             before = _with_premises(before, self.paths[0], old[0], new[0])
             self.of_new = _with_premises(self.of_new, self.paths[1], new[0], old[0])
         self._removed, self._added = find_unmatched(before, self.of_new)
+        self.lost_updates = list_lost_updates(self.old, self.new)
         #: Whether the versions are written with other steps or states. They may then differ with other settings.
         self.differ_in_steps = _describe_system(self.old) != _describe_system(self.new)
 
@@ -56,7 +58,12 @@ class DefinitionComparison:
         added = [item for item in self._added if item.group != "fairness" or new_steps.get(item.name) not in common]
         reported = {(item["kind"], item["name"]) for item in verdict_changes if None in (item["old"], item["new"])}
         reported |= {("liveness", name) for kind, name in reported if kind in core.LIVENESS}
-        changes = describe_changes(self.old, self.new, removed, added)
+        changes = list(describe_changes(self.old, self.new, removed, added))
+        ghosts = {change.name for change in changes if change.kind == "ghost"}
+        monitors = (self.old.forms.name_shared(name) or name for name in behaviour.unseen)
+        changes += [
+            DefinitionChange("monitor", name, "changed", "its updates") for name in monitors if name not in ghosts
+        ]
         return [item for item in changes if item.change == "changed" or (item.kind, item.name) not in reported]
 
     def list_other_models(self) -> list[str]:
