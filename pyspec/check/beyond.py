@@ -92,8 +92,9 @@ def finish_after_expected(
 
 
 def ended_at_violation(result: CheckResult) -> bool:
-    """Whether a state or step violates a property, which ends a search that does not keep going."""
-    return any(p.verdict == "violated" and p.kind in SAFETY for p in result.properties)
+    """Whether a violation ends a search that does not keep going: of a state or step, or a cycle found at a pause."""
+    kinds = (*SAFETY, *core.LIVENESS) if result.partial else SAFETY
+    return any(p.verdict == "violated" and p.kind in kinds for p in result.properties)
 
 
 def has_assertions(instance: Instance) -> bool:

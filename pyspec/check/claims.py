@@ -13,6 +13,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
+from pyspec.lang.queries.vacuous import list_vacuous
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
@@ -48,7 +49,13 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     evidence, extent = _coverage(instance, result)
     checked = []
     skipped = []
+    vacuous = {omission.claim: omission for omission in list_vacuous(instance.spec)}
     for prop in result.properties:
+        if prop.name in vacuous:
+            skipped.append(vacuous[prop.name])
+            continue
+        if prop.kind == "reachable" and prop.verdict == "violated" and (bounds := _name_bounds(result)):
+            skipped.append(SkippedClaim(f"{prop.name} beyond {bounds}", "it may be reached there", excused=True))
         if prop.verdict in ("holds", "violated") or prop.evidence == "sampled":
             checked.append(_checked(prop, instance, evidence, extent))
         if prop.verdict not in ("holds", "violated"):
@@ -74,9 +81,12 @@ def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int
     extent = _with_sizes(f"{amount} runs of at most {result.depth:,} steps, seed {seed}", instance)
     checked = []
     skipped = []
+    vacuous = {omission.claim: omission for omission in list_vacuous(instance.spec)}
     for prop in result.properties:
         if prop.kind in LIVENESS:
             skipped.append(SkippedClaim(prop.name, "liveness needs `pyspec check`", excused=True))
+        elif prop.name in vacuous:
+            skipped.append(vacuous[prop.name])
         elif prop.kind == "reachable" and prop.verdict != "holds":
             skipped.append(SkippedClaim(prop.name, "no run reached it; `pyspec check` decides it", excused=True))
         else:
@@ -100,12 +110,17 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     states = plural(seen, "state")
     if any(prop.evidence == "sampled" for prop in result.properties):
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
-    bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]
+    bounds = _name_bounds(result)
     ended_early = _may_have_ended_early(result)
     extent = f"{ENDED_EARLY} {states}" if ended_early else states
     if bounds:
-        extent += f" within {' and '.join(bounds)}"
+        extent += f" within {bounds}"
     return "bounded" if ended_early or bounds else "exhaustive", _with_sizes(extent, instance)
+
+
+def _name_bounds(result: CheckResult) -> str:
+    """What kept reachable states from a search by the model's choice; empty if nothing did."""
+    return " and ".join(name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given)
 
 
 def _may_have_ended_early(result: CheckResult) -> bool:
@@ -237,7 +252,11 @@ def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
 
 
 def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
-    """The properties of imported protocols, which are no claims of the importing one."""
+    """The properties of imported protocols and the assertions of refined ones, which are no claims of this one."""
     for protocol, names in spec.unimported:
         listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
         yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)
+    for refined in spec.refines:
+        if refined.has_assertions:
+            reason = f"a refinement leaves them out: check {refined.other} itself"
+            yield SkippedClaim(f"the assertions of {refined.other}", reason, excused=True)

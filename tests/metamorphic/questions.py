@@ -21,6 +21,8 @@ VALID = "valid"
 FALLIBLE = "orderly"
 
 Rewrite = Callable[[Subject, Random], Subject]
+#: An invariant that holds unless a declaration captures a name of another module.
+UNCAPTURED = "uncaptured"
 
 
 class Disagreement(Exception):
@@ -189,7 +191,7 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         if question.may_refuse:
             raise NotCompared(f"refused: {changed.errors[0][:5]}")
         raise Disagreement(f"only the changed question is refused: {changed.errors}")
-    if changed.verdicts.get(VALID) == "violated" or changed.verdicts.get("refines_copy") == "violated":
+    if {VALID, UNCAPTURED, "refines_copy"} & {*changed.names_with("violated")}:
         raise Disagreement("a property that is true by construction is violated")
     if changed.verdicts.get("absurd") == "holds":
         raise Disagreement("a property that is false of every behaviour holds")

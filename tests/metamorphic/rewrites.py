@@ -6,7 +6,7 @@ import re
 from dataclasses import replace
 from random import Random
 
-from tests.metamorphic.questions import VALID, NotCompared
+from tests.metamorphic.questions import UNCAPTURED, VALID, NotCompared
 from tests.metamorphic.subjects import Claim, Subject, render
 from tests.metamorphic.templates import split_blocks
 
@@ -155,7 +155,14 @@ def add_known_formulas(subject: Subject, random: Random) -> Subject:
     for name, formulas in ((VALID, TAUTOLOGIES), ("absurd", CONTRADICTIONS)):
         formula = re.sub(r"\b[PQ]\b", lambda mark: values[mark[0]], random.choice(formulas))
         claims.append(Claim(name, f"liveness {name}: {formula}"))
-    return replace(subject, claims=tuple(claims))
+    # True only if a pattern keeps its meaning below an alias, beside a declaration of the same name.
+    claims.append(Claim(UNCAPTURED, f"invariant {UNCAPTURED}: nest.echo(2) == 2"))
+    modules = {
+        "nest_outer.pspec": "module nest_outer\nimport nest_inner\nconst echoed: int = 1\n",
+        "nest_inner.pspec": "module nest_inner\ndef echo(given: int):\n    match given:\n        case echoed: echoed\n",
+    }
+    declarations = ("import nest_outer as nest", *subject.declarations)
+    return replace(subject, declarations=declarations, claims=tuple(claims), modules=subject.modules | modules)
 
 
 def refine_copy(subject: Subject, random: Random) -> Subject:

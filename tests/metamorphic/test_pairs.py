@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from pyspec import run
 from tests.metamorphic.campaign import Tally, run_seed
 from tests.metamorphic.changes import CHANGES, Change
+from tests.metamorphic.questions import Answer, Disagreement, Question, require_agreement
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized")]
 
@@ -18,6 +20,7 @@ LONG_RUN = int(os.environ.get("PYSPEC_METAMORPHIC", "0"))
 BATCH = 20  # seeds in one case of the long run
 SHORT_PAIRS = 1  # compared pairs for each change in the short run
 MAX_SEEDS = 120  # to find specifications that a change applies to
+MOVES = "liveness moves: eventually x > 0\n"
 
 
 def require_no_failure(tally: Tally) -> None:
@@ -46,6 +49,22 @@ def test_specifications_are_valid_and_varied(tmp_path: Path) -> None:
     assert tally.verdicts["holds"] >= 80
     assert tally.verdicts["violated"] >= 25
     assert tally.verdicts["evaluation error"] >= 1
+
+
+def test_a_stopped_search_may_find_a_fair_cycle_but_not_invent_one(tmp_path: Path) -> None:
+    def ask(fair: str, **options) -> Answer:
+        path = tmp_path / "stall.pspec"
+        path.write_text(f"protocol stall\nvar x: 0..99 = 0\n{fair}action up:\n    when x < 99\n    x += 1\n{MOVES}")
+        result = run.check(path, **{"engine": "python", "cache": False, **options})
+        return Answer.read(result.to_json(), result.exit_code)
+
+    saved = {"engine": "native", "checkpoint": tmp_path / "saved", "max_states": 20}
+    stopped = ask("", **saved)
+    assert not stopped.finished and stopped.verdicts == {"moves": "violated"}
+    for answer in (stopped, ask("", engine="native", resume=saved["checkpoint"])):
+        require_agreement(ask(""), answer, Question())
+    with pytest.raises(Disagreement):
+        require_agreement(ask("fair "), stopped, Question())
 
 
 @pytest.mark.slow

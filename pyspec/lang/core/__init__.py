@@ -290,6 +290,8 @@ class Refines:
     steps: tuple[tuple[str, Expr], ...] = ()
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     obligations: tuple[tuple[str, Expr], ...] = ()
+    #: Whether an action of OTHER has an `assert`, which is a claim of OTHER and no part of the refinement.
+    has_assertions: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True)

@@ -101,8 +101,7 @@ def _labels(of: t.Type) -> tuple[str, ...]:
 def fits(value: c.Expr, known: t.Type, wanted: t.Type, span: Span, depth: int = 0) -> c.Expr:
     """Whether a value of the type `known` is one of `wanted`. The two differ at most in ranges and capacities.
 
-    Records and unions always fit, because their fields are checked when they are built. The capacities of sets and bags
-    are left out: they only size the states of a search, and no proof for any size relies on them.
+    Records and unions always fit, because their fields are checked when they are built.
     """
 
     def fits_inside(part: c.Expr, at: int) -> c.Expr:
@@ -134,7 +133,8 @@ def fits(value: c.Expr, known: t.Type, wanted: t.Type, span: Span, depth: int = 
         as_set = {t.Bag: "bag.support", t.Seq: "seq.set"}.get(type(known))
         items = op(as_set, t.Set(value_type(known.item)), span, value) if as_set else value
         short: c.Expr = TRUE
-        if isinstance(wanted, t.Seq) and wanted.capacity not in (None, known.capacity):
-            short = _compare("le", op("seq.len", INT, span, value), wanted.capacity or 0, span)
+        if wanted.capacity not in (None, known.capacity):
+            size = {t.Set: "set.size", t.Bag: "bag.size"}.get(type(known), "seq.len")
+            short = _compare("le", op(size, INT, span, value), wanted.capacity or 0, span)
         return conj((short, for_all(items, lambda item: fits_inside(item, 0))), span)
     return TRUE

@@ -40,7 +40,7 @@ from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.typing.declare import declare
-from pyspec.lang.typing.functions import constant_calls
+from pyspec.lang.typing.functions import constant_calls, idle_primes
 from pyspec.lang.typing.names import Names
 
 
@@ -56,12 +56,15 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     """Like `elaborate`, but also returns the symbol table, for typing further expressions later."""
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls, diagnostics)
+    names.generic_patterns = linked.generic_patterns
     if diagnostics:
         raise SpecError(list(dict.fromkeys(diagnostics))[:50])
     out = lowered(linked.decls, names)
     if out.found:
         raise SpecError(out.found[:50])
     settle(out)
+    if linked.origin is None:  # TLA+ allows such a prime
+        out.found.extend(idle_primes(out.functions, names))
     fairness = declared_fairness(linked.decls, out)
     if out.found:
         raise SpecError(out.found[:50])
@@ -119,13 +122,15 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
     yield from (setting.value for setting in settings if setting.kind in ("limit", "view") and setting.value)
     for a in linked.abstracts:
         with suppress(SpecError):
-            yield from mapped_values(a, _lower_abstract(a, linked, out), out)
+            out.mapped += mapped_values(a, _lower_abstract(a, linked, out), out)
+    yield from out.mapped
 
 
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls + a.decls, diagnostics)
     names.watch = out.names.watch
+    names.generic_patterns = linked.generic_patterns
     below = Lowered(names)
     read = tabulate_reads(out.functions)
     below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these

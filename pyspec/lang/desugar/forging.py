@@ -89,13 +89,14 @@ def _can_see_second_copy(message: Message, out: Lowered) -> bool:
 
     A claim about one state cannot tell, since the next message can be forged before that state is looked at. A step
     takes at most one message, so with two the network need never be without one, and a third shows nothing new.
+    A refinement is a claim about steps, through its mapping.
     """
     handlers = [a for a in out.actions if a.kind == "handler" and a.message == message.record.name]
     claims = [p for p in out.properties if p.kind in ("step", *c.LIVENESS)]
     functions = {function.name: function for function in out.functions}
     if message.network == "fifo":  # only `enabled` reads such a queue, and any type of message may be at its head
-        return message.var in variables_read(tuple(claims), functions)
-    readers: list[object] = [*claims, *(handler.body for handler in handlers)]
+        return message.var in variables_read((*claims, *out.mapped), functions)
+    readers: list[object] = [*claims, *out.mapped, *(handler.body for handler in handlers)]
     if any(p.kind in c.LIVENESS for p in claims):  # fairness may force an action that is enabled only in the gap
         readers += [a for a in out.actions if a not in handlers]
     return bool(handlers) and placeholder(message) in variables_read(tuple(readers), functions)

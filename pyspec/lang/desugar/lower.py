@@ -36,6 +36,7 @@ class Lowered:
     init_where: list[c.Expr] = field(default_factory=list)
     refines: list[c.Refines] = field(default_factory=list)
     assumptions: dict[str, c.Expr] = field(default_factory=dict)  # the temporal ones
+    mapped: list[c.Expr] = field(default_factory=list)  # what the refinement mappings read of this protocol
 
     def attempt(self, run: Callable[[], None]) -> None:
         """Run one step, and collect its errors instead of raising them."""

@@ -222,7 +222,9 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     start = conj((*(e for _, e in obligations), _initial(below, mapped, mapping, span)), span)
     prop = c.Property("refines", f"refines_{a.alias}", body, start, span=span, counted_as_sent=relied_on)
     temporal = claim_assumptions(a, below, out, mapping, mapped)
-    return [prop, *private, *temporal], c.Refines(a.alias, tuple(mapping.items()), allowed, span, tuple(obligations))
+    asserts = any(isinstance(node, c.Assert) for node in descendants(tuple(below.actions)))
+    refines = c.Refines(a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts)
+    return [prop, *private, *temporal], refines
 
 
 def _set_apart(required: list[Obligation], a: Abstract, below: Lowered) -> tuple[list[Obligation], list[c.Property]]:

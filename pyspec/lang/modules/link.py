@@ -18,12 +18,13 @@ from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
 from pyspec.lang.modules import terminals
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
-from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, uses_majority
-from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias
+from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, list_nodes, uses_majority
+from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias, vocabulary
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
+from pyspec.lang.typing.names import short
 
 #: Far above any written specification; it turns a log that was named by mistake into a short error.
 _MAX_BYTES = 4_000_000
@@ -40,6 +41,7 @@ class Linked:
     files: tuple[str, ...]
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = dataclasses.field(default=(), kw_only=True)
     unimported_flaws: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    generic_patterns: dict[Span, set[str]] = dataclasses.field(default_factory=dict, kw_only=True, compare=False)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
     imported_models: tuple[s.ModelDecl, ...] = ()
@@ -53,6 +55,7 @@ class Files:
     texts: Texts
     unimported: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
     unimported_flaws: list[str] = dataclasses.field(default_factory=list)
+    generic_patterns: dict[Span, set[str]] = dataclasses.field(default_factory=dict)  # see `Names`
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -140,6 +143,7 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_read_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
     linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
+    linked = dataclasses.replace(linked, generic_patterns=files.generic_patterns)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
 
@@ -167,6 +171,7 @@ def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.De
     # What the refined protocol leaves out of its own imports was not asked of this one.
     apart = dataclasses.replace(files, unimported={}, unimported_flaws=[])
     other = _expand(files.open(refined_path, d.span), refined_path, apart, ())
+    files.generic_patterns.update({span: set() for span in _list_binding_patterns(other)})  # a sort may become an enum
     made = abstract(d, refined_path, other, decls)
     if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {refined_path}):
         return dataclasses.replace(made, counts_majorities=True)
@@ -277,6 +282,9 @@ def _import(
             files.unimported[header.name] = tuple(f"terminal {end.name}" for end in ends)
         decls = terminals.without_terminals(decls)
     given = {name: here.expr(value) for name, value in _match_arguments(d, header).items()}
+    if any(param.type is None for param in header.params):
+        written = {node.name for node in list_nodes(decls) if isinstance(node, s.Name)} - given.keys()
+        files.generic_patterns.update(dict.fromkeys(_list_binding_patterns(decls), written))
     # Added before the renaming, which resolves the type in the module's scope and puts the argument in.
     decls += tuple(
         ModuleArgument(f"{param.name} of {header.name}", param.type, s.Name(param.name, span=d.span), span=d.span)
@@ -286,6 +294,14 @@ def _import(
     if d.alias:
         return under_alias(decls, d.alias, given), header.kind
     return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls, header.kind
+
+
+def _list_binding_patterns(module: tuple[s.Decl, ...]) -> list[Span]:
+    """The places of the patterns that are a name, and none of a member or case that the module knows."""
+    known = vocabulary(module)
+    matched = {short(name) for name in (*known.members, *known.cases)}
+    patterns = (node for node in list_nodes(module) if isinstance(node, s.Pattern) and node.name is not None)
+    return [pattern.span for pattern in patterns if pattern.name not in matched]
 
 
 def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:

@@ -97,7 +97,7 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
 
 def uses_majority(decls: Decls) -> bool:
     """Whether the declarations call `majority`, or compare with half of a size, which a proof takes for the same."""
-    return any(_is_call(node, "majority") or _compares_with_half(node) for node in _nodes(decls))
+    return any(_is_call(node, "majority") or _compares_with_half(node) for node in list_nodes(decls))
 
 
 def _is_call(node: s.Node, *functions: str) -> bool:
@@ -105,7 +105,7 @@ def _is_call(node: s.Node, *functions: str) -> bool:
 
 
 def _compares_with_half(node: s.Node) -> bool:
-    inside = list(_nodes(node)) if isinstance(node, s.Compare) else []
+    inside = list(list_nodes(node)) if isinstance(node, s.Compare) else []
     products = (part for part in inside if isinstance(part, s.Binary) and part.op in ("*", "//"))
     by_two = any(s.Literal(2) in (product.left, product.right) for product in products)
     return by_two and sum(_is_call(part, "len", "count") for part in inside) >= 2
@@ -135,7 +135,7 @@ def _list_replaced(d: s.Decl, stand_ins: Mapping[str, s.Expr], change: Renaming)
 
 def _list_quorums(decls: Decls, settings: frozenset[str]) -> tuple[Quorums, ...]:
     # An assumption about constants that names a system takes the place of its axioms, as in a proof.
-    assumptions = (list(_nodes(d)) for d in decls if _is_assumption(d))
+    assumptions = (list(list_nodes(d)) for d in decls if _is_assumption(d))
     plain = (nodes for nodes in assumptions if not any(map(_is_temporal, nodes)))
     mentioned = {node.name for nodes in plain for node in nodes if isinstance(node, s.Name | TopLevel)}
     return tuple(
@@ -179,16 +179,16 @@ def _parts(d: s.EnumDecl | s.UnionDecl | s.RecordDecl) -> list[object]:
 def _types_in(d: s.Decl, decls: Decls) -> set[str]:
     """The names in the field types of a declaration, also behind aliases."""
     aliases = {alias.name: alias.type for alias in decls if isinstance(alias, s.AliasDecl)}
-    left: list[object] = [node.type for node in _nodes(d) if isinstance(node, s.FieldDecl)]
+    left: list[object] = [node.type for node in list_nodes(d) if isinstance(node, s.FieldDecl)]
     names: set[str] = set()
     while left:
-        new = {node.name for node in _nodes(left.pop()) if isinstance(node, s.Name)} - names
+        new = {node.name for node in list_nodes(left.pop()) if isinstance(node, s.Name)} - names
         names |= new
         left += [aliases.get(name) for name in new]
     return names
 
 
-def _nodes(tree: object) -> Iterator[s.Node]:
+def list_nodes(tree: object) -> Iterator[s.Node]:
     """Yield every node of a syntax tree."""
     left = [tree]
     while left:

@@ -172,7 +172,9 @@ class Renaming:
         return x
 
     def _pattern(self, x: str, here: Local) -> str:
-        if x not in self.uses:  # a new name cannot be that of something declared in its file
+        # Only a member or a case is matched. Any other name is bound, and hides what another file declares under it.
+        use = self.uses.get(x)
+        if not isinstance(use, Member) and not (use is not None and dotted(use) in self.cases):
             here.add(x)
         return x
 

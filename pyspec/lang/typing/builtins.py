@@ -253,6 +253,11 @@ def _up(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
         raise error(
             "E0325", "up(node) needs a node of a role with `restart later`", e.span, "add `restart later` to the role"
         )
+    if env.role is not None and env.role.name in roles:
+        roles = [env.role.name]
+    if len(roles) > 1:
+        hint = "write `def is_running(): up(self)` in the role that is meant, and call `node.is_running()`"
+        raise error("E0325", f"{' and '.join(roles)} crash separately, so up(node) may mean either", e.span, hint)
     var = f"{roles[0]}.up"
     return op("map.at", BOOL, e.span, c.StateVar(env.names.vars[var].type, var, span=e.span), x)
 

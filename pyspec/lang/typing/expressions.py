@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.calls import callees
 from pyspec.lang.core.typeops import BOOL, INT, article, join, ordered, same, show, value_type
-from pyspec.lang.core.walk import descendants, locals_in
+from pyspec.lang.core.walk import locals_in, variables_named
 from pyspec.lang.typing import lexicographic, options, partial_maps
+from pyspec.lang.typing.functions import idle_prime
 from pyspec.lang.typing.infer import (
     NeedsContext,
     Want,
@@ -204,9 +206,10 @@ def _prime(e: s.PrimeExpr, env: Env, want: Want) -> c.Expr:
     inner.step, inner.present = False, under_prime(env.present)
     x = infer(e.item, inner, want)
     # A local name is a value, the same after the step. `n' >= n` would be a tautology that looks like a claim.
-    if locals_in(x) and not any(isinstance(node, c.StateVar | c.Call) for node in descendants(x)):
-        hint = "a name from `let`, `match` or a quantifier keeps its value: prime the expression that it stands for"
-        raise error("E0336", "this prime has no effect, because no variable is read under it", e.span, hint)
+    if locals_in(x) and not variables_named(x):
+        if not callees(x):
+            raise SpecError([idle_prime(e.span)])
+        env.names.primed_calls[e.span] = x  # what a function reads is known only when all are typed
     return c.Prime(x.type, x, span=e.span)
 
 

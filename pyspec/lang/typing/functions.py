@@ -11,7 +11,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import cycles
 from pyspec.lang.core.typeops import BOOL, article, join, value_type
-from pyspec.lang.core.walk import tabulate_reads
+from pyspec.lang.core.walk import tabulate_reads, variables_read_by_table
 from pyspec.lang.typing.binders import bind_value, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, boolean, check, coerce, infer
 from pyspec.lang.typing.names import Env, FunctionSig, Names
@@ -176,6 +176,20 @@ def constant_calls(functions: list[c.Function], names: Names) -> list[Diagnostic
     ]
 
 
+def idle_prime(span: Span) -> Diagnostic:
+    """The error for a prime on an expression that has local names and reads no variable."""
+    hint = "a name from `let`, `match` or a quantifier keeps its value: prime the expression that it stands for"
+    return Diagnostic("E0336", "this prime has no effect, because no variable is read under it", span, hint)
+
+
+def idle_primes(functions: list[c.Function], names: Names) -> list[Diagnostic]:
+    """An error for each prime under which only functions that read no variable are called."""
+    if not names.primed_calls:
+        return []
+    read = tabulate_reads(functions)
+    return [idle_prime(span) for span, x in names.primed_calls.items() if not variables_read_by_table(x, read)]
+
+
 def property_body(body: s.Suite, env: Env, span: Span) -> tuple[str | None, c.Expr]:
     """The docstring and the condition of a property."""
     doc, rest = suite_doc(body)
@@ -186,6 +200,8 @@ __all__ = [
     "block_value",
     "constant_calls",
     "function_body",
+    "idle_prime",
+    "idle_primes",
     "property_body",
     "recursive",
     "result_of",

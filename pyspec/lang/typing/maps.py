@@ -87,6 +87,10 @@ def map_comprehension(e: s.Comprehension, env: Env, want: Want) -> c.Expr:
     body = infer(e.body, inner, wanted.value if wanted else None)
     key = _whole_type([over for _, over, _ in bound]) if cond is None else None
     if key is not None and not (is_partial(wanted) and has_integers(key) and key != wanted.key):
+        # The domains become a type, so the functions in them must not read the state.
+        for call in descendants(tuple(over for _, over, _ in bound)):
+            if isinstance(call, c.Call):
+                env.names.constant_calls[call.span, "the range of a map's keys"] = call
         of = t.Map(key, wanted.value if wanted else body.type)
         name, lets = _key(bound, of, env, e.span)
         return c.MapComp(of, name, with_lets(lets, coerce(body, of.value, e.body.span)), span=e.span)

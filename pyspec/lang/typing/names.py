@@ -107,6 +107,10 @@ class Names:
     undeclared: dict[str, Callable[[], None]] = field(default_factory=dict)  # enters a function before its turn
     variables: set[str] = field(default_factory=set)  # the names of state variables, known before their types
     constant_calls: dict[tuple[Span, str], c.Call] = field(default_factory=dict)  # by place and `why_constant`
+    #: The patterns that bind a name as far as their module knows, in the modules that have a type as a parameter.
+    #: Each has the names that its module writes: it may match the values of an importer's type that it names.
+    generic_patterns: dict[Span, set[str]] = field(default_factory=dict)
+    primed_calls: dict[Span, c.Expr] = field(default_factory=dict)  # primed expressions with locals and no variable
     watch: Callable[[s.Expr, Env, t.Type | None], c.Expr] | None = (
         None  # a hook that types expressions in place of `infer`; the editor uses it
     )

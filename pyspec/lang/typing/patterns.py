@@ -9,7 +9,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.typeops import BOOL, article, same, value_type
+from pyspec.lang.core.typeops import BOOL, article, same, show, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.infer import op
 from pyspec.lang.typing.names import Env, short
@@ -45,12 +45,18 @@ def _name(pattern: s.Pattern, name: str, value: c.Expr, env: Env) -> tuple[list[
     kind = value.type
     inner = kind.item if isinstance(kind, t.Option) else kind
     member = _called(name, inner.members) if isinstance(inner, t.Enum) else None
+    case = _called(name, [k.name for k in inner.cases]) if isinstance(inner, t.Union) else None
+    # The module's author wrote a name for any value. As a test for one value it would lose steps in silence.
+    written = env.names.generic_patterns.get(pattern.span)
+    if (member or case) and written is not None and show(inner) not in written:
+        message = f"`{name}` binds a name in this file, but is also a value of {show(inner)}, which is given for a type"
+        raise error("E0337", message, pattern.span, "rename one of the two; to test for a value, pass it as a constant")
     if member is not None:
         lit: c.Expr = c.Lit(inner, member, span=pattern.span)
         if isinstance(kind, t.Option):
             lit = op("some", kind, pattern.span, lit)
         return [op("eq", BOOL, pattern.span, value, lit)], []
-    if isinstance(inner, t.Union) and _called(name, [k.name for k in inner.cases]):
+    if case is not None:
         return _case(s.Pattern(case=name, items=(), span=pattern.span), value, env)
     local = env.bind(s.Name(name, span=pattern.span), kind)
     return [], [(local.name, value)]

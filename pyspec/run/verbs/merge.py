@@ -12,7 +12,9 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Any, cast
 
+from pyspec.base.diagnostics import error
 from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
 from pyspec.base.text import read_text
 from pyspec.run.reports import diagnostics, exits, outcomes, story, summary, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
@@ -59,6 +61,9 @@ def _read_shard(file: str) -> ShardJson:
     try:
         shard: ShardJson = json.loads(read_text(file))
         form = shard["shard"]["form"]
+    except (FileNotFoundError, IsADirectoryError):
+        hint = "give the files to which the jobs wrote the output of `--shard K/N --json`, one for each shard"
+        raise error("E0001", f"there is no report {file}", Span(file), hint) from None
     except (ValueError, LookupError, TypeError, RecursionError):
         raise UnusableInput(f"{file} is not a report of `--shard K/N --json`: did its job finish?") from None
     if form != FORM:

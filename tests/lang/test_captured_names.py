@@ -1,0 +1,90 @@
+"""A name keeps its meaning whatever other files declare, and whatever the order of the roles."""
+
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+
+
+def check(folder: Path, text: str, **modules: str):
+    for name, body in modules.items():
+        (folder / f"{name}.pspec").write_text(body)
+    (folder / "main.pspec").write_text(f"protocol main\n{text}\n")
+    return run.check(folder / "main.pspec", engine="python", cache=False)
+
+
+INNER = """module inner
+var x: 0..3 = 0
+action up:
+    when x < 3
+    x += 1
+def read():
+    match x:
+        case 0: 0
+        case k: k
+invariant low: read() < 2
+"""
+
+
+@pytest.mark.parametrize("alias", ["", " as far"])
+@pytest.mark.parametrize("namesake", ["const k: int = 1", "var k: 0..1 = 0", "def k(): 1", "type k = 0..1"])
+def test_a_pattern_binds_a_name_that_another_module_declares(tmp_path: Path, namesake: str, alias: str) -> None:
+    result = check(tmp_path, f"import outer{alias}", inner=INNER, outer=f"module outer\nimport inner\n{namesake}\n")
+    assert result.exit_code == 1
+
+
+def test_a_pattern_of_a_refined_protocol_binds_a_name_that_another_file_declares(tmp_path: Path) -> None:
+    inner = "module inner\nvar x: 0..3 = 0\naction up:\n    match x:\n        case k: x = k\n"
+    high = "protocol high\nimport inner\nconst k: int = 3\n"
+    assert check(tmp_path, "var x: 0..3 = 0\naction jump: x = 3\nrefines high", inner=inner, high=high).exit_code == 1
+
+
+GENERIC = """module store(V)
+enum Mode: fast, slow
+message Put(value: V, mode: Mode)
+var got: set[V] = {}
+action put(w: V): send Put(w, fast)
+on Put(a, fast): got += {a}
+"""
+
+
+@pytest.mark.parametrize("alias", ["", "far"])
+@pytest.mark.parametrize(
+    ("values", "code"), [("enum Val: a, b", 2), ("enum Val: c, b\nenum Other: a", 1), ("enum Val: c, b", 1)]
+)
+def test_the_argument_of_a_module_does_not_capture_a_pattern(
+    tmp_path: Path, values: str, code: int, alias: str
+) -> None:
+    suffix, prefix = (f" as {alias}", f"{alias}.") if alias else ("", "")
+    result = check(
+        tmp_path, f"{values}\nimport store(Val){suffix}\ninvariant no_b: b not in {prefix}got", store=GENERIC
+    )
+    assert (result.exit_code, "E0337" in result.text) == (code, code == 2)
+
+
+def test_a_module_may_match_the_members_of_an_enum_that_it_names(tmp_path: Path) -> None:
+    store = GENERIC.replace("enum Mode: fast, slow\n", "")
+    text = "enum Val: c, b\nenum Mode: fast, slow\nimport store(Val)\ninvariant no_b: b not in got"
+    assert check(tmp_path, text, store=store).exit_code == 1
+
+
+ROLES = """sort Node
+role Reader of Node:
+    restart later
+role Writer of Node:
+    restart later
+    def is_writing(): up(self)
+model ci: Node = 1, Writer.crashes <= 1
+"""
+
+
+@pytest.mark.parametrize(("test", "code"), [("up(n)", 2), ("n.is_writing()", 1)])
+def test_up_is_about_one_role(tmp_path: Path, test: str, code: int) -> None:
+    assert check(tmp_path, f"{ROLES}invariant running: all n in Node: {test}").exit_code == code
+
+
+@pytest.mark.parametrize(("top", "code"), [("x", 2), ("2", 0)])
+def test_the_keys_of_a_map_do_not_depend_on_the_state_through_a_function(tmp_path: Path, top: str, code: int) -> None:
+    text = f"var x: 0..2 = 0\ndef top(): {top}\ninvariant zero: {{k: k for k in 0..top()}}[0] == x"
+    assert check(tmp_path, text).exit_code == code
