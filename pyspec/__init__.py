@@ -107,7 +107,7 @@ def implements(
 
     caller = sys._getframe(1)
     place = Span(os.path.abspath(caller.f_code.co_filename), caller.f_lineno, 1)
-    if str(spec).endswith((".tla", ".cfg")):
+    if str(spec).lower().endswith((".tla", ".cfg")):
         from pyspec.run.search import tla
 
         spec = tla.beside(place.file, spec, settings.pop("config", None), settings.pop("libraries", ()))

@@ -84,6 +84,10 @@ class Origin(ABC):
         """One line for each part of a variable that a step changes."""
 
     @abstractmethod
+    def replace_states(self, trace: Any) -> list[list[str]] | None:
+        """For each state of a trace, the lines that the original wants shown instead of its variables, if any."""
+
+    @abstractmethod
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments."""
 

@@ -40,8 +40,8 @@ class ModelFiles(ForeignPath):
     ) -> ModelFiles:
         """`module` may also be a .cfg file, for the module of the same name."""
         path = os.fspath(module)
-        if path.endswith(".cfg") and config is None:
-            path, config = path.removesuffix(".cfg") + ".tla", path
+        if path.lower().endswith(".cfg") and config is None:
+            path, config = _with_suffix(path[: -len(".cfg")], ".tla"), path
         made = super().__new__(cls, path)
         made.config = None if config is None else os.fspath(config)
         several = [libraries] if isinstance(libraries, str | os.PathLike) else libraries
@@ -58,7 +58,7 @@ class ModelFiles(ForeignPath):
         """The file with the configuration. As in TLC, `.cfg` may be left out, and it may be beside the module."""
         module = Path(self)
         if self.config is None:
-            beside = module.with_suffix(".cfg")
+            beside = Path(_with_suffix(os.path.splitext(self)[0], ".cfg"))
             return module if not beside.exists() and embedded_config(_text(module), module.stem) else beside
         names = (self.config, f"{self.config}.cfg")
         candidates = [folder / name for folder in (Path(), module.parent) for name in names]
@@ -81,7 +81,8 @@ class ModelFiles(ForeignPath):
             raise error("E0002", f"cannot read {file}: {wrong.strerror or wrong}", Span(str(file))) from None
         except Undecodable as wrong:
             raise error("E0003", f"cannot read {file}: {wrong.why}", Span(str(file))) from None
-        return parse_config(embedded_config(text, file.stem) or "" if file.suffix == ".tla" else text, str(file))
+        is_module = file.suffix.lower() == ".tla"
+        return parse_config(embedded_config(text, file.stem) or "" if is_module else text, str(file))
 
     def search_path(self) -> tuple[Path, ...]:
         """The folders for modules that are not beside this one: the libraries, then $TLA_PATH.
@@ -131,6 +132,12 @@ class ModelFiles(ForeignPath):
             for file, original in self._copies(map(Path, self.files()))
             if file.suffix == ".tla" and _text(file) != _text(original)
         ]
+
+
+def _with_suffix(stem: str, suffix: str) -> str:
+    """The path with a suffix, which is in capitals if only that file exists."""
+    usual, capitals = stem + suffix, stem + suffix.upper()
+    return capitals if os.path.isfile(capitals) and not os.path.isfile(usual) else usual
 
 
 def _read(file: Path) -> str:

@@ -21,7 +21,7 @@ from pyspec.tla import values
 from pyspec.tla.explaining import Explanation
 from pyspec.tla.forms import FormsByType
 from pyspec.tla.python_values import converted
-from pyspec.tla.translate.result import MapForm, OptionForm, Translation
+from pyspec.tla.translate.result import UNDECIDED, MapForm, OptionForm, Translation
 
 NOT_TRANSLATED = "E0024"
 _WORST_FIRST = ("violated", "incomplete", "unknown", "holds")
@@ -35,6 +35,7 @@ _ERRORS = {
     "E0609": "a record does not have this field, or a value is not of the kind that is needed here",
 }
 _MISMATCH = "there TLC stops with an error, and pyspec takes the values as different"
+_STALE = "the translation is what is checked; translate the algorithm again"
 _UNBOUNDED = "if the state grows without end, add a CONSTRAINT; otherwise raise the bound in an imported copy"
 
 
@@ -51,6 +52,10 @@ class Notation(Origin):
         self.warnings = tuple(
             Diagnostic("W0720", message, span, _MISMATCH, severity="warning")
             for span, message in translation.mismatches.items()
+        )
+        self.warnings += tuple(
+            Diagnostic("W0724", message, span, _STALE, severity="warning")
+            for span, message in translation.stale.items()
         )
         self.unapplied = tuple(SkippedClaim(part.name, part.reason, excused=True) for part in translation.unapplied)
         self.coverage = translation.coverage
@@ -95,6 +100,14 @@ class Notation(Origin):
             return []
         return list(values.changes(self.name(variable), values.read(old, form), values.read(new, form)))
 
+    def replace_states(self, trace: TraceData) -> list[list[str]] | None:
+        """For each state of a trace, the lines for the fields of the ALIAS: all at first, then those that change."""
+        if self.translation.alias is None:
+            return None
+        from pyspec.tla.reporting import show_aliases
+
+        return show_aliases(self.files[0], self.translation, trace)
+
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments: `Vote(a1, 2)`."""
         known = self.translation.names.get(action)
@@ -120,10 +133,14 @@ class Notation(Origin):
         properties that are not in the result.
         """
         selected = {self.name(prop.name) for prop in result.properties}
+        decided = self._decide_postconditions(result) if with_omissions else ()
+        verdict = "violated" if any(one.verdict == "violated" for one in decided) else result.verdict
+        result = replace(result, verdict=verdict, properties=(*result.properties, *decided))
         omitted = tuple(
             diagnostic
             for omission, diagnostic in zip(self.translation.omissions, self.omissions, strict=True)
             if with_omissions or not omission.of_property or omission.name in selected
+            if omission.reason != UNDECIDED or all(one.name != omission.name for one in decided)
         )
         return replace(
             result,
@@ -137,6 +154,13 @@ class Notation(Origin):
             error=result.error and _in_tla_words(result.error),
             notes=(*self.notes, *result.notes),
         )
+
+    def _decide_postconditions(self, result: CheckResult) -> tuple[PropertyResult, ...]:
+        if all(omission.reason != UNDECIDED for omission in self.translation.omissions):
+            return ()
+        from pyspec.tla.reporting import decide_postconditions
+
+        return decide_postconditions(self.files[0], result)
 
     def _by_name(self, parts: Sequence[Any]) -> dict[str, list[Any]]:
         found: dict[str, list[Any]] = {}

@@ -73,7 +73,7 @@ def read(path: str | Path, span: Span | None = None) -> Source:
     """
     if isinstance(path, ForeignPath):
         return path.source()
-    if Path(path).suffix == ".tla":
+    if Path(path).suffix.lower() == ".tla":
         hint = "translate it with `pyspec import`; in Python, pass pyspec.run.TlaModel(PATH) instead of the path"
         raise error("E0003", f"{path} is a TLA+ module, which cannot be used here", Span(str(path)), hint)
     return read_text(Path(path), span)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TypeGuard
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.domains import LISTABLE, bound, cardinality
 
 
@@ -18,6 +20,22 @@ def belongs(expr: core.Op) -> core.Expr:
     return _one(value, domain.of) or expr
 
 
+def is_range(expr: core.Expr) -> TypeGuard[core.Op]:
+    """Whether an expression is `low..high`. Membership in it is two comparisons, however wide it is."""
+    return isinstance(expr, core.Op) and expr.op == "range"
+
+
+def included(expr: core.Op) -> core.Expr:
+    """Rewrite `values <= S`, where S is a large type or a constant range, so that it does not enumerate S."""
+    values, whole = expr.args
+    if isinstance(whole, core.Domain) and cardinality(whole.of) > LISTABLE:
+        return _each(values, whole.of) or expr
+    if is_range(whole) and len(ends := [end.value for end in whole.args if isinstance(end, core.Lit)]) == 2:
+        of = ty.Range(*map(bound, ends))
+        return (_each(values, of) or expr) if cardinality(of) > LISTABLE else expr
+    return expr
+
+
 def _op(name: str, kind: ty.Type, *args: core.Expr) -> core.Expr:
     return core.Op(kind, name, args, span=args[0].span)
 
@@ -26,6 +44,9 @@ def _one(value: core.Expr, of: ty.Type) -> core.Expr | None:
     """The condition that a value belongs to a type; None if it cannot be built without enumerating the type."""
     if cardinality(of) <= LISTABLE:
         return _op("set.in", BOOL, value, core.Domain(ty.Set(value_type(of)), of, span=value.span))
+    if isinstance(of, ty.Range):
+        ends = (core.Lit(INT, bound(end), span=value.span) for end in (of.lo, of.hi))
+        return _op("set.in", BOOL, value, _op("range", ty.Set(INT), *ends))
     if isinstance(of, ty.Record):
         return _all(
             [_one(core.Field(value_type(kind), value, name, span=value.span), kind) for name, kind in of.fields]
@@ -51,7 +72,9 @@ def _short(size: str, value: core.Expr, capacity: core.Expr | int | None) -> cor
 def _each(values: core.Expr, of: ty.Type) -> core.Expr | None:
     """The condition that all these values belong to a type."""
     if cardinality(of) > LISTABLE:
-        return None
+        name = f"element.{sum(1 for _ in descendants(values))}"  # differs from the names that `values` has
+        test = _one(core.Local(value_type(of), name, span=values.span), of)
+        return test and core.Quant(BOOL, "all", name, values, test, span=values.span)
     return _op("set.subset", BOOL, values, core.Domain(ty.Set(value_type(of)), of, span=values.span))
 
 

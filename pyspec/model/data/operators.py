@@ -147,6 +147,11 @@ def agreed(items: Set) -> Value:
     return first
 
 
+def between(low: int, high: int) -> range:
+    """The integers from low to high, both included, for a test of membership."""
+    return range(low, high + 1)
+
+
 def each(low: int, high: int) -> range:
     """The integers from low to high, both included, in order."""
     if high - low >= LISTABLE:

@@ -24,7 +24,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import cycles
 from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
-from pyspec.model.data.membership import belongs
+from pyspec.model.data.membership import belongs, included
 from pyspec.model.data.values import Atom, Value, show
 from pyspec.model.instances.evaluate import LAZY, STRICT, Scope, enum_value, evaluate
 from pyspec.model.instances.given import Given
@@ -400,6 +400,8 @@ def simplify(expr: core.Expr) -> core.Expr:
         return _simplify_implication(expr)
     if expr.op == "set.in":
         return belongs(expr)
+    if expr.op == "set.subset":
+        return included(expr)
     if expr.op == "map.at" and isinstance(expr.args[0], core.MapComp) and _is_blank(expr.args[0].body):
         return expr.args[0].body if _is_surely_key(expr.args[1], expr.args[0].type) else expr
     return _fold_literals(expr)

@@ -21,6 +21,7 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data import operators
 from pyspec.model.data.domains import domain, fits, values_of
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.membership import is_range
 from pyspec.model.data.recursion import at_depth
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
 
@@ -281,11 +282,19 @@ def _evaluate_or_else(expr: core.Op, scope: Scope) -> Value:
     return evaluate(expr.args[1], scope) if item is None else item
 
 
+def _evaluate_in(expr: core.Op, scope: Scope) -> Value:
+    item, many = evaluate(expr.args[0], scope), expr.args[1]
+    if is_range(many):
+        return item in operators.between(evaluate(many.args[0], scope), evaluate(many.args[1], scope))
+    return item in evaluate(many, scope)
+
+
 LAZY: dict[str, Callable[[core.Op, Scope], Value]] = {
     "and": _evaluate_and,
     "or": _evaluate_or,
     "implies": _evaluate_implies,
     "or_else": _evaluate_or_else,
+    "set.in": _evaluate_in,
 }
 
 

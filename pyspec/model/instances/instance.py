@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -25,6 +26,9 @@ from pyspec.model.instances.unroll import key_by_key
 
 #: The name of the empty model of a specification that declares none.
 NO_MODEL = "(none)"
+
+#: The most permutations under which views are compared.
+MOST_VIEWS = 5040
 
 
 @dataclass(frozen=True)
@@ -139,11 +143,10 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     _check_assumptions(folded)
     # On `folded`: unrolling names each key of a map, which looks like a constant that tells elements apart, although
     # the set of initial values is the same.
-    symmetric, notes = _find_symmetry(folded, block, limits)
-    # The analysis of symmetry has not seen the view, which may tell the elements of a sort apart.
-    if view is not None and symmetric:
+    symmetric, notes = _find_symmetry(folded, block, limits if view is None else (*limits, view))
+    if view is not None and symmetric and (reason := _explain_unreduced_view(folded, block, symmetric)):
         symmetric = ()
-        notes = ("no reduction by symmetry: the model has a view",)
+        notes = (f"no reduction by symmetry: {reason}",)
     files = make.spec.files
     instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
     return dataclasses.replace(instance, switched_off=switched_off)
@@ -301,6 +304,15 @@ def _find_symmetry(
     sorts = {kind.name: kind for kind in spec.types.values() if isinstance(kind, ty.Sort)}  # an alias is no new sort
     good, notes = symmetric_sorts(spec, sorts, extra)
     return good, tuple(notes)
+
+
+def _explain_unreduced_view(spec: core.Spec, block: core.Model, symmetric: tuple[str, ...]) -> str | None:
+    """Why a model with a view is not reduced. The view of each state is computed for every permutation."""
+    if not any(setting.kind == "symmetry" for setting in block.settings):
+        return "the model has a view"
+    sorts = {kind for kind in spec.types.values() if isinstance(kind, ty.Sort) and kind.name in symmetric}
+    count = math.prod(math.factorial(len(sort.elements or ())) for sort in sorts)
+    return f"the model has a view, and more than {MOST_VIEWS:,} permutations" if count > MOST_VIEWS else None
 
 
 def describe_constants(instance: Instance) -> str:

@@ -11,6 +11,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.model.data.domains import describe, needs_check
 from pyspec.model.data.domains import member as is_member
+from pyspec.model.data.membership import is_range
 from pyspec.model.instances.bounds import small
 from pyspec.model.instances.evaluate import case_of, set_item
 from pyspec.model.interpreter.layout import Code, Soft, call, listed, quoted, text, tupled
@@ -363,8 +364,15 @@ def _none_test(sign: str, word: str) -> Operator:
 def _not(self: Writer, expr: core.Op) -> Code:
     (item,) = expr.args
     if isinstance(item, core.Op) and item.op in ("set.in", "seq.in", "bag.in"):
-        return text(self.expr(item.args[0], UNION), " not in ", self.rhs(item.args[1], UNION), level=COMPARE)
+        return _in(self, item, "not in")
     return text("not ", self.expr(item, NOT), level=NOT)
+
+
+def _in(self: Writer, expr: core.Op, word: str = "in") -> Code:
+    item, many = expr.args
+    tested = self.expr(item, UNION)
+    among = call("rt.between", *self.all(many.args)) if is_range(many) else self.rhs(many, UNION)
+    return text(tested, f" {word} ", among, level=COMPARE)
 
 
 _SIGNS = {
@@ -383,6 +391,7 @@ def _by_record(python: str) -> Operator:
 OPERATORS: dict[str, Operator] = {
     **{name: _by_record(one.python) for name, one in operators.OPERATORS.items() if one.python},
     "not": _not,
+    "set.in": lambda self, expr: (_in if is_range(expr.args[1]) else _infix("in", COMPARE))(self, expr),
     "and": _chain("and", AND),
     "or": _chain("or", OR),
     "implies": _implies,

@@ -29,10 +29,14 @@ def trace_text(trace: TraceData) -> str:
     margin = " " * (width + 6)
     lines: list[str] = []
     before: State | None = None
+    origin = _origin(trace.instance)
+    instead = origin.replace_states(trace) if origin else None
     for number, step in enumerate(trace.steps):
         lines.append(f"  {number:>{width}}  {label(trace, step)}")
         if step.state is None:
             lines.append(f"{margin}... and here evaluation fails")
+        elif instead:
+            lines += [margin + line for line in instead[number]]
         else:
             news = (
                 initial(step.state, trace.instance) if before is None else changes(before, step.state, trace.instance)

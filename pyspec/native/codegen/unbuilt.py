@@ -11,7 +11,6 @@ from contextlib import ExitStack, contextmanager
 
 from pyspec.lang import core
 from pyspec.lang.core import types as t
-from pyspec.model.data.domains import LISTABLE
 from pyspec.native.codegen.bind import may_be_listed, over, quant
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.common import equal
@@ -58,9 +57,6 @@ def has_elements(em: Em, many: core.Expr) -> str | None:
 
 def _in_range(em: Em, item: V, many: core.Op) -> str:
     lo, hi = (em.named(emit(em, end)) for end in many.args)
-    assert isinstance(lo.dom, d.DInt) and isinstance(hi.dom, d.DInt)
-    if hi.dom.hi - lo.dom.lo >= LISTABLE:  # the interpreter would refuse to list it
-        em.fail_if(f"{lo.text} <= {hi.text} && (U){hi.text} - (U){lo.text} >= {LISTABLE}", "capacity", many.span)
     return f"({lo.text} <= {item.text} && {item.text} <= {hi.text})"
 
 

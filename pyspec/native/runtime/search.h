@@ -250,7 +250,7 @@ U model_fingerprint(Cx *cx, const U *w, unsigned n) {
     U padded[W_MAX + 1] = {0};
     memcpy(padded, w, n * sizeof(U));
     model_unpack(padded, &s);
-    return model_view(cx, &s);
+    return view_key(cx, &s);
 #else
     (void)cx;
     return fingerprint(w, n);

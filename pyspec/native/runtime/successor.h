@@ -17,6 +17,27 @@
 #define representative(cx, s, w, n) (n)
 #endif
 
+/* The fingerprint of a state's view. With symmetry it is the least one over all permutations: the representative of the
+ * state would depend on what the view hides. */
+static U view_key(Cx *cx, const S *s) {
+#if HAS_VIEW && HAS_SYMMETRY
+    if (cx->g->o.symmetry) {
+        U least = ~(U)0;
+        for (int number = 0, count = perm_count(&SYMMETRY); number < count; number++) {
+            S image;
+            Perm p = perm_numbered(&SYMMETRY, number);
+            U w[W_MAX + 1] = {0};
+            SYMMETRY.pack(s, &p, w);
+            model_unpack(w, &image);
+            U key = model_view(cx, &image);
+            if (key < least) least = key;
+        }
+        return least;
+    }
+#endif
+    return model_view(cx, s);
+}
+
 /* Properties are about to read nxt, which stays as it is until stamp[1] is 0 again (once.h). */
 FN void look_at_successor(Cx *cx) {
 #if KEEPS_RESULTS
@@ -45,7 +66,7 @@ HOT void admit(register Cx *cx, register Entry *e, unsigned n) {
     if (KEEPS_RESULTS) cx->stamp[1] = 0;
     if (!inside) return;
     n = representative(cx, &cx->nxt, e->w, n);
-    push(cx, e, n, HAS_VIEW ? model_view(cx, &cx->nxt) : fingerprint(e->w, n));
+    push(cx, e, n, HAS_VIEW ? view_key(cx, &cx->nxt) : fingerprint(e->w, n));
 }
 
 /* Checks `initially` and refinements in an initial state, stopping at an evaluation error. */

@@ -28,7 +28,7 @@ SUFFIXES = (".tla", ".cfg")
 
 def is_tla(path: object) -> bool:
     """Whether a path names a TLA+ module or its configuration."""
-    return str(path).endswith(SUFFIXES)
+    return str(path).lower().endswith(SUFFIXES)
 
 
 def model(path: Any, config: Any = None, libraries: Any = ()) -> TlaModel:

@@ -19,7 +19,7 @@ _SETS |= {"nat_number_set": "Nat", "int_number_set": "Int", "real_number_set": "
 _BASES = {"binary_number": 2, "octal_number": 8, "hex_number": 16}
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}
 #: tree-sitter's name -> ours, for constructs that have only subexpressions
-_PLAIN = {"finite_set_literal": "set", "tuple_literal": "tuple", "if_then_else": "if"}
+_PLAIN = {"finite_set_literal": "set", "tuple_literal": "tuple"}
 _PLAIN |= {"set_of_functions": "functions", "step_expr_or_stutter": "box", "step_expr_no_stutter": "angle"}
 _DECLARATIONS = {"extends": "extends", "constant_declaration": "constant", "variable_declaration": "variable"}
 _DECLARATIONS |= {"recursive_declaration": "recursive"}
@@ -27,6 +27,7 @@ _DECLARATIONS |= {"recursive_declaration": "recursive"}
 _LOOSE = frozenset({"\\lnot", "\\always", "\\eventually", "\\enabled", "\\unchanged"})
 _TIGHT = frozenset({"\\powerset", "\\union", "\\domain"})
 _LOGICAL = frozenset({"\\land", "\\lor", "\\implies", "\\iff", "\\leads_to", "\\plus_arrow"})
+MOST_ARMS = 24  # of one chain of conditions
 
 
 def children(raw: Raw) -> list[Raw]:
@@ -56,6 +57,26 @@ def _parameter(raw: Raw) -> Parameter:
     if raw.type != "operator_declaration":
         return Parameter(_name(raw))
     return Parameter(_name(_fields(raw, "name")[0]), sum(child.type == "placeholder" for child in raw.children))
+
+
+def _first_arm(arms: list[Node], otherwise: Node) -> Node:
+    """The value of the first arm whose condition holds. Each arm has a condition and a value.
+
+    Many arms would nest too deeply for the later steps, so they are grouped. The test of a group reads its conditions
+    in order until one holds, so no condition is evaluated that the plain chain would not evaluate.
+    """
+    if len(arms) > MOST_ARMS:
+        size = -(-len(arms) // MOST_ARMS) if len(arms) > MOST_ARMS**2 else MOST_ARMS
+        arms = [_grouped(arms[start : start + size]) for start in range(0, len(arms), size)]
+    for arm in reversed(arms):
+        otherwise = Node("if", arm.span, (*arm.args, otherwise))
+    return otherwise
+
+
+def _grouped(arms: list[Node]) -> Node:
+    """One arm for several."""
+    some = Node("or", arms[0].span, tuple(arm.args[0] for arm in arms))
+    return Node("if", some.span, (some, _first_arm(arms[:-1], arms[-1].args[1])))
 
 
 class Builder:
@@ -228,10 +249,17 @@ class Builder:
     def _case(self, raw: Raw) -> Node:
         """TLC takes the first arm whose condition holds."""
         node = Node("undefined", self.span(raw), name="no arm of this CASE applies")
-        for arm in reversed(children(raw)):
-            parts = tuple(map(self.expression, children(arm)))
-            node = parts[0] if arm.type == "other_arm" else Node("if", self.span(arm), (*parts, node))
-        return node
+        arms = [self._node("if", arm, children(arm)) for arm in children(raw)]
+        return _first_arm(arms[:-1], arms[-1].args[0]) if len(arms[-1].args) == 1 else _first_arm(arms, node)
+
+    def _if(self, raw: Raw) -> Node:
+        """An IF with the ELSE IFs that follow it."""
+        arms = []
+        while raw.type == "if_then_else":
+            *parts, otherwise = children(raw)
+            arms.append(self._node("if", raw, parts))
+            raw = otherwise
+        return _first_arm(arms, self.expression(raw))
 
     def _let(self, raw: Raw) -> Node:
         *definitions, body = children(raw)
@@ -271,6 +299,7 @@ _RULES: dict[str, Callable[[Builder, Raw], Node]] = {
     "choose": Builder._choose,
     "except": Builder._except,
     "case": Builder._case,
+    "if_then_else": Builder._if,
     "let_in": Builder._let,
     "lambda": Builder._lambda,
     "fairness": Builder._fairness,

@@ -21,6 +21,7 @@ SelectSeq(s, Keep(_)) == Select_(Keep, s)
 ---- MODULE TLC ----
 Print(text, value) == value
 PrintT(text) == TRUE
+TLCSet(register, value) == TRUE
 TLCEval(value) == value
 Permutations(S) == {f \in [S -> S] : Values_(f) = S}
 SortSeq(s, Before(_, _)) ==

@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.base.text import Undecodable, read_text
 from pyspec.tla.syntax.parser import parse
+from pyspec.tla.syntax.pluscal import find_stale
 from pyspec.tla.syntax.tree import Declaration, Definition, Instance, Module
 
 BUILT_IN_FILE = "<built in>"
@@ -53,6 +54,7 @@ class Modules:
     def __init__(self, path: Path, libraries: Sequence[Path] = ()) -> None:
         self.folders = [path.parent, *libraries]
         self.known: dict[str, Module] = {}
+        self.stale: dict[Span, str] = {}  # the PlusCal translations that are out of date, and why
         _refuse_java_class(path, Span(str(path)))
         self.root = self._read(path, NOWHERE)
 
@@ -81,6 +83,7 @@ class Modules:
             why = wrong.strerror if isinstance(wrong, OSError) else wrong
             raise error("E0026", f"cannot read {path}: {why}", span) from None
         modules = parse(text, str(path))
+        self.stale.update(find_stale(text, str(path)))
         for module in modules:
             self.known.setdefault(module.name, module)
         return next((module for module in modules if module.name == path.stem), modules[0])

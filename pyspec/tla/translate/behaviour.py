@@ -12,10 +12,12 @@ from pyspec.tla.config import Config, Name
 from pyspec.tla.syntax.tree import Assumption
 from pyspec.tla.translate.conjuncts import allows_every_prefix, fixed_by_subscript, is_fairness
 from pyspec.tla.translate.initial import initial_states
+from pyspec.tla.translate.json_text import find_readers
+from pyspec.tla.translate.randomness import take_all_choices
 from pyspec.tla.translate.refined import list_required
 from pyspec.tla.translate.replacements import ConfiguredLines
 from pyspec.tla.translate.resolve import Resolver
-from pyspec.tla.translate.result import Omission
+from pyspec.tla.translate.result import UNDECIDED, Omission
 from pyspec.tla.translate.scopes import Scope
 from pyspec.tla.translate.steps import Planner, Statement
 from pyspec.tla.translate.terms import (
@@ -26,7 +28,10 @@ from pyspec.tla.translate.terms import (
     fingerprint,
     junction,
     let,
+    literal,
     meaning,
+    name_of,
+    operation,
     parameters_in,
     unfolded,
 )
@@ -176,12 +181,16 @@ class Behaviour:
         self.fair: list[FairActions] = []
         lines = ConfiguredLines(resolver, config)
         lines.require_known_names()
+        #: As in TLC, a module without variables needs no behaviour. It is given one state, and no steps.
+        self.is_constant = not (self.variables or config.specification or config.init)
         self._check_assumptions()
         self.assumed = set(resolver.read)  # the constants that an ASSUME mentions
         start, step, fairness = self._parts(config)
+        self.unapplied += take_all_choices(start, step)
+        start.require_supported()
         step.require_supported()
         self.initial = initial_states(start, [variable.now for variable in self.variables])
-        self.actions = split(Action("", step.span, (), (), step))
+        self.actions = [] if self.is_constant else split(Action("", step.span, (), (), step))
         for action in self.actions:
             action.body = Planner([variable.next for variable in self.variables]).complete(action.formula)
         for name in config.invariants:
@@ -197,7 +206,9 @@ class Behaviour:
         self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
         self.view = self._view(config.view) if config.view else None
         self.symmetric = self._symmetric(config.symmetry) if config.symmetry else []
-        self.check_deadlock = config.check_deadlock
+        self.check_deadlock = config.check_deadlock and not self.is_constant
+        self._count_levels(start)
+        self._require_unread_json(start)
         self._account_for_tlc_settings(config)
         omissions, unapplied = lines.account()
         self.omissions += omissions
@@ -205,17 +216,42 @@ class Behaviour:
         self._check_instanced_assumptions(required)
 
     def _account_for_tlc_settings(self, config: Config) -> None:
-        for name in (*config.postconditions, *config.possible, *filter(None, [config.periodic])):
+        for name in filter(None, (config.alias, config.reward, *config.postconditions)):
+            if self.resolver.scopes.root.find(name.text) is None:
+                raise error("E0027", f"the specification does not define `{name.text}`", name.span)
+        for name in config.postconditions:
+            self.omissions.append(Omission(name.text, UNDECIDED, name.span))
+        for name in (*config.possible, *filter(None, [config.periodic])):
             self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
-        for keyword, setting, instead in (
-            ("ALIAS", config.alias, "counterexamples show the variables"),
-            ("_RL_REWARD", config.reward, "it only guides TLC's random walks"),
-        ):
-            if setting is None:
-                continue
-            if self.resolver.scopes.root.find(setting.text) is None:
-                raise error("E0027", f"the specification does not define `{setting.text}`", setting.span)
-            self.unapplied.append(Omission(f"{keyword} {setting.text}", instead, setting.span))
+        if reward := config.reward:
+            self.unapplied.append(
+                Omission(f"_RL_REWARD {reward.text}", "it only guides TLC's random walks", reward.span)
+            )
+
+    def _count_levels(self, start: Term) -> None:
+        """Adds a variable for `TLCGet("level")`. The view hides it, so a state keeps the level at which it is met."""
+        level = self.resolver.level
+        if level is None:
+            return
+        span = level.declaration.span
+        if level.now in start.free:
+            raise Unsupported("the initial predicate depends on the level of the search", span)
+        self.view = self.view or Term("tuple", span, tuple(name_of(one.now, span) for one in self.variables))
+        self.variables = [*self.variables, level]
+        self.initial.values[level.now] = (False, literal(1, span))
+        for action in self.actions:
+            deeper = operation("add", name_of(level.now, span), literal(1, span))
+            action.body.append(Statement("assign", deeper, level.next))
+        # Liveness is decided without the view, and with this variable no behaviour would have a cycle.
+        self._omit_liveness('the model depends on TLCGet("level")', span, of_fairness=False)
+
+    def _require_unread_json(self, start: Term) -> None:
+        """Raises Unsupported unless JSON texts are only stored. Omits the properties that read one."""
+        limits = [*self.limits, *self.step_limits]
+        reads_json = find_readers(start, [action.body for action in self.actions], limits)
+        for prop in list(self.properties):
+            if prop.kind != "assume" and reads_json(prop.formula):
+                self.omit(prop, Unsupported("it reads a JSON text", prop.span))
 
     def _account_for_conjuncts(self, others: list[tuple[tuple[Binding, ...], Term]], config: Config) -> None:
         """Refuses or names the conjuncts besides Init and [][Next]_vars: only liveness properties assume them."""
@@ -232,7 +268,8 @@ class Behaviour:
     def _required(self, keyword: str, name: Name) -> Term:
         """The definition that a keyword names. Raises SpecError unless it has the level that the keyword needs."""
         term = self.resolver.named(name)
-        term.require_supported()
+        if keyword not in ("INIT", "NEXT"):  # their random choices are rewritten first
+            term.require_supported()
         if term.temporal or (term.is_action() and keyword not in ("NEXT", "ACTION_CONSTRAINT")):
             what = "a temporal formula" if term.temporal else "an action"
             raise error("E0027", f"{keyword} {name.text} must not be {what}", name.span)
@@ -251,8 +288,12 @@ class Behaviour:
             holds = self.resolver.evaluator.value(term := self.resolver.term(assumption.body, scope))
             if holds is False:
                 raise error("E0027", "this assumption is false for the configured constants", assumption.span)
-            if holds is None and not term.unsupported and parameters_in(term):
-                name = assumption.name or f"line_{assumption.span.line}"
+            name = assumption.name or f"line_{assumption.span.line}"
+            if self.is_constant and not term.unsupported:  # the assumptions are then what is checked
+                claim = literal(True, term.span) if holds else term
+                name = assumption.name or f"ASSUME_{name}"
+                self.properties.append(Property("invariant", name, assumption.span, assumption.comment, claim))
+            elif holds is None and not term.unsupported and parameters_in(term):
                 if term.kind == "call" and not term.value.recursive:  # so that it names its quorum systems itself
                     term = unfolded(term)
                 self.properties.append(Property("constants", name, assumption.span, assumption.comment, term))
@@ -303,6 +344,8 @@ class Behaviour:
         """The initial predicate, the next-state relation, and the other conjuncts of the specification."""
         if config.init and config.next:
             return self._required("INIT", config.init), self._required("NEXT", config.next), []
+        if self.is_constant:
+            return literal(True, Span(config.file, 1, 1)), literal(False, Span(config.file, 1, 1)), []
         if not config.specification:
             raise error(
                 "E0027", "the configuration has no SPECIFICATION, and no INIT and NEXT", Span(config.file, 1, 1)
@@ -378,9 +421,9 @@ class Behaviour:
     def _omit_property(self, name: str, reason: str, span: Span) -> None:
         self.omissions.append(Omission(name, reason, span, of_property=True))
 
-    def _omit_liveness(self, reason: str, span: Span) -> None:
-        """Leaves out the liveness properties, because a fairness condition cannot be translated."""
-        why = f"it depends on a fairness condition that was not translated: {reason}"
+    def _omit_liveness(self, reason: str, span: Span, of_fairness: bool = True) -> None:
+        """Leaves out the liveness properties, usually because a fairness condition cannot be translated."""
+        why = f"it depends on a fairness condition that was not translated: {reason}" if of_fairness else reason
         for prop in self.properties:
             if prop.kind == "liveness":
                 self._omit_property(prop.name, why, span)

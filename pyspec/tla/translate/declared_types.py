@@ -141,16 +141,17 @@ class Types(Output):
             named.fields[name] = numbered(field_name(name), lambda one: one in named.fields.values())
             if name != rep.tag:
                 self.type(part, name if len(name) > 6 and self._is_free(capitalized(name)) else f"{named.name}_{name}")
+        is_plain = len(rep.cases) == 1 and rep.cases[0].fields != (rep.tag,)  # a record needs a field
         for case in rep.cases:
             wish = self._case_name(rep, case, named.name)
-            named.cases[case] = named.name if len(rep.cases) == 1 else self._new_case(wish, named.name)
+            named.cases[case] = named.name if is_plain else self._new_case(wish, named.name)
 
         def fields(case: Case, bounds: Bounds) -> Doc:
             own = [name for name in case.fields if name != rep.tag]
             types = [f"{named.fields[f]}: {self.type(rep.part(f), '', f'{named.name}.{f}', bounds)}" for f in own]
             return bracketed(named.cases[case] + "(", types, ")") if own else named.cases[case]
 
-        if len(rep.cases) == 1 and rep.cases[0].fields != (rep.tag,):
+        if is_plain:
             self._add(named, original, lambda bounds: group("record ", fields(rep.cases[0], bounds)))
         else:
             self._add(named, original, lambda bounds: _union(named.name, [fields(one, bounds) for one in rep.cases]))
@@ -227,7 +228,7 @@ class Types(Output):
             )
             for case in rep.cases
         }
-        return result.UnionForm(cases) if len(cases) > 1 else cases[named.name]
+        return result.UnionForm(cases) if len(cases) > 1 else cases[named.cases[rep.cases[0]]]
 
 
 def _optional(text: str) -> str:

@@ -120,11 +120,13 @@ class Evaluator:
 
     def value(self, term: Term, steps: int = MOST_STEPS) -> Value | None:
         """The value of a term; None if it is not constant, is undefined, or takes more steps."""
-        if not term.is_constant():
-            return None
+        return self.value_with(term, {}, steps) if term.is_constant() else None
+
+    def value_with(self, term: Term, given: dict[Symbol, Value], steps: int = MOST_STEPS) -> Value | None:
+        """The value of a term, given those of the variables; None if it is undefined, or takes more steps."""
         self.steps = steps
         try:
-            return self.evaluate(term, {})
+            return self.evaluate(term, {symbol: itertools.repeat(value).__next__ for symbol, value in given.items()})
         except (_Unknown, LookupError, TypeError, ValueError, AttributeError, ZeroDivisionError, RecursionError):
             return None
 

@@ -22,6 +22,14 @@ from pyspec.tla.translate.terms import (
 
 _LARGE = frozenset({"infinite", "sequences", "functions", "records", "powerset", "product"})
 _PARTS = frozenset({"filter", "difference", "powerset"})
+#: A range of more integers is not built to test membership.
+WIDE = 1024
+
+
+def mark_if_wide(term: Term, low: object, high: object) -> None:
+    """Makes a range a large set, if the values of its ends are known and far apart."""
+    if type(low) is int and type(high) is int and high - low >= WIDE:
+        term.value = "wide"
 
 
 def is_large(term: Term) -> bool:
@@ -37,7 +45,7 @@ def is_large(term: Term) -> bool:
         return inner.kind in ("image", "set") and any(map(is_large, inner.args[-1:] if inner.symbols else inner.args))
     if term.kind in ("let", "filter"):
         return is_large(term.args[term.kind == "let"])
-    return term.kind in _LARGE
+    return term.kind in _LARGE or (term.kind == "range" and term.value == "wide")
 
 
 def is_endless(term: Term) -> bool:
@@ -88,6 +96,8 @@ def simplify(term: Term) -> None:
         term.become(_merged(*term.args))
     if term.kind in ("apply", "domain") and is_endless(term.args[0]):
         term.become(_used(term, term.args[0]))
+    if term.kind == "size" and is_large(term.args[0]) and meaning(term.args[0]).kind == "range":
+        term.become(_count(term.args[0]))
     if term.kind not in ("in", "subset", "intersection", "difference"):
         return
     left, right = term.args
@@ -103,6 +113,15 @@ def simplify(term: Term) -> None:
         element = Symbol("x")
         test = _member(name_of(element, term.span), right)
         term.become(binder("filter", element, left, operation("not", test) if term.kind == "difference" else test))
+
+
+def _count(of: Term) -> Term:
+    """The number of integers in a wide range."""
+    if of.kind == "call":
+        return _count(unfolded(of))
+    if of.kind == "let":
+        return let(of.symbols[0], of.args[0], _count(of.args[1]))
+    return operation("add", operation("sub", of.args[1], of.args[0]), literal(1, of.span))
 
 
 def _all_in(elements: Term, of: Term) -> Term:
@@ -168,6 +187,7 @@ _RULES: dict[str, Callable[[Term, Term], Term]] = {
     "call": _call,
     "domain": lambda x, of: _member(x, _used(of, of.args[0])),
     "infinite": _infinite,
+    "range": lambda x, of: _is(x, "int", operation("ge", x, of.args[0]), operation("le", x, of.args[1])),
     "functions": _functions,
     "flatten": _flatten,
     "filter": _filter,

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from pyspec.base.source import NOWHERE, Span
+from pyspec.lang.text.lexer import SOFT
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.tla.translate.code import Code
 from pyspec.tla.translate.layout import Doc, flat
@@ -166,8 +167,10 @@ class Output:
             text = text.replace(placeholder, SELF)
         key = (declaration.name, text)
         if key not in self.merged:
+            # A call can begin a line, where `step(x)` would begin a declaration.
+            wish = identifier(declaration.name, SOFT) if declaration.section == "functions" else declaration.name
             self.merged[key] = declaration.name = self.new_global(
-                declaration.name, bool(declaration.original), is_type=text.startswith("type ")
+                wish, bool(declaration.original), is_type=text.startswith("type ")
             )
             self.declarations.append(declaration)
         if placeholder:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pyspec.base.source import Span
+from pyspec.tla.translate.json_text import as_json
 from pyspec.tla.translate.membership import is_large
+from pyspec.tla.translate.randomness import RANDOM_ELEMENT, RANDOM_SUBSET
 from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, literal, operation, walk
 
 #: operator -> the kind of its term, and its number of arguments
@@ -55,6 +57,7 @@ _DIRECT = {
     "Min_": ("min", 1),
 }
 _SYMBOLS = {"\\slash": "/", "\\plus_arrow": "-+->"}
+_ABOUT_SEARCH = "this use of `TLCGet` depends on the order or the speed of TLC's search"
 
 
 def _merge(first: Term, second: Term) -> Term:
@@ -78,12 +81,25 @@ def _is_finite(of: Term) -> Term:
     return finite if of.is_constant() or is_large(of) else binder("forall", Symbol("x"), of, finite)  # evaluates it
 
 
+def _random_subset(count: Term, of: Term) -> Term:
+    return Term("unsupported", count.span, (count, of), RANDOM_SUBSET)
+
+
+def is_about_search(term: Term) -> bool:
+    """Whether a term has no translation because it reads one of TLC's registers or statistics."""
+    return term.unsupported is not None and term.unsupported.value == _ABOUT_SEARCH
+
+
 _DERIVED: dict[tuple[str, int], Callable[..., Term]] = {
     ("\\neq", 2): lambda a, b: operation("not", operation("eq", a, b)),
     ("\\notin", 2): lambda a, b: operation("not", operation("in", a, b)),
     ("\\compose", 2): _merge,
     ("Assert", 2): _assertion,
     ("IsFiniteSet", 1): _is_finite,
+    ("RandomElement", 1): lambda of: operation("unsupported", of, value=RANDOM_ELEMENT),
+    ("RandomSubset", 2): _random_subset,
+    ("RandomSetOfSubsets", 3): lambda count, _, of: _random_subset(count, operation("powerset", of)),
+    **dict.fromkeys((("ToJson", 1), ("ToJsonArray", 1), ("ToJsonObject", 1)), as_json),
 }
 
 
@@ -99,6 +115,8 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return literal("true", span)  # whether actions can be composed
     if name == "TLCGet" and [arg.value for arg in args] == ["config"]:
         return Term("record", span, (literal("bfs", span), literal(1, span)), ("mode", "worker"))
+    if name == "TLCGet":
+        return Term("unsupported", span, value=_ABOUT_SEARCH)
     if name == "BOOLEAN":
         return Term("set", span, (literal(False, span), literal(True, span)))
     if name in ("Nat", "Int", "STRING"):

@@ -11,11 +11,12 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.tla.config import Assignment, ModelValue, Name, Override
 from pyspec.tla.syntax.modules import BUILT_IN_FILE
-from pyspec.tla.syntax.tree import Bound, Definition, Node, Parameter, Unit
+from pyspec.tla.syntax.tree import Bound, Declaration, Definition, Node, Parameter, Unit
 from pyspec.tla.translate import terms as t
-from pyspec.tla.translate.evaluate import Evaluator
-from pyspec.tla.translate.membership import is_endless, is_large
-from pyspec.tla.translate.primitives import primitive
+from pyspec.tla.translate.evaluate import FEW_STEPS, Evaluator
+from pyspec.tla.translate.folding import as_fold
+from pyspec.tla.translate.membership import is_endless, is_large, mark_if_wide
+from pyspec.tla.translate.primitives import is_about_search, primitive
 from pyspec.tla.translate.scopes import (
     Argument,
     Instantiation,
@@ -75,6 +76,8 @@ class Resolver:
         self.budget = MOST_TERMS
         self.computed: dict[Operator, Value | None] = {}
         self.shared: dict[Operator, Term] = {}
+        self.level: Variable | None = None  # stands for TLCGet("level"), once that is used
+        self.statistics: dict[str, Value] = {}  # of a search that has ended, by their names in TLCGet
 
     def named(self, name: Name) -> Term:
         """The term for a definition that the configuration names. Raises SpecError."""
@@ -95,6 +98,8 @@ class Resolver:
             found = Term(node.kind, node.span, self._each(node.args, scope), node.names or None)
         if found.unsupported and found.kind in ("if", "implies", "and", "or") and found.value is None:
             found = _without_dead_branch(found, self.evaluator.value(found.args[0]))
+        if found.kind == "range":
+            mark_if_wide(found, *(self.evaluator.value(end, FEW_STEPS) for end in found.args))
         if node.comment:
             found = replace(found, comment=[*node.comment, *found.comment])
         return found
@@ -165,11 +170,13 @@ class Resolver:
             return Term("parameter", node.span, value=self.parameters[unit.name])
         if isinstance(given, Assignment):
             body = t.quoted(value_of(given.value), node.span, self.evaluator.order)
+        elif given.replacement.text in ("TRUE", "FALSE"):  # like a value, it ignores any arguments
+            body = t.literal(given.replacement.text == "TRUE", node.span)
         else:
             other = self.scopes.root.find(given.replacement.text)
-            if other is None or other is setting or self.mode.calls > MOST_CALLS:
-                problem = "is not defined" if other is None else "is defined by what it replaces"
-                raise error("E0027", f"`{given.replacement.text}` {problem}", given.replacement.span)
+            if other is setting or self.mode.calls > MOST_CALLS:
+                problem = f"`{given.replacement.text}` is defined by what it replaces"
+                raise error("E0027", problem, given.replacement.span)
             with self._in_mode(calls=self.mode.calls + 1):
                 body = self._use(other, replace(node, name=given.replacement.text), args)
             if args or body.kind != "call" or body.value.recursive or body.free:
@@ -236,7 +243,7 @@ class Resolver:
             if operator not in self.computed and not found.free:
                 hard = any(x.kind in _COMPUTED or (x.kind == "call" and x.value.recursive) for x in t.walk([found]))
                 self.computed[operator] = self.evaluator.value(found) if hard else None
-            if plain and found.free and all(symbol.role == "state" for symbol in found.free):
+            if plain and found.free and not found.unsupported and all(symbol.role == "state" for symbol in found.free):
                 self.shared[operator] = found
             if self.computed.get(operator) is None:
                 return found
@@ -274,6 +281,8 @@ class Resolver:
         function = Function(definition.name, place or definition.span, tuple(given), t.literal(True, span))
         function.comment = definition.comment
         self._fill(function, operator, Scope(operator.scope, names), passed, place and span)
+        if function.recursive and (folded := as_fold(function)):
+            function.body, function.recursive = folded, False
         return t.call(function, list(given.values()), span)
 
     def _fill(
@@ -387,6 +396,19 @@ class Resolver:
         item = Symbol("item")
         return t.binder("select", item, self.term(items.node, items.scope), self._applied(keep, [item], node.span))
 
+    def _statistic(self, node: Node, key: Argument) -> Term:
+        """`TLCGet(key)`."""
+        asked = self.term(key.node, key.scope)
+        name = t.atom_of(asked)
+        if name in self.statistics:
+            return t.quoted(self.statistics[name], node.span, self.evaluator.order)
+        if name != "level":
+            return primitive(node.name, (asked,), node.span)
+        if self.level is None:
+            now, unit = Symbol("search_level", "state"), Declaration("variable", name='TLCGet("level")', span=node.span)
+            self.level = Variable(unit, now, Symbol(now.name, "next", now))
+        return t.name_of(self.level.next if self.mode.primed else self.level.now, node.span)
+
     # Actions
 
     def _prime(self, node: Node, arg: Argument) -> Term:
@@ -431,12 +453,19 @@ class Resolver:
 
 
 def _without_dead_branch(term: Term, first: Value | None) -> Term:
-    """A term without the operands that its constant first operand rules out."""
+    """A term without the operands that its constant first operand rules out, or that only decide what TLC records."""
+    if term.kind in ("if", "implies") and is_about_search(term.args[0]) and all(map(_is_true, term.args[1:])):
+        return t.literal(True, term.span)
     if not isinstance(first, bool):
         return term
     if term.kind == "if":
         return term.args[1 if first else 2]
     return t.literal(term.kind != "and", term.span) if first == (term.kind == "or") else term
+
+
+def _is_true(term: Term) -> bool:
+    written = t.meaning(term)
+    return all(map(_is_true, written.args)) if written.kind == "and" else written.value is True
 
 
 def _parameters(definition: Definition) -> Sequence[Parameter]:
@@ -502,6 +531,7 @@ _SPECIAL: dict[str, Callable[..., Term]] = {
     **dict.fromkeys(_FOLDS, Resolver._fold),
     **dict.fromkeys(("\\WF", "\\SF"), Resolver._fair),
     "Select_": Resolver._select,
+    "TLCGet": Resolver._statistic,
     "\\prime": Resolver._prime,
     "\\unchanged": Resolver._unchanged,
     "\\cdot": Resolver._composed,

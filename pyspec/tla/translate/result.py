@@ -8,6 +8,9 @@ from dataclasses import dataclass, field
 from pyspec.base.origin import Coverage
 from pyspec.base.source import Span
 
+#: Why a POSTCONDITION is an omission, until the result of a search decides it.
+UNDECIDED = "it needs a complete search, and of TLC's statistics it may use only `distinct` and `diameter`"
+
 
 @dataclass(frozen=True)
 class Bounds:
@@ -171,3 +174,5 @@ class Translation:
     defined: frozenset[str] = frozenset()  # the names that the root module cannot define again
     coverage: Coverage | None = None  # of a translation for proofs
     unapplied: tuple[Omission, ...] = ()  # what is given and not used, where that cannot make a pass wrong
+    stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
+    alias: str | None = None

@@ -110,6 +110,8 @@ class Planner:
                 return False
             out.append(Statement("let" if term.kind == "let" else "any", term.args[0], term.symbols[0]))
             todo.append(term.args[1])
+        elif term.kind == "forall" and is_open and term.value is None and not self._is_open(term.args[0], assigned):
+            todo.append(_through_one_element(term))
         elif term.kind == "implies" and is_open:
             todo.append(operation("if", *term.args, literal(True, term.span)))
         elif term.kind == "call" and term.value.recursive and (is_open or term.value in self.recursions):
@@ -176,9 +178,18 @@ class Planner:
             return [], {assigned}  # a variable without a value can take a new one
         term.require_supported()
         if term.kind == "forall":
-            raise Unsupported("a variable gets its value under \\A", term.span)
+            raise Unsupported("the elements of this \\A give values to different variables", term.span)
         early = next(symbol.name for symbol in self.order if symbol in term.reads() - assigned)
         return _failure(f"{early} is read before it has a value", term.span)
+
+
+def _through_one_element(term: Term) -> Term:
+    """An equivalent of `\\A x \\in S : A` in which one element gives the values, and the others only test them."""
+    (symbol,), (over, body) = term.symbols, term.args
+    tested = Term("forall", term.span, term.args, "tested", term.symbols)
+    is_empty = operation("eq", over, Term("set", term.span))
+    both = operation("and", binder("exists", symbol, over, body), tested)
+    return operation("if", is_empty, literal(True, term.span), both)
 
 
 def _failure(why: str, span: Span) -> Plan:

@@ -72,7 +72,11 @@ class Translator:
             writer = _writer(self.behaviour, types, for_proofs)
             self.specification = Specification(writer, self.behaviour)
             self.specification.declare()
-            settings = [*self.specification.settings, *([] if config.symmetry else ["symmetry off"])]
+            settings = list(self.specification.settings)
+            if self.behaviour.view or not config.symmetry:
+                settings.append(f"symmetry {'on' if config.symmetry else 'off'}")
+            self.stale = modules.stale
+            self.alias = config.alias.text if config.alias else None
             self.document = Document(writer, self._head(modules, config), settings)
 
     def _head(self, modules: Modules, config: Config) -> Doc:
@@ -89,11 +93,12 @@ class Translator:
         return group(Comment(about), f"protocol {identifier(root.name)}")
 
     def _list_printing(self) -> list[Omission]:
-        """The uses of Print and PrintT. TLC evaluates what they print, which may fail; the translation drops it."""
+        """The uses of Print, PrintT and TLCSet. TLC evaluates their operands, which may fail; we drop them."""
         definitions = (operator.definition for operator in self.behaviour.resolver.used)
         names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
         printers = sorted(names & {"Print", "PrintT"})
-        return [Omission(f"what {name} prints", "it is not evaluated", self.span) for name in printers]
+        effects = [f"what {name} prints" for name in printers] + ["what TLCSet sets"] * ("TLCSet" in names)
+        return [Omission(effect, "it is not evaluated", self.span) for effect in effects]
 
     def write(self, bounds: Bounds) -> Translation:
         """The specification with these ranges and capacities."""
@@ -106,9 +111,10 @@ class Translator:
         defined = frozenset(self.behaviour.resolver.scopes.root.names)
         limits = tuple(made.limits)
         unapplied = tuple(dict.fromkeys((*self.behaviour.unapplied, *self._list_printing())))
-        return Translation(
+        written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
+        return replace(written, stale=self.stale, alias=self.alias)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

@@ -13,8 +13,16 @@ FN int perm_rank(const Symmetry *y, const Perm *p) {
     return all;
 }
 
+/* The number of permutations, which must fit an int. */
+int perm_count(const Symmetry *y) {
+    int count = 1;
+    for (int k = 0; k < y->sorts; k++)
+        for (int i = 2; i <= y->size[k]; i++) count *= i;
+    return count;
+}
+
 /* The permutation with a number. */
-static Perm perm_numbered(const Symmetry *y, int number) {
+Perm perm_numbered(const Symmetry *y, int number) {
     Perm p;
     p.number = number;
     for (int k = y->sorts - 1; k >= 0; k--) {
