@@ -34,6 +34,7 @@ LONGEST = 150  # steps of one walk
 FIRST_STATE_TIMES = 8  # how many times the work of a sample the first initial state may take
 MOST_LISTED, MOST_INITIAL = 20_000, 200  # initial states that are listed, and those of them that are used
 SHORT = 16  # a constant up to this may be the length of a sequence
+SIMILAR = 3  # a range takes the values of another if that makes it at most so many times as wide
 MOST_RUNS = 200  # successors of an action with one choice of arguments
 
 
@@ -78,6 +79,22 @@ class Sample:
         """The guess."""
         return self.extremes.bounds(complete=bool(self._untried) and not self._open)
 
+    def _share_extremes(self) -> None:
+        """Widens each range to the similar ones that it overlaps, and adds room to sequences.
+
+        Values flow from one slot to another, and a sample rarely sees an extreme arrive in all of them.
+        """
+        ranges = self.extremes.ranges
+        seen = list(ranges.values())
+        for slot, (low, high) in ranges.items():
+            most = SIMILAR * max(high - low + 1, 2)
+            near = [(a, b) for a, b in seen if a <= high and low <= b and max(b, high) - min(a, low) < most]
+            # A negative number usually marks an absent value, and stays where it is.
+            ranges[slot] = (min(low, max(min(a for a, _ in near), 0)), max(b for _, b in near))
+        self.extremes.growing |= {
+            form.slot for form in slots(self.extremes.variables.values()) if isinstance(form, SeqForm)
+        }
+
     @property
     def looks_large(self) -> bool:
         """Whether the end of the sample still met few states twice, as is usual from 100,000 states on."""
@@ -93,7 +110,9 @@ class Sample:
         self.extremes.growing.clear()
         self._new = self._revisits = 0
         self._search(self._budget * 2 / 3)
-        if not self._open:
+        if self._open:
+            self._share_extremes()
+        else:
             self.extremes.growing.clear()
 
     def from_path(self, states: Sequence[State]) -> None:
@@ -105,6 +124,7 @@ class Sample:
         for state in (last, *self._successors(last)):
             self._visit(state)
         self._search(self._budget)
+        self._share_extremes()
 
     def _initial(self) -> list[State]:
         """The initial states, or as many of them as the work allows."""

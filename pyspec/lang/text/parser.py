@@ -43,11 +43,24 @@ def _parsed(source: Source) -> syntax.File:
 
 def _translated(source: Source, origin: Origin) -> syntax.File:
     """Parse a translation, and give each node the position of its original."""
-    try:
-        file = _parsed(source)
-    except SpecError as wrong:
-        raise SpecError([replace(one, span=origin.place(one.span)) for one in wrong.diagnostics]) from None
-    pending: list[Any] = [file.decls]
+    from pyspec.lang.text.pieces import split
+
+    decls: list[syntax.Decl] = []
+    for first, text in split(source.text):
+        lines = (0, *range(first, first + text.count("\n") + 2))
+        places = tuple(origin.place(Span(source.file, line)) for line in lines)
+        try:
+            decls += _placed(Source(source.file, text), places)
+        except SpecError as wrong:
+            raise SpecError([replace(one, span=places[one.span.line]) for one in wrong.diagnostics]) from None
+    return syntax.File(source.file, tuple(decls))
+
+
+@lru_cache(maxsize=4096)  # a translation is read again with other bounds, which change only a few declarations
+def _placed(piece: Source, places: tuple[Span, ...]) -> tuple[syntax.Decl, ...]:
+    """The declarations in a piece of a translation. `places` has the original's position for each line number."""
+    decls = _parsed(piece).decls
+    pending: list[Any] = [decls]
     moved: set[int] = set()
     while pending:
         node = pending.pop()
@@ -57,10 +70,10 @@ def _translated(source: Source, origin: Origin) -> syntax.File:
             moved.add(id(node))
             for name in node.__dataclass_fields__:
                 if isinstance(part := getattr(node, name), Span):
-                    setattr(node, name, origin.place(part))
+                    setattr(node, name, places[part.line])
                 elif not isinstance(part, str | None):
                     pending.append(part)
-    return file
+    return decls
 
 
 def parse_expression(lines: list[Line], file: str) -> syntax.Expr:

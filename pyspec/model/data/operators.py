@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable
+from types import SimpleNamespace
 from typing import TypeVar
 
 from pyspec.lang.core import types as ty
@@ -145,6 +146,10 @@ def agreed(items: Set) -> Value:
             "choice", f"the choice matters: one element gives {show(first)}, another {show(others[0])}"
         )
     return first
+
+
+class PartialState(SimpleNamespace):
+    """The variables of an initial state that have their values already."""
 
 
 def between(low: int, high: int) -> range:

@@ -12,6 +12,7 @@ from pyspec.lang.core.walk import tabulate_reads
 from pyspec.model.data.domains import describe
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.instances.starting import plan_initial
 from pyspec.model.instances.symmetry import is_ordered_by
 from pyspec.model.interpreter.layout import Code, Module, Position, Region, listed, printable, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import ActionWriter, headed
@@ -191,8 +192,11 @@ class ModuleWriter:
         self.doc(1, "Every initial state.")
         indent = 1
         values = []
-        for var in self.spec.vars:
+        order, conditions = plan_initial(self.spec)
+        for var, declared in zip(order, self.spec.vars, strict=True):
             attribute = self.names.attribute(var.name)
+            if var is not declared:  # its choices read the variables so far
+                self.module.line(indent, text("state = ", listed("rt.PartialState(", values, ")")))
             if var.choices is not None:
                 local = self.names.local(f"{attribute} chosen")
                 self.module.line(indent, headed(f"for {local} in ", self.writer.items(var.choices), ":"), var.span)
@@ -202,7 +206,7 @@ class ModuleWriter:
             elif var.init is not None:
                 values.append(text(f"{attribute}=", self.writer.storing(var.init, var.type, var.name)))
         self.module.line(indent, text("state = ", listed("State(", values, ")")))
-        for cond in self.spec.init_where:
+        for cond in conditions:
             self.module.line(indent, headed("if not ", self.writer.expr(cond, 20), ":"), cond.span)
             self.line(indent + 1, "continue" if indent > 1 else "return")
         self.line(indent, "yield state")

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.starting import plan_initial
 from pyspec.model.instances.variants import VARIANT
 from pyspec.model.traces.vacuity import Antecedent
 from pyspec.native.codegen.bind import copy_of, over
@@ -202,11 +203,11 @@ class Model:
     def initial(self) -> None:
         """model_initial: every combination of initial values."""
         em = self.em
-        order = list(self.spec.vars)
+        order, conditions = plan_initial(self.spec)
 
         def visit(position: int) -> None:
             if position == len(order):
-                self._accept()
+                self._accept(conditions)
                 return
             var = order[position]
             place = Place(f"n->{em.vars[var.name].member}", em.vars[var.name].dom)
@@ -224,13 +225,13 @@ class Model:
             visit(0)
         self.function("void model_initial(Cx *cx)", em.kept(lines))
 
-    def _accept(self) -> None:
+    def _accept(self, conditions: tuple[core.Expr, ...]) -> None:
         em = self.em
         em.line("if (UNLIKELY(cx->g->stop && !cx->tap)) return;")
-        for cond in self.spec.init_where:
+        for cond in conditions:
             em.line(f"if ({truth(em, cond)}) {{")
         em.line("start(cx);")
-        em.line("}" * len(self.spec.init_where))
+        em.line("}" * len(conditions))
 
     def action(self, number: int, action: core.Action) -> None:
         """Emits an action as a C function that reports all its successors."""

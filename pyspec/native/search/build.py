@@ -139,7 +139,7 @@ def _build(source: str, draft: bool, folder: Path, shared: bool) -> Library:
         if _is_intact(path):
             with suppress(OSError):  # it may be for another C library; then compile again
                 return Library(_load(path), path, True, time.perf_counter() - began)
-        common, reason = _common(command, folder, shared)
+        common, reason = _common(command, folder, shared, draft)
         reason = reason or _compile((*command, *options, "-shared", str(common)), source, path)
         if reason is None:
             try:
@@ -153,11 +153,19 @@ def _build(source: str, draft: bool, folder: Path, shared: bool) -> Library:
     raise CannotBuild("; ".join(reasons) or "no C compiler was found")
 
 
-def _common(command: tuple[str, ...], folder: Path, shared: bool = True) -> tuple[Path, str | None]:
-    """The object file of the model-independent runtime, and the error if it could not be compiled."""
-    options = (*command, *FLAGS, *_processor(), *CAREFUL, "-c")
-    name = f"common-{_key(COMMON, options)}.o"
-    kept = (folder_for_module(__file__) or folder) / name
+def _common(
+    command: tuple[str, ...], folder: Path, shared: bool = True, draft: bool = False
+) -> tuple[Path, str | None]:
+    """The object file of the model-independent runtime, and the error if it could not be compiled.
+
+    For a `draft` it is not optimized, unless that has been done already: it takes longer than most searches.
+    """
+    home = folder_for_module(__file__) or folder
+    for level in (CAREFUL, DRAFT) if draft else (CAREFUL,):
+        options = (*command, *FLAGS, *_processor(), *level, "-c")
+        name = f"common-{_key(COMMON, options)}.o"
+        if _is_intact(kept := home / name):
+            break
     if shared:
         return kept, None if _is_intact(kept) else _compile(options, COMMON, kept)
     if _is_intact(kept):

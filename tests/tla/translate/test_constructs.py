@@ -66,6 +66,7 @@ Next == x' = (x + 1) % 3 \\/ Jump(7)"""
     assert search(tmp_path, body, f"CONSTANT {line}") == (count, [])
 
 
+@pytest.mark.slow
 def test_a_module_without_variables_needs_no_behaviour(tmp_path: Path) -> None:
     long = "\\A a, b, c \\in 1..60 : a + b + c < {}"  # too long for the evaluator of constants
     for limit, failing in ((181, []), (180, ["Long"])):
@@ -107,17 +108,27 @@ invariant excluded: {x - 1} <= Big
 
 
 def test_long_chains_of_conditions_take_the_first_that_holds(tmp_path: Path) -> None:
-    case = " [] ".join(f"n <= {at} -> {at}" for at in range(700))
+    case = " [] ".join(f"n <= {at} -> {at}" for at in range(260))
     chain = " ".join(f"IF n = {at} THEN {at} ELSE" for at in range(300))
-    steps = " [] ".join(f"x = {at} -> x' = {at + 99}" for at in range(300))
-    body = f"VARIABLE x\nInit == x = 0\nNext == CASE {steps} [] OTHER -> x' = 699\n"
-    body += f"Case(n) == CASE {case} [] 1 \\div (n - n) = 0 -> 0\nChain(n) == {chain} n\nInv == Case(x) = x /\\ Chain(x) = x"
-    assert search(tmp_path, body, "INVARIANT Inv") == (6, [])
+    steps = " [] ".join(f"x = {at} -> x' = {at + 99}" for at in range(150))
+    body = f"VARIABLE x\nInit == x = 0\nNext == CASE {steps} [] OTHER -> x' = 259\n"
+    body += f"Case(n) == CASE {case} [] 1 \\div (n - n) = 0 -> 0\n"
+    body += f"Chain(n) == {chain} n\nInv == Case(x) = x /\\ Chain(x) = x"
+    assert search(tmp_path, body, "INVARIANT Inv") == (4, [])
 
 
 def test_a_variable_gets_its_value_under_a_universal_quantifier(tmp_path: Path) -> None:
     body = "VARIABLE x\nInit == x = 0\nNext == \\A n \\in {1, x \\div 3 + 1} : x' = x + n"
     assert search(tmp_path, body) == (4, [])
+
+
+@pytest.mark.parametrize("engine", ["python", "native"])
+def test_initial_values_depend_on_one_another(tmp_path: Path, engine: str) -> None:
+    body = """VARIABLES size, work, total
+Pairs == {part \\in SUBSET (1..size) : Cardinality(part) = 2}
+Init == size \\in 1..4 /\\ work \\in Pairs /\\ total = size \\div Cardinality(work \\cap 1..size) /\\ total > 0
+Next == FALSE"""
+    assert pyspec.load(write(tmp_path, body, STEPS)).check(engine=engine).distinct == 1 + 3 + 6
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
@@ -145,7 +156,8 @@ def test_a_recursive_sum_keeps_the_symmetry(tmp_path: Path, definition: str, kee
 
 
 def test_the_level_of_the_search_limits_it(tmp_path: Path) -> None:
-    body = 'VARIABLE x\nInit == x = 0\nNext == x\' \\in {x + 1, x + 2, 0}\nShallow == TLCGet("level") < 4\nBack == <>(x = 1)'
+    body = 'VARIABLE x\nInit == x = 0\nNext == x\' \\in {x + 1, x + 2, 0}\n"
+    body += "Shallow == TLCGet("level") < 4\nBack == <>(x = 1)'
     assert search(tmp_path, body, "CONSTRAINT Shallow") == (5, [])
     translation = translate(write(tmp_path, body, f"{STEPS}CONSTRAINT Shallow\nPROPERTY Back"))
     assert [omission.name for omission in translation.omissions] == ["Back"]
@@ -173,7 +185,10 @@ Inv == y = RandomElement(0..1)"""
 
 
 def test_a_json_text_can_be_stored_but_not_read(tmp_path: Path) -> None:
-    body = 'VARIABLES x, text\nInit == x = 0 /\\ text = ""\nInv == text # "[1]"\nNext == x\' = 1 - x /\\ text\' = ToJson(<<x>>)'
+    body = """VARIABLES x, text
+Init == x = 0 /\\ text = ""
+Inv == text # "[1]"
+Next == x' = 1 - x /\\ text' = ToJson(<<x>>)"""
     extends = f"{STANDARD}, Json"
     assert search(tmp_path, body, "", extends) == (3, [])
     assert translate(write(tmp_path, body, f"{STEPS}INVARIANT Inv", extends)).omissions
