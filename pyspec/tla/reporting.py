@@ -53,7 +53,7 @@ def _decide(files: str, config: Config, counts: dict[str, Value], evidence: str)
 
 
 def show_aliases(files: str, translation: Translation, trace: TraceData) -> list[list[str]] | None:
-    """The lines for each state of a trace. None if there is no ALIAS, or it is not a record in each state."""
+    """The lines for each state of a trace. None if there is no ALIAS."""
     config = _read_config(files)
     if config is None or config.alias is None:
         return None
@@ -64,12 +64,14 @@ def show_aliases(files: str, translation: Translation, trace: TraceData) -> list
         }
         for state in trace.states()
     ]
+    records, notes = [], []
     with suppress(SpecError, RecursionError):
         records = list(_evaluate_alias(_make_resolver(files, config), config.alias, states, trace.loop_start))
-        if records and len(records) == len(states):
-            first = [f"{name} = {values.text(value)}" for name, value in records[0].items()]
-            return [first, *(_list_changes(old, new) for old, new in pairwise(records))]
-    return None
+    if len(records) != len(states):
+        records = states
+        notes = [f"(the ALIAS {config.alias.text} cannot be evaluated to a record, so the variables are shown)"]
+    first = [f"{name} = {values.text(value)}" for record in records[:1] for name, value in record.items()]
+    return [notes + first, *(_list_changes(old, new) for old, new in pairwise(records))]
 
 
 def _evaluate_alias(
@@ -94,7 +96,7 @@ def _evaluate_alias(
 def _list_changes(old: dict[str, values.TlaValue], new: dict[str, values.TlaValue]) -> list[str]:
     absent = "(undefined)"
     lines = [line for name in old | new for line in values.changes(name, old.get(name, absent), new.get(name, absent))]
-    return lines or ["(no field of the ALIAS changes)"]
+    return lines or ["(nothing that is shown changes)"]
 
 
 def _read_config(files: str) -> Config | None:

@@ -33,6 +33,8 @@ def plan_initial(spec: core.Spec) -> tuple[tuple[core.Var, ...], tuple[core.Expr
         choices = written if own.op == "set.in" else core.SetLit(var.choices.type, (written,), span=written.span)
         planned.append(dataclasses.replace(var, choices=choices))
         conditions = [cond for cond in conditions if cond is not own]
+    if any(cond.span == var.span for cond in conditions for var in spec.vars):  # a dependency in another form
+        return spec.vars, spec.init_where
     return tuple(planned), tuple(conditions)
 
 

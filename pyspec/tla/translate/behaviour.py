@@ -231,8 +231,11 @@ class Behaviour:
     def _count_levels(self, start: Term) -> None:
         """Adds a variable for `TLCGet("level")`. The view hides it, so a state keeps the level at which it is met."""
         level = self.resolver.level
-        if level is None:
-            return
+        formulas = [start, *self.limits, *self.step_limits, *filter(None, [self.view])]
+        formulas += [action.formula for action in self.actions] + [prop.formula for prop in self.properties]
+        formulas += [binding.term for action in self.actions for binding in action.bindings]
+        if level is None or all(term.free.isdisjoint((level.now, level.next)) for term in formulas):
+            return  # it may have been an operand of PrintT or TLCSet
         span = level.declaration.span
         if level.now in start.free:
             raise Unsupported("the initial predicate depends on the level of the search", span)

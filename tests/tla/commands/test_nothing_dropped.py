@@ -40,7 +40,7 @@ BASIC = "INIT Init NEXT Next INVARIANT Low\n"
         ("CONSTANT Spare <- Wide", 0, "skipped: Spare <- Wide"),
         ("CONSTANT Nat <- Wide", 0, "skipped: Nat <- Wide"),
         ("ALIAS Shown", 2, "`Shown`"),
-        ("ALIAS Low", 0, "skipped: ALIAS Low"),
+        ("ALIAS Low", 0, "holds"),
         ("_RL_REWARD Most", 0, "skipped: _RL_REWARD Most"),
         ("CONSTRAINT Next", 2, "CONSTRAINT Next"),
         ("VIEW Next", 2, "VIEW Next"),

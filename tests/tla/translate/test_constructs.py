@@ -156,8 +156,11 @@ def test_a_recursive_sum_keeps_the_symmetry(tmp_path: Path, definition: str, kee
 
 
 def test_the_level_of_the_search_limits_it(tmp_path: Path) -> None:
-    body = 'VARIABLE x\nInit == x = 0\nNext == x\' \\in {x + 1, x + 2, 0}\n"
-    body += "Shallow == TLCGet("level") < 4\nBack == <>(x = 1)'
+    body = """VARIABLE x
+Init == x = 0
+Next == x' \\in {x + 1, x + 2, 0}
+Shallow == TLCGet("level") < 4
+Back == <>(x = 1)"""
     assert search(tmp_path, body, "CONSTRAINT Shallow") == (5, [])
     translation = translate(write(tmp_path, body, f"{STEPS}CONSTRAINT Shallow\nPROPERTY Back"))
     assert [omission.name for omission in translation.omissions] == ["Back"]
@@ -166,9 +169,12 @@ def test_the_level_of_the_search_limits_it(tmp_path: Path) -> None:
 def test_registers_that_only_record_are_left_out(tmp_path: Path) -> None:
     body = f"""{COUNTER}ASSUME TLCSet(1, 0)
 Record == /\\ IF TLCGet(1) < x THEN TLCSet(1, x) ELSE TRUE
-          /\\ TLCSet("exit", TLCGet("duration") > 60)
+          /\\ TLCSet("exit", TLCGet("duration") > 60) /\\ PrintT(TLCGet("level"))
 Few == TLCGet(1) < 2"""
     assert search(tmp_path, body, "CONSTRAINT Record") == (3, [])
+    assert not translate(
+        write(tmp_path, f"{body}\nBack == <>(x = 1)", f"{STEPS}CONSTRAINT Record PROPERTY Back")
+    ).omissions
     with pytest.raises(SpecError, match="TLCGet"):
         search(tmp_path, body, "CONSTRAINT Few")
 

@@ -137,8 +137,8 @@ def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
         (COUNTER + "CONSTANT N\nInv == x < N\n", PLAIN + "INVARIANT Inv", "E0027", 6),
         (COUNTER, PLAIN + "INVARIANT Missing", "E0027", 1),
         (COUNTER + "Any == x' \\in Nat\n", "INIT Init NEXT Any", "E0028", 6),
-        (COUNTER + "Any == x' = RandomElement({1, 2})\n", "INIT Init NEXT Any", "E0028", 6),
-        (COUNTER + 'Low == TLCGet("level") < 3\n', PLAIN + "CONSTRAINT Low", "E0028", 6),
+        (COUNTER + "Any == x' = 1 + RandomElement({1, 2})\n", "INIT Init NEXT Any", "E0028", 6),
+        (COUNTER + 'Low == TLCGet("queue") < 3\n', PLAIN + "CONSTRAINT Low", "E0028", 6),
         (COUNTER + "Again == Again\n", "INIT Init NEXT Again", "E0028", 6),
     ],
 )
