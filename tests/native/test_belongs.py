@@ -29,6 +29,7 @@ action go(n: Node, by: {1}..{2}):
     row = Pair(Row(0, [99]), (false, 1))
 invariant maps: m in map[Node, V]
 invariant sets: s in set[V]
+invariant nested: {s} in set[set[V]]
 invariant seqs: q in seq[V, 4]
 invariant short: q in seq[V, 1] or len(q) == 2
 invariant rows: row in Pair
@@ -38,7 +39,9 @@ model ci: Node = 9  symmetry off
 
 
 @pytest.mark.parametrize("check", [engine.check, search.check])
-@pytest.mark.parametrize(("low", "high", "wrong"), [(98, 99, set()), (100, 100, {"maps", "sets", "seqs", "each"})])
+@pytest.mark.parametrize(
+    ("low", "high", "wrong"), [(98, 99, set()), (100, 100, {"maps", "sets", "nested", "seqs", "each"})]
+)
 def test_the_parts_are_asked_for(check: Callable[..., CheckResult], low: int, high: int, wrong: set[str]) -> None:
     text = TEXT.replace("{1}..{2}", f"{low}..{high}").replace("Node = 9", "Node = 4")
     found = check(instantiate(load_text(text)), keep_going=True)
@@ -48,7 +51,7 @@ def test_the_parts_are_asked_for(check: Callable[..., CheckResult], low: int, hi
 
 
 def test_what_cannot_be_told_by_its_parts_is_refused() -> None:
-    text = "protocol p\nvar s: set[set[0..99]] = {}\naction go: s = {{1}}\ninvariant i: s in set[set[0..99]]\n"
+    text = "protocol p\ntype Big = set[0..99]?\nvar s: set[Big] = {}\naction go: s = {}\ninvariant i: s in set[Big]\n"
     with pytest.raises(SpecError) as caught:
         instantiate(load_text(text))
     assert [d.code for d in caught.value.diagnostics] == ["E0714"]

@@ -31,7 +31,7 @@ TRUE = [
     "{k for k in shapes if k is Box and k.size == 1} == {}",
     "{k.size for k in shapes if k is not Dot} == {1, 2}",
     "all k in shapes: k is Dot or k.size > 0",
-    "x in 0..2000 and x + 501 not in 0..2000 and s != [] and m[true] == []",
+    "x in 0..x * x and x in 0..2000 and x + 501 not in 0..2000 and s != [] and m[true] == []",
     "let a = DOT: let b = LEFT: a is Dot and (b.n == 0 if b is Left else false)",
     "not exists k in shapes, i in 0..1: not (k is not Line or i > x) and k.size == 2",
 ]
@@ -39,7 +39,7 @@ ERRORS = {
     "exists i in s: i == 2 or 1 // i > 0": "E0603",
     "2 in {4 // i for i in s}": "E0603",
     "{4 // i for i in s} != {}": "E0603",
-    "x in 0..x * x": "E0608",
+    "len(0..x * x) > 0": "E0608",
     "all k in shapes: k is Line or k.size > 0": "E0609",
     "all k in shapes: k is not Dot implies k.depth >= 0": "E0609",
 }
