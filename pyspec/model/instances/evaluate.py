@@ -13,6 +13,7 @@ import builtins
 import operator
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import cast
 
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
@@ -285,8 +286,9 @@ def _evaluate_or_else(expr: core.Op, scope: Scope) -> Value:
 def _evaluate_in(expr: core.Op, scope: Scope) -> Value:
     item, many = evaluate(expr.args[0], scope), expr.args[1]
     if is_range(many):
-        return item in operators.between(evaluate(many.args[0], scope), evaluate(many.args[1], scope))
-    return item in evaluate(many, scope)
+        low, high = (cast(int, evaluate(end, scope)) for end in many.args)
+        return item in operators.between(low, high)
+    return STRICT["set.in"](expr, item, evaluate(many, scope))
 
 
 LAZY: dict[str, Callable[[core.Op, Scope], Value]] = {

@@ -191,7 +191,7 @@ class ModuleWriter:
         self.def_("initial", [])
         self.doc(1, "Every initial state.")
         indent = 1
-        values = []
+        values: list[Code] = []
         order, conditions = plan_initial(self.spec)
         for var, declared in zip(order, self.spec.vars, strict=True):
             attribute = self.names.attribute(var.name)
