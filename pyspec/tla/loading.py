@@ -184,6 +184,7 @@ class ModelOrigin(Notation):
         super().__init__(translation, model.files.files(), tuple(model.files.outdated_copies()))
         self._model: Imported | None = None if fit in _UNBOUNDED else model
         self._fit = fit
+        self.config = model.config
         self.optimize = model.looks_large and len(translation.text) < LONG_TEXT
 
     def __getstate__(self) -> dict[str, object]:

@@ -18,6 +18,7 @@ from pyspec.model.data.values import show
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult
 from pyspec.model.traces.steps import TraceData
 from pyspec.tla import values
+from pyspec.tla.config import Config
 from pyspec.tla.explaining import Explanation
 from pyspec.tla.forms import FormsByType
 from pyspec.tla.python_values import converted
@@ -41,6 +42,8 @@ _UNBOUNDED = "if the state grows without end, add a CONSTRAINT; otherwise raise 
 
 class Notation(Origin):
     """The way back from one translation. `notes` are added to the result of each search."""
+
+    config: Config | None = None  # for its ALIAS and POSTCONDITION
 
     def __init__(self, translation: Translation, files: tuple[str, ...], notes: tuple[str, ...]) -> None:
         self.translation, self.files, self.notes = translation, files, notes
@@ -102,11 +105,11 @@ class Notation(Origin):
 
     def replace_states(self, trace: TraceData) -> list[list[str]] | None:
         """For each state of a trace, the lines for the fields of the ALIAS: all at first, then those that change."""
-        if self.translation.alias is None:
+        if self.config is None or self.config.alias is None:
             return None
         from pyspec.tla.reporting import show_aliases
 
-        return show_aliases(self.files[0], self.translation, trace)
+        return show_aliases(self.files[0], self.config, self.translation, trace)
 
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments: `Vote(a1, 2)`."""
@@ -156,11 +159,11 @@ class Notation(Origin):
         )
 
     def _decide_postconditions(self, result: CheckResult) -> tuple[PropertyResult, ...]:
-        if all(omission.reason != UNDECIDED for omission in self.translation.omissions):
+        if self.config is None or not self.config.postconditions:
             return ()
         from pyspec.tla.reporting import decide_postconditions
 
-        return decide_postconditions(self.files[0], result)
+        return decide_postconditions(self.files[0], self.config, result)
 
     def _by_name(self, parts: Sequence[Any]) -> dict[str, list[Any]]:
         found: dict[str, list[Any]] = {}

@@ -17,7 +17,6 @@ from pyspec.model.traces.steps import TraceData
 from pyspec.tla import values
 from pyspec.tla.config import Config, ModelValue, Name
 from pyspec.tla.files import ModelFiles
-from pyspec.tla.loading import imported
 from pyspec.tla.syntax.modules import Modules
 from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.resolve import Resolver
@@ -29,10 +28,9 @@ from pyspec.tla.translate.values import Order, Table, Value, is_atom, shown, wor
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}
 
 
-def decide_postconditions(files: str, result: CheckResult) -> tuple[PropertyResult, ...]:
+def decide_postconditions(files: str, config: Config, result: CheckResult) -> tuple[PropertyResult, ...]:
     """The verdicts of the postconditions that can be evaluated, if the search has seen all states."""
-    config = _read_config(files)
-    if config is None or result.verdict != "holds" or result.partial or result.stopped_by:
+    if result.verdict != "holds" or result.partial or result.stopped_by:
         return ()
     # Without TLC's reduction, or with another one, the counts are not those that the condition is about.
     comparable = not config.symmetry and not any("partial" in note for note in result.notes)
@@ -41,10 +39,10 @@ def decide_postconditions(files: str, result: CheckResult) -> tuple[PropertyResu
 
 
 def _decide(files: str, config: Config, counts: dict[str, Value], evidence: str) -> Iterator[PropertyResult]:
-    resolver = _make_resolver(files, config)
-    resolver.statistics = {**counts, "stats": Table(counts)}
     for name in config.postconditions:
         with suppress(SpecError, RecursionError):
+            resolver = _make_resolver(files, config)
+            resolver.statistics = {**counts, "stats": Table(counts)}
             holds = resolver.evaluator.value(resolver.named(name))
             if isinstance(holds, bool):
                 yield PropertyResult(
@@ -52,10 +50,9 @@ def _decide(files: str, config: Config, counts: dict[str, Value], evidence: str)
                 )
 
 
-def show_aliases(files: str, translation: Translation, trace: TraceData) -> list[list[str]] | None:
+def show_aliases(files: str, config: Config, translation: Translation, trace: TraceData) -> list[list[str]] | None:
     """The lines for each state of a trace. None if there is no ALIAS."""
-    config = _read_config(files)
-    if config is None or config.alias is None:
+    if config.alias is None:
         return None
     states = [
         {
@@ -97,13 +94,6 @@ def _list_changes(old: dict[str, values.TlaValue], new: dict[str, values.TlaValu
     absent = "(undefined)"
     lines = [line for name in old | new for line in values.changes(name, old.get(name, absent), new.get(name, absent))]
     return lines or ["(nothing that is shown changes)"]
-
-
-def _read_config(files: str) -> Config | None:
-    with suppress(SpecError):  # the files may have changed since the search
-        if isinstance(files, ModelFiles):
-            return imported(files).config if files.constants else files.read_config()
-    return None
 
 
 def _make_resolver(files: str, config: Config) -> Resolver:

@@ -175,4 +175,3 @@ class Translation:
     coverage: Coverage | None = None  # of a translation for proofs
     unapplied: tuple[Omission, ...] = ()  # what is given and not used, where that cannot make a pass wrong
     stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
-    alias: str | None = None

@@ -76,7 +76,6 @@ class Translator:
             if self.behaviour.view or not config.symmetry:
                 settings.append(f"symmetry {'on' if config.symmetry else 'off'}")
             self.stale = modules.stale
-            self.alias = config.alias.text if config.alias else None
             self.document = Document(writer, self._head(modules, config), settings)
 
     def _head(self, modules: Modules, config: Config) -> Doc:
@@ -114,7 +113,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, alias=self.alias)
+        return replace(written, stale=self.stale)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

@@ -68,6 +68,10 @@ class TlcFindings:
         codes = [self._report_violation(prop) for prop in (violated if each else violated[:1])]
         if self.report["errors"] and (each or not codes):
             codes.append(self._report_error(self.report["errors"][0], self.report["error_trace"]))
+        for prop in self.report["properties"]:
+            if prop["kind"] == "postcondition" and prop["verdict"] == "violated":
+                self.printer.fail(TlcMessage.POSTCONDITION_FALSE, f"Postcondition {prop['name']} is false.")
+                codes.append(TlcExit.ASSUMPTION)
         return codes[0] if codes else None
 
     def find_first_trace(self) -> TraceReport | None:
