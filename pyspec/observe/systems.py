@@ -31,7 +31,9 @@ HERE = Path(__file__).parent
 class Observer(Protocol):
     """The interface of `observe.py`. `SPEC` is a library name or a .pspec file in the system's folder; `SOURCES`
     describes the input files for messages. An optional `compare(sources, progress)` returns a list of `Comparison`,
-    which then decide the verdict, or None for sources that `observe` reads."""
+    which then decide the verdict, or None for sources that `observe` reads. If there is `IRRELEVANT`, a list of globs,
+    then every other file that is not noted in `progress.files` is listed as skipped; one that matches a glob of
+    `EVIDENCE` forbids a pass."""
 
     SPEC: str
     SOURCES: str
@@ -96,6 +98,11 @@ class System:
         """The module `drive.py`, a `Driver`. Raises SpecError."""
         return self._load("drive", ("PROGRAMS", "SETTINGS", "version", "drive"))
 
+    @property
+    def takes_archives(self) -> bool:
+        """Whether archives are unpacked for it. A reader of a user without `IRRELEVANT` may open them itself."""
+        return self._is_bundled or hasattr(self.observer, "IRRELEVANT")
+
     def compare(self, sources: Sequence[Path], progress: Progress) -> Iterator[Comparison] | None:
         """Compares the servers' data directly. Returns None if the sources are to be validated as traces.
         Raises SpecError or OutOfTime."""
@@ -103,7 +110,14 @@ class System:
             return None
         with self.user_errors("observe.py"):
             found = self.observer.compare(sources, progress)
-        return None if found is None else self._comparisons(found)
+        if found is None:
+            return None
+        if not hasattr(self.observer, "IRRELEVANT"):
+            return self._comparisons(found)
+        *others, last = self._comparisons(found)
+        with self.user_errors("observe.py"):
+            skipped = progress.files.skipped(sources, self.observer.IRRELEVANT, getattr(self.observer, "EVIDENCE", ()))
+        return iter([*others, replace(last, skipped_files=skipped)])
 
     def _comparisons(self, found: Iterable[Comparison]) -> Iterator[Comparison]:
         count = 0

@@ -6,14 +6,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.observe.binlog import events, log, window
+from pyspec.observe.binlog import events, files, log, window
 from pyspec.observe.binlog.compare import compare_logs, observe_logs
 from pyspec.observe.comparison import Comparison
 from pyspec.observe.progress import Progress
-from pyspec.observe.sources import Observation
+from pyspec.observe.sources import Event, Observation
 
 SPEC = "binlog"
 SOURCES = "the folder with the binary logs (the data folder) of each server, or a recording of clients (.jsonl)"
+IRRELEVANT = files.IRRELEVANT
+EVIDENCE = files.EVIDENCE
 #: What should not happen, whatever the settings allow -> what holds as long as it has not.
 PROMISES = {
     "a transaction that another session had read is lost": "up(source) implies all x in read: x in source.whole()",
@@ -32,6 +34,11 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
 def observe(sources: Sequence[Path]) -> Observation:
     """Returns the events around the first finding, or the last common transactions."""
     return observe_logs(sources)
+
+
+def is_result(event: Event) -> bool:
+    """Whether an event of a recording of clients shows a commit."""
+    return event.get("event") in ("answered", "read", "applied") or bool(event.get("count"))
 
 
 # Names of an earlier release.
