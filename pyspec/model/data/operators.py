@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable
+from types import SimpleNamespace
 from typing import TypeVar
 
 from pyspec.lang.core import types as ty
@@ -34,12 +35,15 @@ def _whole(value: int, text: str) -> int:
 
 def add(left: int, right: int) -> int:
     """The sum."""
-    return _whole(left + right, f"{left} + {right}")
+    # The text of the error costs more than the sum, so it is made only for an overflow.
+    value = left + right
+    return value if LEAST <= value <= GREATEST else _whole(value, f"{left} + {right}")
 
 
 def sub(left: int, right: int) -> int:
     """The difference."""
-    return _whole(left - right, f"{left} - {right}")
+    value = left - right
+    return value if LEAST <= value <= GREATEST else _whole(value, f"{left} - {right}")
 
 
 def mul(left: int, right: int) -> int:
@@ -145,6 +149,15 @@ def agreed(items: Set) -> Value:
             "choice", f"the choice matters: one element gives {show(first)}, another {show(others[0])}"
         )
     return first
+
+
+class PartialState(SimpleNamespace):
+    """The variables of an initial state that have their values already."""
+
+
+def between(low: int, high: int) -> range:
+    """The integers from low to high, both included, for a test of membership."""
+    return range(low, high + 1)
 
 
 def each(low: int, high: int) -> range:

@@ -33,7 +33,7 @@ _CONFIGURATION = re.compile(rb"\b(SPECIFICATION|INIT|CONSTANTS?)\b")  # other pr
 
 def is_tla(path: object) -> bool:
     """Whether a path names a TLA+ module or its configuration."""
-    return str(path).endswith(SUFFIXES)
+    return str(path).lower().endswith(SUFFIXES)
 
 
 def model(path: Any, config: Any = None, libraries: Any = ()) -> TlaModel:

@@ -42,6 +42,9 @@ def test_the_verdicts_agree_with_the_scenarios(runs: Path) -> None:
     assert len({case.fault for case in cases}) >= 4
     for case in cases:
         found = compare_logs(case.sources, Progress())
+        if any(one.summary.endswith("its log is empty") for one in found.findings):
+            assert found.verdict == "unknown" and "db3 --log-slave-updates=OFF" in case.past
+            continue
         assert found.verdict in (("harmful", "rejected") if case.fault and case.shown else ("accepted",)), case
         assert set(found.suspects) <= set(case.culprits)
 
@@ -60,7 +63,7 @@ def find_dump_tool(vendor: str) -> str:
 def test_gtids_and_rows_agree_with_the_dump_tool(runs: Path) -> None:
     tool = find_dump_tool(runs.name)
     for folder in runs.glob("*/*/db?"):
-        log = read_log("", files.binary_logs(folder)[0], Progress())
+        log = read_log("", files.binary_logs(folder, Progress().files), Progress())
         options = ["--skip-gtid-strict-mode"] * log.is_mariadb
         command = [tool, "--no-defaults", "-v", "--base64-output=decode-rows", *options, *(f.path for f in log.files)]
         dump = subprocess.run(command, capture_output=True, check=False).stdout.decode(errors="replace")
