@@ -101,6 +101,10 @@ API I search_successors(Search *g, const U *words, int n, U *to, U room) {
 #include "ranks.h"
 #endif
 
+#ifdef COMPARED
+#include "compare.h"
+#endif
+
 #ifdef N_CLASSES
 #include "classes.h"
 #endif

@@ -12,7 +12,7 @@ from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult, of_skipped
 from pyspec.run.reports.report import of_trace
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import JsonObject, Report
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
@@ -123,35 +123,39 @@ def _settable(spec: Spec) -> set[str]:
 
 
 def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
-    """The report without its verdict. Versions with `unchanged` sources are not searched."""
-    from pyspec.check.behaviour import Behaviour, ExtraRun, compare
+    """The report without its verdict. Versions with `unchanged` sources, or with the same core, are not searched."""
+    from pyspec.check.behaviour import Behaviour, ExtraRun
     from pyspec.check.projection import Projection
+    from pyspec.check.same_core import have_same_core
+    from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
+    from pyspec.run.verbs.diff.runs import compare_runs
 
     old, new = old.beside(new), new.beside(old)
     with refusing_after(new.request.max_seconds):
         before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
         with phase("comparing the definitions"):
             definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
+            is_same = unchanged or have_same_core(old.spec, new.spec)
     projection = Projection(before, after)
     notes = list(_changed_sorts(before, after))
-    if unchanged:
+    if is_same:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})
-        notes.append("the specification and its imports are unchanged, so nothing was searched")
-        scope = diff_scope.of_unchanged(new.request.path)
+        how = "are unchanged" if unchanged else "are the same up to comments, docstrings and local names"
+        notes.append(f"the specification and its imports {how}, so nothing was searched")
+        scope = diff_scope.of_unchanged(new.request.path) if unchanged else diff_scope.of_same_core()
     else:
-        verdicts = (_verdicts(old), _verdicts(new))
-        limits = (new.request.max_states, new.request.max_seconds)
-        behaviour = compare(
-            before,
-            after,
-            projection,
-            *limits,
-            with_fairness=definitions.differ_in_fairness,
-            lost_updates=definitions.lost_updates,
-        )
+        searches = (_search(old), _search(new))
+        verdicts = (_verdicts(old, searches[0]), _verdicts(new, searches[1]))
+        # Both get the same room, so that their variables keep the same types.
+        capacities = dict(sorted(pair for search in searches for pair in search.get("widened", {}).items()))
+        if capacities:
+            before = Widening(old.spec, before, dict(old.request.consts)).widen(capacities)
+            after = Widening(new.spec, after, dict(new.request.consts)).widen(capacities)
+            projection = Projection(before, after)
+        behaviour = compare_runs(before, after, projection, definitions, new.request, searches)
         scope = diff_scope.of_comparison(projection, behaviour, definitions, *verdicts)
     changes = _changes(*verdicts)
     if behaviour.limited:
@@ -194,13 +198,20 @@ def _of_run(found: ExtraRun) -> JsonObject:
     return {"verdict": found.verdict, "reason": found.reason or None, "trace": of_trace(found.trace)}
 
 
-def _verdicts(version: _Version) -> Verdicts:
-    """Decides every property and flaw of a version, and whether its evaluation fails."""
+def _search(version: _Version) -> Report:
+    """Decides every property of a version, and whether its evaluation fails."""
     search = runner.cached_or_search(replace(version.request, keep_going=True, unpinned=True), None, version.spec)
+    if search["stopped_by"] == "interrupt":
+        raise KeyboardInterrupt
+    return search
+
+
+def _verdicts(version: _Version, search: Report) -> Verdicts:
+    """The verdicts of the search of a version, and those of its flaws."""
     flaws = []
-    if version.spec.flaws and search["stopped_by"] != "interrupt":
+    if version.spec.flaws:
         flaws = Campaign(version.spec, version.request, quiet=True).run(version.spec.flaws)
-    if search["stopped_by"] == "interrupt" or any(flaw["stopped_by"] == "interrupt" for flaw in flaws):
+    if any(flaw["stopped_by"] == "interrupt" for flaw in flaws):
         raise KeyboardInterrupt
     errors = "found" if search["errors"] else "incomplete" if search["stopped_by"] else "none"
     return {

@@ -26,6 +26,12 @@ def of_unchanged(path: str) -> VerdictScope:
     return VerdictScope((checked,), (), tuple(_list_untranslated(path, "either")))
 
 
+def of_same_core() -> VerdictScope:
+    """The lists for versions that differ only in what has no meaning."""
+    extent = "the specification and all that it imports, in every model"
+    return VerdictScope((CheckedClaim("the same definitions", "exhaustive", extent),))
+
+
 def of_comparison(
     projection: Projection, behaviour: Behaviour, definitions: DefinitionComparison, old: Verdicts, new: Verdicts
 ) -> VerdictScope:

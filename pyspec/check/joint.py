@@ -1,0 +1,91 @@
+"""Joins two versions with the same variables into one instance that has the actions of both."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Container
+from dataclasses import dataclass, replace
+from typing import Any
+
+from pyspec.check.same_core import strip_names
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import functions_called
+from pyspec.lang.desugar.fairness import FairSpec
+from pyspec.model.instances.instance import Instance
+
+#: The versions that have an action, as bits. As in runtime/compare.h.
+OLD, NEW, BOTH = 1, 2, 3
+_SUFFIX = " (new)"  # no specification can use such a name
+
+
+@dataclass(frozen=True)
+class Joint:
+    """An instance without properties, and for each of its actions the versions that have it."""
+
+    instance: Instance
+    sides: tuple[int, ...]
+
+
+def join_versions(old: Instance, new: Instance) -> Joint | None:
+    """The joint instance; None if the versions differ in their types, initial states or limits.
+
+    An action or function that both write alike is there once. The new version's other functions get new names.
+    """
+    if old.spec.origin is not None or new.spec.origin is not None:  # equal types may stand for other TLA+ values
+        return None
+    before = {function.name: strip_names(function) for function in old.spec.functions}
+    functions = {function.name: function for function in new.spec.functions}
+    rewritten = {name for name, function in functions.items() if before.get(name) != strip_names(function)}
+    own = {name for name in functions if name in rewritten or rewritten & functions_called(functions[name], functions)}
+    # Generated code knows a named type by its name, so one name must not stand for two types.
+    if any(old.spec.types.get(name, of) != of for name, of in new.spec.types.items()):
+        return None
+    if _describe_frame(old, ()) != _describe_frame(new, own):
+        return None
+    after = [replace(_rename(action, own), name=action.name + _SUFFIX) for action in new.spec.actions]
+    old_forms, new_forms = (
+        [strip_names(replace(action, name="", fair=None)) for action in actions]
+        for actions in (old.spec.actions, after)
+    )
+    added = [action for action, form in zip(after, new_forms, strict=True) if form not in old_forms]
+    renamed = [_rename(function, own) for function in new.spec.functions if function.name in own]
+    spec = replace(
+        old.spec,
+        types={**old.spec.types, **new.spec.types},
+        actions=tuple(replace(action, fair=None) for action in (*old.spec.actions, *added)),
+        functions=(*old.spec.functions, *renamed),
+        properties=(),
+        refines=(),
+    )
+    if isinstance(spec, FairSpec):
+        spec = replace(spec, fairness=())
+    symmetric = tuple(name for name in old.symmetric if name in new.symmetric)
+    sides = (*(BOTH if form in new_forms else OLD for form in old_forms), *[NEW] * len(added))
+    # Without `expect` lines, whose counts would have the comparison compiled for a long search.
+    model = replace(old.model, expects=())
+    return Joint(replace(old, spec=spec, model=model, view=None, symmetric=symmetric), sides)
+
+
+def _describe_frame(instance: Instance, own: Container[str]) -> object:
+    """What must be equal. A call of a function that differs makes it unequal, since that has another name."""
+    spec = instance.spec
+    starts = tuple((var.name, var.type, var.init, var.choices) for var in spec.vars)
+    frame = (tuple(sorted(starts, key=lambda start: start[0])), spec.init_where, instance.limits)
+    return strip_names(_rename(frame, own))
+
+
+def _rename(node: Any, own: Container[str]) -> Any:
+    """A node in which the functions `own` have their new names."""
+    if type(node) is tuple:
+        return tuple(_rename(part, own) for part in node)
+    if isinstance(node, ty.Type | core.Lit) or not dataclasses.is_dataclass(node) or isinstance(node, type):
+        return node
+    changes = {
+        field.name: _rename(getattr(node, field.name), own) for field in dataclasses.fields(node) if field.compare
+    }
+    if isinstance(node, core.Call | core.Function) and node.name in own:
+        changes["name"] = node.name + _SUFFIX
+        if isinstance(node, core.Function):  # the functions of a cycle call one another, so all are renamed or none
+            changes["cycle"] = tuple(name + _SUFFIX for name in node.cycle)
+    return replace(node, **changes)

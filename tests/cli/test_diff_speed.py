@@ -1,0 +1,120 @@
+"""`diff` searches nothing for the same core, and its native comparison agrees with the interpreter."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from pyspec.check.behaviour import compare
+from pyspec.check.options import SearchOptions
+from pyspec.check.projection import Projection
+from pyspec.check.same_core import have_same_core
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.native.search.comparison import compare_natively
+
+LOCK = """protocol lock
+"Tickets."
+sort Node
+const MOST: int = 2
+var queue: seq[Node] = []
+var turns: map[Node, 0..3] = {n: 0 for n in Node}
+def waits(who: Node) -> bool: who in queue
+def may_ask(who: Node) -> bool: not waits(who) and turns[who] < MOST
+action ask(p: Node):
+    when may_ask(p)
+    queue += [p]
+fair action serve(p: Node):
+    when len(queue) > 0 and queue[0] == p
+    let next_turn = turns[p] + 1
+    turns[p] = next_turn
+    queue = [q for q in queue if q != p]
+action idle: queue = queue
+invariant close: all a, b in Node: turns[a] <= turns[b] + 3
+model ci: Node = 3
+"""
+
+
+def edit(*replacements: str) -> str:
+    text = LOCK
+    for before, after in zip(replacements[::2], replacements[1::2], strict=True):
+        assert before in text
+        text = text.replace(before, after)
+    return text
+
+
+@pytest.mark.parametrize(
+    "replacements",
+    [
+        ("sort Node", "# A comment.\n\nsort Node"),
+        ("Tickets.", "Other words."),
+        ("who", "node", "next_turn", "more", "q for q in queue if q", "r for r in queue if r"),
+        (
+            "ask(p: Node):\n    when may_ask(p)\n    queue += [p]",
+            "ask(z: Node):\n    when may_ask(z)\n    queue += [z]",
+        ),
+        ("a, b in Node: turns[a] <= turns[b]", "b, a in Node: turns[b] <= turns[a]"),
+    ],
+)
+def test_the_same_core_is_not_searched(tmp_path: Path, replacements: tuple[str, ...]) -> None:
+    (tmp_path / "old.pspec").write_text(LOCK)
+    (tmp_path / "new.pspec").write_text(edit(*replacements))
+    result = run.diff(tmp_path / "old.pspec", tmp_path / "new.pspec", max_states=1)
+    assert result.verdict == "same" and "nothing was searched" in result.text
+
+
+@pytest.mark.parametrize(
+    "replacements",
+    [
+        ("a, b in Node", "b, a in Node"),
+        ("if q != p", "if q != q"),
+        ("= 2", "= 1"),
+        ("Node = 3", "Node = 2"),
+        ("fair action", "action"),
+        ("0..3", "0..4"),
+        ("model ci", "model big: Node = 4\nmodel ci"),
+    ],
+)
+def test_any_other_edit_is_another_core(replacements: tuple[str, ...]) -> None:
+    assert not have_same_core(load_text(LOCK), load_text(edit(*replacements)))
+
+
+def instances(*replacements: str, model: str = "") -> tuple[Instance, Instance]:
+    old, new = (instantiate(load_text(text + model)) for text in (LOCK, edit(*replacements)))
+    return old, new
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize(
+    ("replacements", "model", "verdicts"),
+    [
+        (("action idle: queue = queue\n", "", "queue += [p]", "queue = queue + [p] + []"), "", ("none", "none")),
+        (("= 2", "= 3"), "", ("found", "none")),
+        (("bool: who in queue", "bool: who in queue or len(queue) == 2"), "", ("none", "found")),
+        (("queue += [p]", "queue = [p] + queue"), "", ("found", "found")),
+        (("= 2", "= 3"), "    limit all n in Node: turns[n] < 2\n", ("none", "none")),
+    ],
+)
+def test_the_engines_agree(replacements: tuple[str, ...], model: str, verdicts: tuple[str, str]) -> None:
+    old, new = instances(*replacements, model=model)
+    native = compare_natively(old, new, SearchOptions())
+    reference = compare(old, new, Projection(old, new))
+    assert native is not None and native.limited == reference.limited
+    assert (native.added.verdict, native.removed.verdict) == verdicts
+    for ours, theirs in ((native.added, reference.added), (native.removed, reference.removed)):
+        assert ours.verdict == theirs.verdict
+        assert (ours.trace and len(ours.trace.steps)) == (theirs.trace and len(theirs.trace.steps))
+
+
+@pytest.mark.compiler
+def test_a_budget_decides_nothing() -> None:
+    native = compare_natively(*instances("= 2", "= 3"), SearchOptions(max_states=3))
+    assert native is not None and native.added.verdict == native.removed.verdict == "unknown"
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("replacements", [("0..3", "0..4"), ("{n: 0", "{n: 1"), ("turns[p] + 1", "turns[p] + 4")])
+def test_other_types_initial_states_and_errors_are_left_to_the_interpreter(replacements: tuple[str, ...]) -> None:
+    assert compare_natively(*instances(*replacements), SearchOptions()) is None
