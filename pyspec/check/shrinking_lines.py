@@ -24,7 +24,7 @@ from pyspec.model.traces.sample import StateSample
 
 #: Most bugs need three nodes to show, so a larger sort is lowered to that at most.
 USUAL_SIZE = 3
-MAX_SETTINGS = 3
+MAX_SETTINGS = 4
 
 
 @dataclass(frozen=True)
@@ -108,11 +108,21 @@ def write_view(instance: Instance, hidden: Sequence[str]) -> str | None:
 
 
 def lower_constants(
-    spec: core.Spec, instance: Instance, overrides: Mapping[str, Override], parts: Sequence[Contribution]
+    spec: core.Spec,
+    instance: Instance,
+    overrides: Mapping[str, Override],
+    parts: Sequence[Contribution],
+    *,
+    is_steep: bool,
 ) -> dict[str, int]:
-    """Lower values for the sorts, constants and budgets on which the largest variables depend."""
+    """Lower values for the sorts, constants and budgets on which the largest variables depend.
+
+    One that is small already is lowered only if no other can be, or if the growth `is_steep`.
+    """
     lowered: dict[str, int] = {}
-    for _, name, value in sorted(_weigh_constants(spec, instance, parts), reverse=True):
+    for is_large, _, name, value in sorted(_weigh_constants(spec, instance, parts, is_steep), reverse=True):
+        if lowered and not (is_large or is_steep):
+            break
         try:
             smaller = instantiate(spec, instance.model, {**overrides, **lowered, name: value}, instance.flaws)
         except SpecError:  # an assumption or a type rules the value out
@@ -126,24 +136,25 @@ def lower_constants(
 
 
 def _weigh_constants(
-    spec: core.Spec, instance: Instance, parts: Sequence[Contribution]
-) -> Iterator[tuple[float, str, int]]:
-    """Each setting that can be lowered: about how many bits of the state that saves, its name, and the lower value."""
+    spec: core.Spec, instance: Instance, parts: Sequence[Contribution], is_steep: bool
+) -> Iterator[tuple[bool, float, str, int]]:
+    """Each setting that can be lowered: whether it is large, about how many bits that saves, its name and new value."""
     bits = {part.var.name: math.log2(part.values) for part in parts}
+    share = 1 / 2 if is_steep else 2 / 3
     for name in spec.sorts:
         size = len(instance.sort(name).elements or ())
-        lower = max(USUAL_SIZE, 2 * size // 3) if size > USUAL_SIZE else size - 1
+        lower = max(USUAL_SIZE, int(share * size)) if size > USUAL_SIZE else size - 1
         weight = sum(bits.get(var.name, 0) for var in instance.spec.vars if name in sorts_in(var.type))
         if lower >= 2 and weight:
-            # A sort of the usual size is the last to be lowered.
-            yield weight * (1 - lower / size) * (1 if size > USUAL_SIZE else 0.1), name, lower
+            yield size > USUAL_SIZE, weight * (1 - lower / size), name, lower
     for name, value in instance.constants.items():
-        is_budget = name.startswith("budget.")
-        if type(value) is int and value > (0 if is_budget else 1):
-            lower = 2 * value // 3
+        least = 0 if name.startswith("budget.") else 1
+        if type(value) is int and value > least:
+            is_large = value > least + 1
+            lower = max(least + 1, int(share * value)) if is_large else least
             weight = sum(bits.get(var, 0) for var in _list_bounded(spec, instance.model, name))
             if weight:
-                yield weight * (1 - lower / value), name.removeprefix("budget."), lower
+                yield is_large, weight * (1 - lower / value), name.removeprefix("budget."), lower
 
 
 def _list_bounded(spec: core.Spec, model: core.Model, name: str) -> set[str]:

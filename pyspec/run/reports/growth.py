@@ -14,6 +14,7 @@ _VERBS = {
     "model": "add to the model",
     "specification": "write",
     "remove": "remove",
+    "rewrite": "rewrite",
     "shell": "run",
 }
 

@@ -118,7 +118,7 @@ class SuggestionReport(TypedDict):
     """A line that may let a search finish, and where it goes."""
 
     kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof"]
-    where: Literal["command", "model", "specification", "remove", "shell"]
+    where: Literal["command", "model", "specification", "remove", "rewrite", "shell"]
     line: str
     why: str
 
@@ -132,7 +132,7 @@ class GrowthReport(TypedDict):
     at_most: int | None  # the states that the types allow, if that is within sight
     sampled: int
     variables: list[VariableReport]
-    unread: list[str]  # the variables that no guard reads
+    unread: list[str]  # the variables with more than two values that no guard reads
     suggestions: list[SuggestionReport]
 
 

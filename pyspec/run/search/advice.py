@@ -14,7 +14,7 @@ from pyspec.check.shrinking_lines import lower_constants, write_limit, write_vie
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.symmetry import symmetric_sorts
-from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.result import CheckResult, names_of_harm
 from pyspec.model.traces.sample import StateSample
 from pyspec.run.reports.progress import Growth
 from pyspec.run.reports.schema import GrowthReport, SuggestionReport, VariableReport
@@ -22,6 +22,11 @@ from pyspec.run.search.request import Request
 
 MAX_VARIABLES = 3
 MAX_SUGGESTIONS = 5
+MAX_PROPERTIES = 2
+#: While the levels grow faster than this, an extrapolation is off by orders of magnitude.
+MAX_FACTOR = 1.3
+#: While they grow faster than this, the end is so far away that every constant should be lowered.
+STEEP = 2.5
 #: An extrapolation to more than this many times the visited states is not reported.
 MAX_EXTRAPOLATION = 10
 #: A variable with this many times the values of the next is the cause of the growth.
@@ -34,8 +39,10 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
     if sample is None or not sample.level:
         return None
     parts = list_contributions(instance, sample, {action.name: action.fired for action in result.actions})
-    levels = [after - before for before, after in itertools.pairwise(sample.totals)][-5:]
-    estimate = Growth(list(sample.totals)).estimate() if len(levels) == 5 else None
+    levels = _list_levels(sample)
+    factor = _find_factor(sample)
+    is_slowing = len(levels) == 5 and factor is not None and factor <= MAX_FACTOR
+    estimate = Growth(list(sample.totals)).estimate() if is_slowing else None
     possible = count_possible_states(instance)
     if estimate is not None and not result.distinct < estimate <= min(MAX_EXTRAPOLATION * result.distinct, possible):
         estimate = None
@@ -46,14 +53,24 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
         parts = [part for part in parts if part.var.name in spec.origin.variables]
     return {
         "levels": levels,
-        "factor": round((levels[-1] / levels[-3:][0]) ** (1 / len(levels[-3:-1])), 2) if len(levels) > 1 else None,
+        "factor": factor and round(factor, 2),
         "estimate": estimate and _round(estimate),
         "at_most": int(possible) if possible <= 1000 * result.distinct else None,
         "sampled": len(sample.level) + len(sample.others),
         "variables": [_of_variable(part, spec) for part in parts[:MAX_VARIABLES]],
-        "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps],
+        "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps and part.values > 2],
         "suggestions": suggestions[:MAX_SUGGESTIONS],
     }
+
+
+def _list_levels(sample: StateSample) -> list[int]:
+    return [after - before for before, after in itertools.pairwise(sample.totals)][-5:]
+
+
+def _find_factor(sample: StateSample) -> float | None:
+    """The growth from one level to the next, averaged over two steps since odd and even levels often differ."""
+    levels = _list_levels(sample)[-3:]
+    return math.pow(levels[-1] / levels[0], 1 / (len(levels) - 1)) if len(levels) > 1 and levels[0] else None
 
 
 def _round(number: float) -> int:
@@ -84,15 +101,18 @@ def _suggest(
     has_one_cause = len(parts) == 1 or (len(parts) > 1 and parts[0].values >= DOMINANCE * parts[1].values)
     is_view_first = has_one_cause and not parts[0].is_observed
     is_limit_first = has_one_cause and any(is_closing for _, is_closing in limits)
-    yield from _suggest_symmetry(request, instance, result)
+    symmetries = [*_suggest_symmetry(request, instance, result), *_suggest_rewriting(request, instance)]
+    yield from (symmetry for symmetry in symmetries if symmetry["where"] == "remove")
     if is_view_first:
         yield from views
     yield from budget
     if is_limit_first:
         yield limits[0][0]
-    if lowered := lower_constants(spec, instance, dict(request.consts), parts):
+    is_steep = (_find_factor(sample) or STEEP) >= STEEP
+    if lowered := lower_constants(spec, instance, dict(request.consts), parts, is_steep=is_steep):
         options = " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in lowered.items())
         yield {"kind": "constants", "where": "command", "line": options, "why": "the largest variables depend on these"}
+    yield from (symmetry for symmetry in symmetries if symmetry["where"] != "remove")
     if not is_limit_first:
         yield from (limit for limit, _ in limits)
     if not is_view_first:
@@ -112,7 +132,7 @@ def _suggest_budget(result: CheckResult, estimate: int | None) -> Iterator[Sugge
 
 
 def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult) -> Iterator[SuggestionReport]:
-    """The one line or option that keeps the search from using a symmetry. The notes name those in the actions."""
+    """The one line or option that keeps the search from using a symmetry."""
     sorts = instance.symmetric
     switch = next((line for line in instance.model.settings if line.kind == "symmetry" and not line.on), None)
     if switch is not None:
@@ -121,11 +141,11 @@ def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult)
     if result.symmetry or factor == 1:
         return
     why = f"symmetry of {', '.join(sorts)} leaves up to {count(factor)} times fewer states"
-    asked = [prop for prop in result.properties if request.only is None or prop.name in request.only]
-    safety = [prop.name for prop in asked if prop.kind not in (*LIVENESS, "law")]
-    if any(prop.kind in LIVENESS for prop in asked):
+    if any(prop.kind in LIVENESS for prop in result.properties):
+        harm = names_of_harm(instance.spec, instance.flaws)
+        safety = sorted((p.name for p in result.properties if p.kind == "invariant"), key=lambda name: name not in harm)
         if safety and request.symmetry and switch is None:
-            line = " ".join(f"--property {shlex.quote(name)}" for name in safety)
+            line = " ".join(f"--property {shlex.quote(name)}" for name in safety[:MAX_PROPERTIES])
             yield {"kind": "symmetry", "where": "command", "line": line, "why": f"without liveness, {why}"}
     elif switch is not None:
         yield {"kind": "symmetry", "where": "remove", "line": "symmetry off", "why": why}
@@ -135,6 +155,21 @@ def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult)
         yield {"kind": "symmetry", "where": "remove", "line": f"expect {pinned[0].number} {pinned[0].kind}", "why": why}
 
 
+def _suggest_rewriting(request: Request, instance: Instance) -> Iterator[SuggestionReport]:
+    """The expression that breaks the symmetry of the largest sort."""
+    sizes = {name: len(instance.sort(name).elements or ()) for name in instance.spec.sorts}
+    reasons = [
+        (size, name, note.removeprefix(start))
+        for name, size in sizes.items()
+        for note in instance.notes
+        if note.startswith(start := f"sort {name} is not reduced by symmetry: ")
+    ]
+    if reasons and request.symmetry:
+        size, name, reason = max(reasons)
+        why = f"symmetry of {name} leaves up to {count(math.factorial(size))} times fewer states"
+        yield {"kind": "symmetry", "where": "rewrite", "line": reason, "why": why}
+
+
 def _find_symmetric(instance: Instance) -> tuple[str, ...]:
     """The sorts that would be reduced without `symmetry off`."""
     sorts = {name: instance.sort(name) for name in instance.spec.sorts}
@@ -142,7 +177,7 @@ def _find_symmetric(instance: Instance) -> tuple[str, ...]:
 
 
 def _suggest_view(instance: Instance, parts: Sequence[Contribution]) -> Iterator[SuggestionReport]:
-    hidden = [part.var.name for part in parts if not part.is_observed]
+    hidden = [part.var.name for part in parts if not part.is_observed and part.values > 2]
     is_safety = not any(prop.kind in LIVENESS for prop in instance.spec.properties)  # liveness ignores a view
     if hidden and is_safety and instance.view is None and (line := write_view(instance, hidden)):
         yield {"kind": "view", "where": "model", "line": line, "why": f"no guard or property reads {', '.join(hidden)}"}
@@ -167,7 +202,7 @@ def _suggest_methods(request: Request, instance: Instance, parts: Sequence[Contr
         yield {"kind": "network", "where": "specification", "line": "network set", "why": why}
     is_plain = not (request.partial_order or request.bitstate or request.checkpoint or request.resume or request.ranks)
     unseen = len(list(find_unseen_actions(instance)))
-    if is_plain and request.engine != "python" and instance.view is None and 2 * unseen >= len(spec.actions):
+    if is_plain and request.engine != "python" and instance.view is None and 2 * unseen > len(spec.actions):
         why = f"no property sees {unseen} of the {len(spec.actions)} actions"
         yield {"kind": "partial order", "where": "command", "line": "--partial-order", "why": why}
     if any(prop.kind == "invariant" for prop in spec.properties):
