@@ -1,0 +1,191 @@
+"""Checks a TLA+ model in the general representation: by a search, by random walks, or in one state."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+
+from pyspec.base.deadline import phase, seconds_left
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
+from pyspec.check.claims import scope_of_search, scope_of_walks
+from pyspec.check.options import SearchOptions
+from pyspec.lang.text.messages import closest
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, exhaustive
+from pyspec.tla.config import Config
+from pyspec.tla.files import ModelFiles
+from pyspec.tla.general.judging import Findings, Finished, Judge
+from pyspec.tla.general.model import Claim, Model, describe_place, omit
+from pyspec.tla.general.presenting import Presenter
+from pyspec.tla.general.program import FAILURES
+from pyspec.tla.general.search import Search
+from pyspec.tla.general.symmetry import generate_group
+from pyspec.tla.general.values import REGISTERS, STRINGS, from_printed, make_function, session
+from pyspec.tla.general.walks import take_walks
+from pyspec.tla.translate.result import Omission
+from pyspec.tla.values import TlaValue
+
+#: The outline of the model, the result, and what that checked, assumed and skipped.
+Checked = tuple[Instance, CheckResult, VerdictScope]
+
+
+@contextmanager
+def _compiled(files: ModelFiles, config: Config, mode: str = "bfs") -> Iterator[Model]:
+    with session():
+        try:
+            with phase("compiling the TLA+ module", Span(str(files))):
+                model = Model(Path(files), config, files.search_path(), mode)
+        except (RecursionError, SyntaxError, MemoryError):  # the last two are how Python's compiler says so
+            raise error("E0031", "the definitions are nested too deeply", Span(str(files), 1, 1)) from None
+        except SpecError as wrong:
+            raise files.untranslated_algorithm() or wrong from None
+        yield model
+
+
+def _select(model: Model, only: Sequence[str] | None, without: Sequence[str]) -> list[Claim]:
+    """The claims to check. The omissions of the other properties are dropped."""
+    omitted = [omission.name for omission in model.omissions if omission.of_property]
+    there = list(dict.fromkeys([*(claim.name for claim in model.claims), *omitted]))
+    root = model.modules.root.name
+    for name in only or ():
+        if name not in there:
+            hint = closest(name, there) or f"properties of {root}: {', '.join(there) or 'none'}"
+            raise error("E0720", f"{root} has no property {name}", hint=hint)
+    wanted = set(there if only is None else only) - set(without)
+    model.omissions = [one for one in model.omissions if not one.of_property or one.name in wanted]
+    return [claim for claim in model.claims if claim.name in wanted]
+
+
+def check(
+    files: ModelFiles, config: Config, options: SearchOptions, notes: Sequence[str], without: Sequence[str] = ()
+) -> Checked:
+    """Searches all states. Raises SpecError."""
+    began = time.monotonic()
+    with _compiled(files, config) as model:
+        claims = _select(model, options.only, without)
+        lively = [claim for claim in claims if claim.kind == "temporal"]
+        # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
+        symmetry = config.symmetry if options.symmetry and not lively else None
+        group = generate_group(model.symmetry, symmetry.span) if symmetry else []
+        if config.symmetry and options.symmetry and lively:
+            notes = [*notes, "no reduction by symmetry: liveness is decided on the graph of all states"]
+        viewed = model.view is not None
+        first = [claim for claim in claims if not (viewed and claim in lively)]
+        limited = replace(options, max_seconds=seconds_left(options.max_seconds))
+        found = Search(model, first, replace(limited, whole=options.whole or first != claims), group, viewed).run()
+        is_clean = found.complete and (options.keep_going or not found.violations)
+        if first != claims and is_clean:  # a view merges states that liveness must tell apart
+            limited = replace(options, max_seconds=seconds_left(options.max_seconds))
+            _add_liveness(found, Search(model, lively, limited, [], viewed=False).run())
+        elif first != claims:
+            found.complete = False
+        evidence = exhaustive(limited=found.limited, viewed=viewed)
+        decided = () if options.only else tuple(_decide_postconditions(model, found, evidence))
+        presenter = Presenter(model, found, files.files(), (*files.outdated_copies(), *notes))
+        passing: tuple[Verdict, str] = ("holds", evidence) if found.complete else ("incomplete", "bounded")
+        result = presenter.make_result(claims, passing if found.generated else ("incomplete", "bounded"))
+        is_partial = not (found.complete or found.stopped_by or found.error or found.violations)
+        result = replace(
+            result,
+            verdict="violated" if any(one.verdict == "violated" for one in decided) else result.verdict,
+            properties=(*result.properties, *decided),
+            seconds=time.monotonic() - began,
+            symmetry=(symmetry.text,) if symmetry and len(group) > 1 else (),
+            viewed=viewed,
+            partial=is_partial,
+        )
+        scope = scope_of_search(presenter.instance, result)
+        assumed = [f"the permutations in {name} map behaviours to behaviours, as TLC assumes" for name in result.symmetry]
+        if lively and model.assumed:
+            places = dict.fromkeys(describe_place(span) for _, span, _ in model.assumed)
+            assumed.append(f"for liveness, the conjuncts of the specification at {', '.join(places)}")
+        return presenter.instance, result, replace(scope, assumed=(*scope.assumed, *assumed))
+
+
+def _add_liveness(found: Findings, second: Findings) -> None:
+    found.violations |= second.violations
+    found.omitted |= second.omitted
+    found.undecided = second.undecided
+    found.stranded = second.stranded
+    found.error = second.error
+    found.error_run = second.error_run
+    found.stopped_by = second.stopped_by
+    found.complete = second.complete
+
+
+def _decide_postconditions(model: Model, found: Findings, evidence: str) -> Iterator[PropertyResult]:
+    """As in TLC, they may read the registers. Our counts are TLC's only after a whole search with its reductions."""
+    is_whole = found.complete and not found.violations
+    if not model.config.symmetry:
+        counts = {"distinct": found.distinct, "diameter": found.depth + 1}
+        REGISTERS.update(counts, stats=make_function({STRINGS[name]: count for name, count in counts.items()}))
+    for name, condition in model.postconditions:
+        try:
+            if is_whole:
+                verdict: Verdict = "holds" if condition.evaluate({}, {}) else "violated"
+                yield PropertyResult(name.text, "postcondition", verdict, evidence, None, name.span)
+            elif not found.violations and not found.error:
+                model.omissions.append(Omission(name.text, "it needs a complete search", name.span))
+        except FAILURES as problem:
+            try:
+                raise SpecError([model.program.diagnose(problem, name.span)])
+            except SpecError as refusal:
+                model.omissions.append(omit(name.text, refusal))
+
+
+def simulate(
+    files: ModelFiles, config: Config, notes: Sequence[str], without: Sequence[str], runs: int, steps: int, seed: int
+) -> Checked:
+    """Takes random walks, until the current time limit. Raises SpecError."""
+    began = time.monotonic()
+    with _compiled(files, config, "simulate") as model:
+        claims = _select(model, None, without)
+        found = take_walks(model, claims, runs, steps, seed, seconds_left(None))
+        found.undecided = {claim: "not tried: no run is infinite" for claim in claims if claim.kind == "temporal"}
+        model.omissions += [Omission(name.text, "it needs a complete search", name.span) for name in config.postconditions]
+        presenter = Presenter(model, found, files.files(), (*files.outdated_copies(), *notes))
+        result = presenter.make_result(claims, ("unknown", f"sampled: {runs} runs, seed {seed}"))
+        result = replace(result, seconds=time.monotonic() - began)
+        return presenter.instance, result, scope_of_walks(presenter.instance, result, runs, seed)
+
+
+def find_error(files: ModelFiles, config: Config, run: Sequence[Mapping[str, TlaValue]]) -> Diagnostic | None:
+    """The evaluation error that the module has at the end of a run, or without one in its initial states.
+
+    None if there is none in the last state, in the step to it or in the steps from it. Raises SpecError.
+    """
+    with _compiled(files, config) as model:
+        judge = Judge(model, model.claims, keep_going=True)
+        states = [tuple(from_printed(state[unit.name]) for unit in model.variables) for state in run[-2:]]
+        with suppress(Finished):
+            try:
+                _evaluate_at(judge, states, len(run))
+            except FAILURES as problem:
+                judge.fail(problem, model.start_span, list)
+        return judge.found.error
+
+
+def _evaluate_at(judge: Judge, states: Sequence[tuple[object, ...]], level: int) -> None:
+    model = judge.model
+    if not states:
+        for state in judge.list_initial():
+            judge.check("initially", state, None, list)
+        return
+    state = states[-1]
+    before = states[0] if len(states) > 1 else None
+    judge.check("initially" if before is None else "step", states[0], state, list)
+    REGISTERS["level"] = level
+    judge.check("invariant", state, None, list)
+    if not judge.is_within_limits(before, state, level):
+        return
+    REGISTERS["level"] = level
+    if model.view:
+        model.view.evaluate(state, None)
+    for action, _, known in model.successors(state):
+        judge.is_within_limits(state, judge.complete(known, action), level + 1)
+        REGISTERS["level"] = level

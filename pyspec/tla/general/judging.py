@@ -1,0 +1,190 @@
+"""Evaluates the properties of single states and steps, and keeps what was found. A search and a walk share it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from operator import itemgetter
+from typing import NamedTuple
+
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.source import Span
+from pyspec.tla.general.formulas import Compiled
+from pyspec.tla.general.levels import FIRST_VARIABLE, IMPURE
+from pyspec.tla.general.model import Claim, Model, State, omit
+from pyspec.tla.general.operations import Partial
+from pyspec.tla.general.program import FAILURES
+from pyspec.tla.general.values import MOST_REMEMBERED, RANKS, REGISTERS, Beyond, Memo, Undefined, Value
+from pyspec.tla.translate.result import Omission
+
+
+class Move(NamedTuple):
+    """A state, with the number and the arguments of the action that leads to it; None for an initial state."""
+
+    action: int | None
+    arguments: tuple[Value, ...]
+    state: State
+
+
+@dataclass
+class Run:
+    """A counterexample. The last move of one with a `loop` returns to that state, unless it stutters there."""
+
+    moves: list[Move]
+    culprit: Compiled | None = None  # the conjunct that is false at its end
+    loop: int | None = None
+
+
+@dataclass
+class Findings:
+    """What a search or some walks found."""
+
+    violations: dict[Claim, Run] = field(default_factory=dict)
+    undecided: dict[Claim, str] = field(default_factory=dict)  # liveness that is `unknown`, and why
+    stranded: dict[Claim, int] = field(default_factory=dict)
+    omitted: dict[Claim, Omission] = field(default_factory=dict)
+    error: Diagnostic | None = None
+    error_run: Run | None = None
+    distinct: int = 0
+    generated: int = 0
+    depth: int = 0
+    fired: list[int] = field(default_factory=list)
+    limited: bool = False
+    complete: bool = False
+    stopped_by: str | None = None
+    notes: list[str] = field(default_factory=list)
+
+
+class Finished(Exception):
+    """Ends a search: there is an error or a violation, or a budget is spent."""
+
+
+def _keep_valid(value: Value) -> Value:
+    RANKS[value]  # fails as TLC does when it sorts the sets of a new state
+    return value
+
+
+class Judge:
+    """Checks states and steps. The `moves` that its methods take give the run to the state, if that is needed."""
+
+    def __init__(self, model: Model, claims: Sequence[Claim], keep_going: bool) -> None:
+        self.model = model
+        self.keep_going = keep_going
+        self.found = Findings(fired=[0] * len(model.actions))
+        self.open = list(claims)
+        #: The first of all equal values, so that states share their parts.
+        self.stored: Memo[Value, Value] = Memo(_keep_valid)
+        self._count = len(model.variables)
+        self._select = itemgetter(*range(self._count)) if self._count > 1 else None
+        self._tests: dict[str, list[tuple[Claim, Compiled, Callable[[State, State | None], object]]]] = {}
+        self._list_tests()
+
+    def _list_tests(self) -> None:
+        for kind in ("invariant", "initially", "step"):
+            self._tests[kind] = [
+                (claim, one, self._remembering(one) if kind == "invariant" else one.evaluate)
+                for claim in self.open
+                if claim.kind == kind
+                for one in claim.predicates
+            ]
+
+    def _remembering(self, predicate: Compiled) -> Callable[[State, State | None], object]:
+        """A predicate that is evaluated once for each combination of the values that it reads."""
+        slots = [slot for slot in range(self._count) if predicate.level >> FIRST_VARIABLE + slot & 1]
+        if predicate.level & IMPURE or len(slots) in (0, self._count):
+            return predicate.evaluate
+        select, evaluate = itemgetter(*slots), predicate.evaluate
+        passed: set[object] = set()
+
+        def test(state: State, _: State | None) -> bool:
+            key = select(state)
+            if key not in passed:
+                if not evaluate(state, None):
+                    return False
+                if len(passed) > MOST_REMEMBERED:
+                    passed.clear()
+                passed.add(key)
+            return True
+
+        return test
+
+    def complete(self, known: Partial, action: int | None) -> State:
+        """The state after a step. Raises Undefined if a variable has no value."""
+        if len(known) == self._count:
+            return self._select(known) if self._select else tuple(known.values())
+        missing = ", ".join(unit.name for slot, unit in enumerate(self.model.variables) if slot not in known)
+        where = "the initial predicate" if action is None else self.model.actions[action][0]
+        raise Undefined(f"{missing} gets no value in {where}")
+
+    def store(self, state: State, action: int | None) -> State:
+        """A new state, as it is kept. Raises Undefined or SpecError if one of its values cannot be."""
+        try:
+            return tuple(map(self.stored.__getitem__, state))
+        except (Undefined, Beyond, RecursionError) as problem:
+            name = next(unit.name for unit, value in zip(self.model.variables, state) if value not in self.stored)
+            if isinstance(problem, Undefined):
+                raise Undefined(f"in the variable {name}, {problem}") from None
+            what = "nested too deeply" if isinstance(problem, RecursionError) else "infinite or too large to list"
+            raise error("E0031", f"the variable {name} gets a value that is {what}", self.place(action)) from None
+
+    def place(self, action: int | None) -> Span:
+        """Where an action or the initial predicate is defined."""
+        return self.model.start_span if action is None else self.model.actions[action][1]
+
+    def has_tests(self, kind: str) -> bool:
+        """Whether a claim of this kind is still open."""
+        return bool(self._tests[kind])
+
+    def check(self, kind: str, state: State, after: State | None, moves: Callable[[], list[Move]]) -> None:
+        """Evaluates the open claims of one kind. Raises Finished."""
+        violated = False
+        for claim, predicate, test in self._tests[kind]:
+            try:
+                if not test(state, after) and claim in self.open:
+                    self.found.violations[claim] = Run(moves(), predicate)
+                    self.close(claim)
+                    violated = True
+            except FAILURES as problem:
+                if claim in self.open:  # else an earlier conjunct is false, and TLC would not have come here
+                    self.fail_in(claim, problem, predicate.span, moves)
+        if violated and not self.keep_going:
+            raise Finished
+
+    def close(self, claim: Claim) -> None:
+        """Stops evaluating a claim."""
+        self.open.remove(claim)
+        self._list_tests()
+
+    def fail_in(self, claim: Claim, problem: BaseException, span: Span, moves: Callable[[], list[Move]]) -> None:
+        """Like `fail`, but a limit of ours only leaves the claim unchecked."""
+        try:
+            self.fail(problem, span, moves)
+        except SpecError as limit:
+            self.found.omitted[claim] = omit(claim.name, limit, of_property=True)
+            self.close(claim)
+
+    def fail(self, problem: BaseException, span: Span, moves: Callable[[], list[Move]]) -> None:
+        """Records an evaluation error and raises Finished. Raises SpecError for a limit of ours."""
+        self.found.error = self.model.program.diagnose(problem, span)
+        self.found.error_run = Run(run) if (run := moves()) else None
+        raise Finished
+
+    def is_within_limits(self, before: State | None, state: State, level: int) -> bool:
+        """Whether a step to a state of this level satisfies the constraints."""
+        model = self.model
+        REGISTERS["level"] = level
+        inside = all(limit.evaluate(state, None) for limit in model.limits)
+        REGISTERS["level"] = level - 1
+        inside = inside and (before is None or all(limit.evaluate(before, state) for limit in model.step_limits))
+        self.found.limited |= not inside
+        return inside
+
+    def list_initial(self) -> Iterator[State]:
+        """The initial states. Raises Finished."""
+        REGISTERS["level"] = 0
+        try:
+            for known in self.model.initial():
+                yield self.store(self.complete(known, None), None)
+                REGISTERS["level"] = 0
+        except FAILURES as problem:
+            self.fail(problem, self.model.start_span, list)

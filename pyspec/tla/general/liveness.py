@@ -1,0 +1,162 @@
+"""The state graph of a search, and the search in it for behaviours that violate temporal properties.
+
+Fairness is a part of the formula: ENABLED is evaluated in each state like any other predicate, and does not depend on
+which steps the graph has. So a lasso among the expanded states is a counterexample even if the graph is not whole.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+from functools import cache, partial
+
+from pyspec.check import ltl_formulas as ltl
+from pyspec.check.cut_runs import Obligation, within_limit
+from pyspec.check.liveness import UNFAIR, Graph, Lasso
+from pyspec.check.ltl_formulas import Formula, TooLarge
+from pyspec.check.ltl_product import Products
+from pyspec.model.traces.result import PropertyResult
+from pyspec.tla.general.judging import Finished, Judge, Move, Run
+from pyspec.tla.general.levels import ACTION
+from pyspec.tla.general.model import Claim, State
+from pyspec.tla.general.program import FAILURES
+from pyspec.tla.general.values import REGISTERS
+
+
+class Explored:
+    """The states by their numbers, how each was first reached, and for liveness the steps between them."""
+
+    def __init__(self, judge: Judge) -> None:
+        self.judge = judge
+        self.states: list[State] = []
+        self.levels: list[int] = []
+        self.initial: set[int] = set()
+        self.expanded = 0
+        self.edges: list[tuple[int, ...]] = []  # without stuttering
+        self.at_limit: set[int] = set()
+        self._sources: list[int | None] = []
+
+    def add(self, source: int | None, state: State, level: int) -> int:
+        """Numbers a new state."""
+        self.states.append(state)
+        self.levels.append(level)
+        self._sources.append(source)
+        return len(self.states) - 1
+
+    def record_steps(self, source: int, targets: Sequence[int | None]) -> None:
+        """Records the successors of the next state to expand. None stands for one beyond the limits."""
+        self.edges.append(tuple(target for target in dict.fromkeys(targets) if target not in (None, source)))  # type: ignore[misc]  # None is left out
+        if None in targets:
+            self.at_limit.add(source)
+
+    def list_moves(self, number: int | None) -> list[Move]:
+        """A shortest run to a state."""
+        path = []
+        while number is not None:
+            path.append(number)
+            number = self._sources[number]
+        return self.replay(path[::-1])
+
+    def replay(self, path: Sequence[int]) -> list[Move]:
+        """The run through these states. Its actions are found again, since storing them would cost memory."""
+        moves = [Move(None, (), self.states[number]) for number in path[:1]]
+        for source, target in itertools.pairwise(path):
+            REGISTERS["level"] = self.levels[source]
+            wanted = dict(enumerate(self.states[target]))
+            steps = self.judge.model.successors(self.states[source])
+            # With TLC's registers, a step may not be possible a second time.
+            action, arguments, _ = next((step for step in steps if step[2] == wanted), (0, (), None))
+            moves.append(Move(action, arguments, self.states[target]))
+        return moves
+
+
+class _Undefined(Exception):
+    """A predicate of a formula fails in a state."""
+
+    def __init__(self, problem: BaseException, atom: int, state: int) -> None:
+        self.problem = problem
+        self.atom = atom
+        self.state = state
+
+
+def decide_liveness(explored: Explored, is_whole: bool) -> None:
+    """Records the violations of the open temporal claims, and in a whole graph what is undecided. Raises Finished."""
+    judge = explored.judge
+    products = _build_products(explored)
+    for claim in [claim for claim in judge.open if claim.kind == "temporal"]:
+        try:
+            _decide(explored, claim, products, is_whole)
+        except TooLarge as large:
+            judge.found.undecided[claim] = f"liveness: {large}"
+        except _Undefined as failure:
+            span = judge.model.formulas.atoms[failure.atom].span
+            judge.fail_in(claim, failure.problem, span, partial(explored.list_moves, failure.state))
+    if judge.found.violations and not judge.keep_going:
+        raise Finished
+
+
+def _build_products(explored: Explored) -> Products:
+    count, states = explored.expanded, explored.states
+    edges = [[(UNFAIR, target) for target in targets if target < count] for targets in explored.edges[:count]]
+    initial = sorted(number for number in explored.initial if number < count)
+    graph = Graph(initial, edges, [()] * count, at_limit=explored.at_limit)
+    # The steps of each state, with its stuttering step first, so that a state predicate is one value repeated.
+    targets = [(source, *(target for _, target in steps)) for source, steps in enumerate(edges)]
+    pairs = ((source, target) for source, ends in enumerate(targets) for target in ends)
+    positions = {pair: position for position, pair in enumerate(pairs)}
+    atoms = explored.judge.model.formulas.atoms
+
+    @cache
+    def evaluate(number: int) -> list[bytes]:
+        atom = atoms[number]
+        test = atom.evaluate
+        enabled = None if atom.needs is None else evaluate(atom.needs)
+        rows = []
+        for source, ends in enumerate(targets):
+            state = states[source]
+            REGISTERS["level"] = explored.levels[source]
+            try:
+                if enabled and not enabled[source][0]:  # a step that is not enabled is not taken
+                    rows.append(enabled[source])
+                elif atom.level & ACTION:
+                    rows.append(bytes([test(state, states[target]) for target in ends]))
+                else:
+                    rows.append(_repeat(test(state, None), len(ends)))
+            except FAILURES as problem:
+                raise _Undefined(problem, number, source) from None
+        return rows
+
+    return Products(graph, positions, cache(lambda number: int.from_bytes(b"".join(evaluate(number)))))
+
+
+@cache
+def _repeat(truth: bool, times: int) -> bytes:
+    return bytes([truth]) * times
+
+
+def _decide(explored: Explored, claim: Claim, products: Products, is_whole: bool) -> None:
+    judge = explored.judge
+    assumed = ltl.joined("and", (formula for formula, _, _ in judge.model.assumed))
+
+    def find(formula: Formula) -> Lasso | None:
+        return next(filter(None, map(products.lasso, ltl.cases(ltl.joined("and", (formula, assumed))))), None)
+
+    for formula in claim.formulas:
+        if lasso := find(ltl.negation(formula)):
+            back = lasso.states[lasso.loop : lasso.loop + 1] if len(lasso.states) - lasso.loop > 1 else ()
+            judge.found.violations[claim] = Run(explored.replay([*lasso.states, *back]), loop=lasso.loop)
+            judge.close(claim)
+            return
+    if not is_whole:
+        return
+    # Fairness of the steps of the specification leaves some behaviour, but that of other actions may leave none.
+    if not explored.at_limit and assumed != ltl.TRUE and find(ltl.TRUE) is None:
+        judge.found.undecided[claim] = "no behaviour satisfies the fairness and the other conjuncts of the specification"
+    elif explored.at_limit:
+        holds = PropertyResult(claim.name, claim.kind, "holds", "")
+        result = within_limit(holds, [Obligation(assumed, formula) for formula in claim.formulas], products)
+        judge.found.stranded[claim] = result.stranded
+        if result.verdict != "holds":
+            judge.found.undecided[claim] = result.evidence
+        elif not all(is_fairness for _, _, is_fairness in judge.model.assumed) and find(ltl.TRUE) is None:
+            judge.found.undecided[claim] = "no behaviour within the limit satisfies the conjuncts of the specification"

@@ -1,0 +1,295 @@
+"""Compiles what a configuration asks for: initial states, steps, properties, fairness and limits."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.source import Span
+from pyspec.check import ltl_formulas as ltl
+from pyspec.check.ltl_formulas import Formula
+from pyspec.tla.config import Config, Name
+from pyspec.tla.general import expressions, operators, steps
+from pyspec.tla.general.compiler import Compiler, Place
+from pyspec.tla.general.formulas import Compiled, Formulas, allows_every_prefix
+from pyspec.tla.general.levels import ACTION, STATE, TEMPORAL
+from pyspec.tla.general.operations import Partial
+from pyspec.tla.general.values import REGISTERS, STRINGS, WORDS, Value, make_function
+from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
+from pyspec.tla.syntax.tree import Assumption, Node
+from pyspec.tla.translate.replacements import ConfiguredLines
+from pyspec.tla.translate.result import Omission
+from pyspec.tla.translate.scopes import Argument, Operator, Scope, Scopes, Variable, configured_words
+from pyspec.tla.translate.terms import Unsupported
+
+#: The values of the variables, in the order of their declarations.
+State = tuple[Value, ...]
+#: The number of an action, the values of its quantifiers, and the next values of the variables.
+Step = tuple[int, tuple[Value, ...], Partial]
+DEADLOCK = "deadlock_free"
+_FAIRNESS = ("\\WF", "\\SF")
+
+
+@dataclass(eq=False)
+class Claim:
+    """The part of a property that has one kind: "invariant", "initially", "step", "temporal" or DEADLOCK."""
+
+    name: str
+    kind: str
+    span: Span
+    predicates: list[Compiled] = field(default_factory=list)
+    formulas: list[Formula] = field(default_factory=list)
+
+
+def describe_place(span: Span) -> str:
+    """A file and a line."""
+    return f"{Path(span.file).name}:{span.line}"
+
+
+def omit(name: str, refusal: SpecError, of_property: bool = False) -> Omission:
+    """The omission of something that could not be compiled or evaluated."""
+    problem = refusal.diagnostics[0]
+    return Omission(name, problem.message.removeprefix("cannot translate this: "), problem.span, of_property)
+
+
+class Model:
+    """A module and its configuration, compiled. It lives in one `session`. Raises SpecError."""
+
+    initial: Callable[[], Iterator[Partial]]
+    successors: Callable[[State], Iterator[Step]]
+
+    def __init__(self, path: Path, config: Config, libraries: Sequence[Path], mode: str = "bfs") -> None:
+        self.config = config
+        self.modules = Modules(path, libraries)
+        self.scopes = Scopes(self.modules, config)
+        for word in (*configured_words(config), *self.modules.words()):
+            WORDS[word]  # gets its place in TLC's order
+        REGISTERS["config"] = make_function({STRINGS["mode"]: STRINGS[mode], STRINGS["worker"]: 1})
+        REGISTERS["-Dtlc2.tool.impl.Tool.cdot"] = STRINGS["true"]
+        self.variables = [variable.declaration for variable in self.scopes.variables]
+        self.compiler = Compiler(self.scopes, expressions.RULES, operators.emit_built_in, steps.emit_steps)
+        self.program = self.compiler.program
+        self.formulas = Formulas(self.compiler)
+        self.omissions: list[Omission] = []
+        self.unapplied: list[Omission] = []
+        self.claims: list[Claim] = []
+        self.assumed: list[tuple[Formula, Span, bool]] = []  # for liveness; the last says whether it is WF or SF
+        self.actions: list[tuple[str, Span]] = []
+        lines = ConfiguredLines(self.compiler.names, config)
+        lines.require_known_names()
+        self._read_assumptions()
+        others = self._read_behaviour()
+        self._read_properties()
+        self._read_other_conjuncts(others)
+        self.limits = [self._required("CONSTRAINT", name) for name in config.constraints]
+        self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
+        self.view = config.view and self._required("VIEW", config.view)
+        self.alias = config.alias and self.formulas.compile(self._named(config.alias), "value")
+        self.postconditions = [(name, self.formulas.compile(self._named(name))) for name in config.postconditions]
+        self.symmetry = config.symmetry and self.formulas.evaluate_constant(self._named(config.symmetry))
+        omissions, unapplied = lines.account()
+        self.omissions += omissions
+        self.unapplied += unapplied
+        self._read_instanced_assumptions()
+        self._list_unused_settings()
+
+    def _named(self, name: Name) -> Argument:
+        if self.scopes.root.find(name.text) is None:
+            raise error("E0027", f"the specification does not define `{name.text}`", name.span)
+        return Argument(Node("call", name.span, name=name.text), self.scopes.root)
+
+    def _require_level(self, keyword: str, name: Name) -> Argument:
+        term = self._named(name)
+        refused = TEMPORAL if keyword in ("NEXT", "ACTION_CONSTRAINT") else TEMPORAL | ACTION
+        if level := self.formulas.level(term) & refused:
+            what = "a temporal formula" if level & TEMPORAL else "an action"
+            raise error("E0027", f"{keyword} {name.text} must not be {what}", name.span)
+        return term
+
+    def _required(self, keyword: str, name: Name) -> Compiled:
+        return self.formulas.compile(self._require_level(keyword, name), "value" if keyword == "VIEW" else "test")
+
+    # Assumptions
+
+    def _decide(self, assumption: Assumption, scope: Scope) -> bool | SpecError:
+        try:
+            return bool(self.formulas.evaluate_constant(Argument(assumption.body, scope), "test"))
+        except SpecError as refusal:
+            return refusal
+
+    def _read_assumptions(self) -> None:
+        for assumption, scope in self.scopes.assumptions:
+            holds = self._decide(assumption, scope)
+            if holds is False:
+                raise error("E0027", "this assumption is false for the configured constants", assumption.span)
+            if isinstance(holds, SpecError):
+                if holds.diagnostics[0].code == "E0027":
+                    raise holds
+                self.omissions.append(omit(assumption.name or "ASSUME", holds))
+            elif not self.variables:  # the assumptions are then what is checked
+                name = assumption.name or f"ASSUME_line_{assumption.span.line}"
+                self.claims.append(Claim(name, "invariant", assumption.span))
+
+    def _read_instanced_assumptions(self) -> None:
+        """Evaluates the assumptions of the instances that are used. TLC does not, but a refinement rests on them."""
+        used = list(self.compiler.names.used)
+        # All scopes of one instantiation share one list of replaced variables, which thus identifies it.
+        instances = {id(operator.scope.replaced) for operator in used}
+        may_refine = any(claim.kind == "step" for claim in self.claims)
+        for assumption, scope in list(self.scopes.instanced_assumptions):
+            holds = self._decide(assumption, scope) if id(scope.replaced) in instances else True
+            name = assumption.name or "ASSUME"
+            if holds is False:
+                self.omissions.append(Omission(name, "this assumption of an instanced module is false", assumption.span))
+            elif holds is not True and may_refine and scope.replaced:
+                reason = "a refinement may need this assumption of an instanced module, which cannot be evaluated"
+                self.omissions.append(Omission(name, reason, assumption.span))
+            elif holds is not True:
+                reason = "in an instanced module, and neither evaluated nor assumed"
+                self.unapplied.append(Omission(f"the ASSUME at {describe_place(assumption.span)}", reason, assumption.span))
+
+    # The behaviour
+
+    def _read_behaviour(self) -> list[Argument]:
+        """Compiles the initial predicate and the next-state relation. Returns the other conjuncts."""
+        config = self.config
+        others: list[Argument] = []
+        if config.init and config.next:
+            starts, step = [self._require_level("INIT", config.init)], self._require_level("NEXT", config.next)
+        elif config.specification:
+            starts, step, others = self._split(self._named(config.specification))
+        elif not self.variables:
+            starts, step = [], Argument(Node("literal", Span(config.file, 1, 1)), self.scopes.root)
+        else:
+            message = "the configuration has no SPECIFICATION, and no INIT and NEXT"
+            raise error("E0027", message, Span(config.file, 1, 1))
+        self.start_span = self.formulas.unfold(starts[0]).node.span if starts else step.node.span
+        program = self.program
+        with program.routine() as routine:
+            place = Place(assigns=STATE).knowing(program.local())
+            routine.lines = [f"{place.next} = {{}}", *steps.emit_conjunction(self.compiler, starts, place)]
+        self.initial = program.load(routine)
+        splitter = steps.Splitter(self.compiler)
+        with program.routine() as routine:
+            place = Place(program.parameter(), program.local())
+            routine.lines = [f"{place.next} = {{}}", *splitter.split(step, ("Next", step.node.span), [], place)]
+        self.successors = program.load(routine)
+        self.compiler.successors = lambda state: (known for _, _, known in self.successors(state))
+        self.actions = splitter.actions if self.variables else []
+        return others
+
+    def _find_box(self, term: Argument) -> Argument | None:
+        """The `[A]_v` of a formula `[][A]_v`."""
+        if term.node.kind != "call" or term.node.name != "\\always":
+            return None
+        inner = self.formulas.unfold(Argument(term.node.args[0], term.scope))
+        return inner if inner.node.kind == "box" else None
+
+    def _split(self, whole: Argument) -> tuple[list[Argument], Argument, list[Argument]]:
+        starts, boxes, others = [], [], []
+        for term in self.formulas.list_conjuncts(whole):
+            level = self.formulas.level(term)
+            if level & TEMPORAL and (box := self._find_box(term)):
+                if boxes:
+                    raise Unsupported("a specification must have only one conjunct [][Next]_vars", term.node.span)
+                boxes.append(box)
+            elif level & TEMPORAL:
+                others.append(term)
+            elif level & ACTION:
+                raise Unsupported("a conjunct of the specification is an action outside [][Next]_vars", term.node.span)
+            else:
+                starts.append(term)
+        if not boxes or not starts:
+            span = self.formulas.unfold(whole).node.span
+            raise Unsupported("a specification must have the form Init /\\ [][Next]_vars /\\ ...", span)
+        action, subscript = (Argument(arg, boxes[0].scope) for arg in boxes[0].node.args)
+        fixed = set(self._list_fixed(subscript))
+        if free := [variable.now.name for variable in self.scopes.variables if variable not in fixed]:
+            reason = f"it lacks {', '.join(free)}, so it allows steps that only change these; they are not searched"
+            self.omissions.append(Omission("the subscript of [][Next]_vars", reason, boxes[0].node.span))
+        return starts, action, others
+
+    def _list_fixed(self, subscript: Argument) -> Iterator[Variable]:
+        """The variables that cannot change while a subscript stays the same."""
+        term = self.formulas.unfold(subscript)
+        use = self.compiler.names.resolve(term.node, term.scope)
+        if use and isinstance(use.meaning, Variable):
+            yield use.meaning
+        elif term.node.kind in ("tuple", "record"):
+            for arg in term.node.args:
+                yield from self._list_fixed(Argument(arg, term.scope))
+
+    def _read_other_conjuncts(self, others: list[Argument]) -> None:
+        """Only liveness assumes them, so they are refused if they may exclude what a search for safety reports."""
+        kinds = {claim.kind for claim in self.claims}
+        for term in others:
+            span, is_fairness = term.node.span, term.node.name in _FAIRNESS
+            if is_fairness and "temporal" not in kinds:
+                continue
+            formula = self.formulas.translate(term)
+            self.assumed.append((formula, span, is_fairness))
+            if kinds - {DEADLOCK} != {"temporal"} and not allows_every_prefix(formula):
+                reason = "this conjunct of the specification may exclude states or steps"
+                hint = "move the condition into Init and Next, or make it a CONSTRAINT or an ACTION_CONSTRAINT"
+                raise error("E0028", f"cannot translate this: {reason}", span, hint)
+            if not is_fairness and kinds != {"temporal"}:
+                reason = "only liveness assumes it; a counterexample to another property need not satisfy it"
+                self.unapplied.append(Omission(f"the conjunct at {describe_place(span)}", reason, span))
+
+    # Properties
+
+    def _read_properties(self) -> None:
+        named = [(name, True) for name in self.config.invariants] + [(name, False) for name in self.config.properties]
+        for name, is_invariant in dict.fromkeys(named):
+            whole = self._named(name)
+            meaning = self.scopes.root.find(name.text)
+            span = meaning.definition.span if isinstance(meaning, Operator) else name.span
+            claims: dict[str, Claim] = {}
+            try:
+                for kind, term in [("invariant", whole)] if is_invariant else self._classify(whole):
+                    self._add_part(claims.setdefault(kind, Claim(name.text, kind, span)), term)
+            except SpecError as refusal:
+                if refusal.diagnostics[0].code == "E0027":
+                    raise
+                self.omissions.append(omit(name.text, refusal, of_property=True))
+            else:
+                self.claims += claims.values() or [Claim(name.text, "initially", span)]
+        if self.config.check_deadlock and self.variables:
+            self.claims.append(Claim(DEADLOCK, DEADLOCK, Span()))
+
+    def _classify(self, whole: Argument) -> Iterator[tuple[str, Argument]]:
+        for term in self.formulas.list_conjuncts(whole):
+            is_always = term.node.kind == "call" and term.node.name == "\\always"
+            operand = Argument(term.node.args[0], term.scope) if is_always else term
+            if not self.formulas.level(term) & TEMPORAL:
+                yield "initially", term
+            elif self._find_box(term):
+                yield "step", operand
+            elif is_always and not self.formulas.level(operand) & (ACTION | TEMPORAL):
+                yield "invariant", operand
+            else:
+                yield "temporal", term
+
+    def _add_part(self, claim: Claim, term: Argument) -> None:
+        if claim.kind == "temporal":
+            formula = self.formulas.translate(term)
+            claim.formulas += ltl.flattened("and", formula)
+        elif claim.kind == "step":
+            claim.predicates.append(self.formulas.compile(term))
+        elif self.formulas.level(term) & (ACTION | TEMPORAL):
+            raise Unsupported("it is not a predicate on states", claim.span)
+        else:
+            claim.predicates += map(self.formulas.compile, self.formulas.split_predicate(term))
+
+    def _list_unused_settings(self) -> None:
+        config = self.config
+        for name in (*config.possible, *filter(None, [config.periodic])):
+            self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
+        if reward := config.reward:
+            self.unapplied.append(Omission(f"_RL_REWARD {reward.text}", "it only guides TLC's walks", reward.span))
+        definitions = (operator.definition for operator in self.compiler.names.used)
+        names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
+        for printer in sorted(names & {"Print", "PrintT"}):
+            self.unapplied.append(Omission(f"what {printer} prints", "it is not evaluated", self.start_span))

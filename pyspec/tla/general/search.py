@@ -1,0 +1,168 @@
+"""A breadth-first search of a compiled model, which counts states as TLC does.
+
+Invariant: the states are expanded in the order of their numbers, and each is checked when it is first met. So a
+counterexample to safety is a shortest one, and the states before `expanded` have all their steps in `edges`.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from pyspec.base.resources import machine_memory, memory_limit, resident_memory
+from pyspec.check.options import SearchOptions
+from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
+from pyspec.tla.general.liveness import Explored, decide_liveness
+from pyspec.tla.general.model import DEADLOCK, Claim, Model, State
+from pyspec.tla.general.program import FAILURES
+from pyspec.tla.general.symmetry import Keys, Permutation
+from pyspec.tla.general.values import REGISTERS, forget_orders
+
+LOOK_EVERY = 500  # generated states, between two looks at the clock and the memory
+FIRST_PAUSE = 5000  # expanded states, before the first search for a fair cycle
+GROWTH = 6  # of the graph between two such searches, so that all together cost little more than the last
+MEMORY_SHARE = 0.8  # of the machine, if no budget is given
+
+
+class Search:
+    """One search. With liveness among the claims, it must get neither permutations nor a view."""
+
+    def __init__(
+        self, model: Model, claims: Sequence[Claim], options: SearchOptions, group: list[Permutation], viewed: bool
+    ) -> None:
+        self.model = model
+        self.options = options
+        self.judge = Judge(model, claims, options.keep_going)
+        self.found = self.judge.found
+        self.lively = any(claim.kind == "temporal" for claim in claims)
+        self.graph = Explored(self.judge)
+        self._key = Keys(group, model.view if viewed else None).choose()
+        self._numbers: dict[Hashable, int] = {}
+        self._is_limited = bool(model.limits or model.step_limits)
+        self._ends = None if options.max_seconds is None else time.monotonic() + options.max_seconds
+        self._memory = options.memory or MEMORY_SHARE * min(machine_memory(), memory_limit() or machine_memory())
+        self._next_look = 0
+
+    def run(self) -> Findings:
+        """Searches until all states are expanded, or something ends it. Raises SpecError at a limit of ours."""
+        found = self.found
+        try:
+            with suppress(Finished):
+                self._start()
+                self._expand_all()
+                found.complete = True
+            if self.lively and (found.complete or found.stopped_by in ("states", "time")):
+                with suppress(Finished):
+                    decide_liveness(self.graph, is_whole=found.complete)
+        except KeyboardInterrupt:
+            found.stopped_by = "interrupt"
+            found.complete = False
+        return found
+
+    def _start(self) -> None:
+        for state in self.judge.list_initial():
+            self.found.generated += 1
+            moves = partial(list, [Move(None, (), state)])
+            try:
+                number = self._visit(None, Move(None, (), state), 1)
+            except FAILURES as problem:
+                self.judge.fail(problem, self.model.start_span, moves)
+            if number is not None:
+                self.graph.initial.add(number)
+            self.judge.check("initially", state, None, moves)
+            self._look()
+
+    def _visit(self, source: int | None, move: Move, level: int) -> int | None:
+        """The number of the state after a step; None if it is beyond the limits. A new one is checked."""
+        graph, state = self.graph, move.state
+        before = None if source is None else graph.states[source]
+        number = None
+        if not self._is_limited or self.judge.is_within_limits(before, state, level):
+            key = self._key(state) if self._key else state
+            number = self._numbers.get(key)
+            if number is not None:
+                return number
+            state = self.judge.store(state, move.action)
+            number = self._numbers[key if self._key else state] = graph.add(source, state, level)
+            self.found.distinct = number + 1
+            self.found.depth = level - 1
+        REGISTERS["level"] = level
+        self.judge.check("invariant", state, None, lambda: [*graph.list_moves(source), move])
+        REGISTERS["level"] = level - 1
+        if self.options.max_states is not None and self.found.distinct >= self.options.max_states:
+            self._stop("states")
+        return number
+
+    def _expand_all(self) -> None:
+        graph, judge = self.graph, self.judge
+        pause = FIRST_PAUSE
+        ends_early = self.options.only is not None and not self.options.whole
+        while graph.expanded < len(graph.states):
+            if ends_early and not judge.open:
+                raise Finished
+            self._expand(graph.expanded)
+            graph.expanded += 1
+            if self.lively and graph.expanded == pause:
+                pause *= GROWTH
+                decide_liveness(graph, is_whole=False)
+
+    def _expand(self, source: int) -> None:
+        graph, judge, found = self.graph, self.judge, self.found
+        state, level = graph.states[source], graph.levels[source]
+        REGISTERS["level"] = level
+        # A known state needs no visit, unless a constraint may refuse the step or its key must be computed.
+        known = {} if self._key or self.model.step_limits else self._numbers
+        has_step_claims = judge.has_tests("step")
+        targets: list[int | None] = []
+        action = None
+        try:
+            for action, arguments, values in self.model.successors(state):
+                after = judge.complete(values, action)
+                found.generated += 1
+                found.fired[action] += 1
+                number = known.get(after)
+                if number is None:
+                    number = self._visit(source, Move(action, arguments, after), level + 1)
+                targets.append(number)
+                if has_step_claims:
+                    judge.check("step", state, after, partial(self._after, source, Move(action, arguments, after)))
+                if found.generated >= self._next_look:
+                    self._look()
+        except FAILURES as problem:
+            judge.fail(problem, judge.place(action), partial(graph.list_moves, source))
+        if self.lively:
+            graph.record_steps(source, targets)
+        if not targets:
+            self._report_deadlock(source)
+
+    def _after(self, source: int, move: Move) -> list[Move]:
+        return [*self.graph.list_moves(source), move]
+
+    def _report_deadlock(self, source: int) -> None:
+        for claim in self.judge.open:
+            if claim.kind == DEADLOCK:
+                self.found.violations[claim] = Run(self.graph.list_moves(source))
+                self.judge.close(claim)
+                if not self.options.keep_going:
+                    raise Finished
+        self._look()
+
+    def _look(self) -> None:
+        """Tests the budgets, and reports progress."""
+        found = self.found
+        if self._ends is not None and time.monotonic() > self._ends:
+            self._stop("time")
+        if found.generated < self._next_look:
+            return
+        self._next_look = found.generated + LOOK_EVERY
+        forget_orders()
+        if resident_memory() > self._memory:
+            self._stop("memory")
+        if self.options.progress:
+            self.options.progress(found.distinct, found.generated, found.depth, found.distinct - self.graph.expanded)
+
+    def _stop(self, budget: str) -> None:
+        self.found.stopped_by = budget
+        raise Finished

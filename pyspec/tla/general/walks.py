@@ -1,0 +1,71 @@
+"""Random walks of a compiled model. They can find violations, and prove nothing."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+
+from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
+from pyspec.tla.general.model import DEADLOCK, Claim, Model, State
+from pyspec.tla.general.program import FAILURES
+from pyspec.tla.general.values import REGISTERS, forget_orders
+
+
+def take_walks(
+    model: Model, claims: Sequence[Claim], runs: int, steps: int, seed: int, max_seconds: float | None
+) -> Findings:
+    """Takes `runs` walks of at most so many `steps`. Raises SpecError at a limit of ours."""
+    judge = Judge(model, claims, keep_going=False)
+    chance = random.Random(seed)
+    began = time.monotonic()
+    seen: set[State] = set()
+    try:
+        with suppress(Finished):
+            initial = list(judge.list_initial())
+            for _ in range(runs if initial else 0):
+                if max_seconds is not None and time.monotonic() - began > max_seconds:
+                    judge.found.stopped_by = "time"
+                    break
+                _walk(judge, [Move(None, (), chance.choice(initial))], steps, chance, seen)
+                forget_orders()
+    except KeyboardInterrupt:
+        judge.found.stopped_by = "interrupt"
+    judge.found.distinct = len(seen)
+    return judge.found
+
+
+def _walk(judge: Judge, moves: list[Move], steps: int, chance: random.Random, seen: set[State]) -> None:
+    found = judge.found
+    before = None
+    while True:
+        action, _, state = moves[-1]
+        seen.add(state)
+        found.generated += 1
+        found.depth = max(found.depth, len(moves) - 1)
+        if before is None:
+            judge.check("initially", state, None, moves.copy)
+        else:
+            judge.check("step", before, state, moves.copy)
+        REGISTERS["level"] = len(moves)
+        judge.check("invariant", state, None, moves.copy)
+        try:
+            if len(moves) > steps or not judge.is_within_limits(before, state, len(moves)):
+                return
+            REGISTERS["level"] = len(moves)
+            choices = list(judge.model.successors(state))
+            if not choices:
+                break
+            # First an action, so that one with many arguments is not favoured.
+            chosen = chance.choice(sorted({choice[0] for choice in choices}))
+            action, arguments, known = chance.choice([choice for choice in choices if choice[0] == chosen])
+            moves.append(Move(action, arguments, judge.store(judge.complete(known, action), action)))
+            found.fired[action] += 1
+        except FAILURES as problem:
+            judge.fail(problem, judge.place(action), moves.copy)
+        before = state
+    for claim in judge.open:
+        if claim.kind == DEADLOCK:
+            found.violations[claim] = Run(moves)
+            raise Finished
