@@ -9,10 +9,12 @@ from dataclasses import replace
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.concrete import LARGE
 from pyspec.tla.translate import result as f
 
-MOST_CAPACITY, MOST_DEPTH, MOST_INT = 4096, 4096, 2**31 - 1
+MOST_CAPACITY = 4096
+MOST_INT = 2**31 - 1
 #: The evaluation errors of a wrong guess: a range, a capacity, the depth of recursion, and a CHOOSE that matters.
 OVERFLOWS = ("E0601", "E0608", "E0612", "E0613")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
@@ -172,7 +174,7 @@ def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bo
     if problem.code == "E0613":
         return replace(old, unique_choices=False) if old.unique_choices else None
     if problem.code == "E0612":
-        return replace(old, depth=old.depth * 4) if old.depth < MOST_DEPTH else None
+        return replace(old, depth=min(old.depth * 4, MOST_DEPTH)) if old.depth < MOST_DEPTH else None
     ranges, capacities, default = dict(old.ranges), dict(old.capacities), old.capacity
     seen, sizes = (sample.ranges, sample.sizes) if sample else ({}, {})
     for slot in sorted(seen.keys() & ranges.keys()):

@@ -33,6 +33,22 @@ def apply_constants(config: Config, spec: core.Spec, given: Mapping[str, object]
     )
 
 
+def replace_constants(config: Config, given: Mapping[str, object]) -> Config:
+    """Like `apply_constants`, for a model without a translation: each value is written as in a configuration."""
+    lines = {line.name.text: line for line in config.assignments}
+    for name, written in given.items():
+        if name not in lines:
+            raise error("E0027", f"the configuration gives {name} no value that could be replaced")
+        old = lines[name]
+        text = str(written).upper() if str(written).lower() in ("true", "false") else written
+        new = parse_config(f"CONSTANT C = {text}", f"-c {name}").assignments[0].value
+        if isinstance(old.value, SetValue) and type(new) is int:
+            new = SetValue(tuple(ModelValue(f"{name}{number}") for number in range(1, new + 1)))
+        _require_unmentioned(old, new, [line for line in lines.values() if line is not old])
+        lines[name] = replace(old, value=new)
+    return replace(config, assignments=tuple(lines[line.name.text] for line in config.assignments))
+
+
 def _configured_value(instance: Instance, name: str) -> Value:
     spec = instance.spec
     assert spec.origin is not None

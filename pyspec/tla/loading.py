@@ -16,8 +16,9 @@ from pyspec.lang import core, load
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.tla import bounds as guessing
-from pyspec.tla import stored
-from pyspec.tla.constants import apply_constants
+from pyspec.tla import stored, values
+from pyspec.tla.config import Config
+from pyspec.tla.constants import apply_constants, replace_constants
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
 from pyspec.tla.sampling import Sample
@@ -33,6 +34,33 @@ LONG_TEXT = 40_000
 #: Overrides for an instance that only the interpreter runs, where room costs nothing.
 NO_CAPACITIES = {"capacity set": 1 << 16, "capacity seq": 1 << 16}
 _UNBOUNDED = ("open", "proof")
+CANNOT_HOLD = "E0030"
+#: Besides evaluation errors, the codes of what a translation cannot express or an instance cannot hold.
+_LIMITS = frozenset({NOT_TRANSLATED, "E0028", CANNOT_HOLD, "E0705", "E0712", "E0714"})
+#: Division by zero and Assert.
+_UNMISTAKABLE = ("E0603", "E0611")
+_BEYOND = {
+    "E0601": "an integer is outside the widest range that a variable can have",
+    "E0608": f"a set or sequence has more than {guessing.MOST_CAPACITY:,} elements",
+    "E0612": f"a recursion is more than {guessing.MOST_DEPTH:,} calls deep",
+}
+
+
+def is_limit(problem: Diagnostic) -> bool:
+    """Whether an error in translating or searching a model may be due to the translation, and not to the module."""
+    return problem.code in _LIMITS or problem.code.startswith("E06")
+
+
+def read_config(files: ModelFiles) -> Config:
+    """The configuration with the constants that a command gives, even without a translation. Raises SpecError."""
+    if not files.constants:
+        return files.read_config()
+    try:
+        return imported(files).config
+    except SpecError as refusal:
+        if not is_limit(refusal.diagnostics[0]):
+            raise
+    return replace_constants(files.read_config(), dict(files.constants))
 
 
 def imported(files: ModelFiles) -> Imported:
@@ -91,6 +119,10 @@ class Imported:
             raise self.files.untranslated_algorithm() or wrong from None
         except RecursionError:
             raise error(NOT_TRANSLATED, "definitions are nested too deeply", Span(str(self.files))) from None
+        except (AssertionError, AttributeError, LookupError, StopIteration, TypeError, ValueError) as bug:
+            # A module can be anything, and there is another way to check it.
+            message = f"this is not translated correctly ({bug!r} in the translator)"
+            raise error(NOT_TRANSLATED, message, Span(str(self.files)), "please report this") from bug
 
     def translation(self, bounds: Bounds) -> Translation:
         """The translation with these bounds."""
@@ -153,6 +185,27 @@ class Imported:
             self._keep(wider)
         return wider is not None
 
+    def confirm(self, problem: Diagnostic, trace: Trace | None, translation: Translation) -> Diagnostic:
+        """The module's own error where a search of a translation had one. Raises SpecError if it has none there.
+
+        A translation also fails where a value does not fit its type or its bounds, and no message tells which it was.
+        """
+        from pyspec.tla.general.checking import find_error
+
+        forms = translation.variables.items()
+        run = [
+            {translation.names[name].name: values.read(state.values()[name], form) for name, form in forms}
+            for state in (trace.states() if trace else ())
+        ]
+        try:
+            if genuine := find_error(self.files, self.config, run):
+                return genuine
+        except SpecError:
+            if problem.code in _UNMISTAKABLE:
+                return problem
+        reason = _BEYOND.get(problem.code, "a value does not fit the type that was inferred for it")
+        raise error(CANNOT_HOLD, reason, problem.span, "`pyspec check` can go on without types")
+
     def _guess(self) -> Bounds:
         if not guessing.needs_bounds(self.translation(Bounds())):
             return Bounds()
@@ -201,6 +254,9 @@ class ModelOrigin(Notation):
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
                 return replace(result, error=None, error_trace=None, verdict=_without_error(result))
             result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
+        if self._model and result.error and result.error.code.startswith("E06"):
+            translation = self._model.translation(self._model.bounds(self._fit))
+            result = replace(result, error=self._model.confirm(result.error, result.error_trace, translation))
         times = "once" if rounds == 1 else f"{rounds} times"
         again = f"a guess of the translation was wrong: the search was repeated {times}"
         return replace(result, notes=(*result.notes, again)) if rounds else result

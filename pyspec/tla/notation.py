@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
 from collections.abc import Hashable, Sequence
 from dataclasses import replace
@@ -25,18 +24,8 @@ from pyspec.tla.translate.result import UNDECIDED, MapForm, OptionForm, Translat
 
 NOT_TRANSLATED = "E0024"
 _WORST_FIRST = ("violated", "incomplete", "unknown", "holds")
-_INDEX = re.compile(r"index (-?\d+) of a sequence of length (\d+)")
-#: Evaluation errors in the words of TLA+, where the message of the translation would mislead.
-_ERRORS = {
-    "E0604": "a sequence is applied to an argument outside its domain",
-    "E0605": "a function is applied to an argument outside its domain",
-    "E0606": "a function is applied outside its domain, or a value is not of the kind that is needed here",
-    "E0607": "CHOOSE finds no value, a function is applied outside its domain, or a sequence is empty",
-    "E0609": "a record does not have this field, or a value is not of the kind that is needed here",
-}
 _MISMATCH = "there TLC stops with an error, and pyspec takes the values as different"
 _STALE = "the translation is what is checked; translate the algorithm again"
-_UNBOUNDED = "if the state grows without end, add a CONSTRAINT; otherwise raise the bound in an imported copy"
 
 
 class Notation(Origin):
@@ -151,7 +140,6 @@ class Notation(Origin):
                 for name, parts in self._by_name(result.actions).items()
             ),
             warnings=(*omitted, *self.warnings, *(one for one in result.warnings if one.code.startswith("W09"))),
-            error=result.error and _in_tla_words(result.error),
             notes=(*self.notes, *result.notes),
         )
 
@@ -174,11 +162,3 @@ def _one_property(name: str, parts: list[PropertyResult]) -> PropertyResult:
     worst = min(parts, key=lambda part: _WORST_FIRST.index(part.verdict))
     mixed = worst.verdict != "violated" and len({part.kind for part in parts}) > 1
     return replace(worst, name=name, kind="property" if mixed else worst.kind)
-
-
-def _in_tla_words(found: Diagnostic) -> Diagnostic:
-    if found.code in ("E0601", "E0608", "E0612"):
-        return replace(found, hint=_UNBOUNDED)
-    if index := _INDEX.match(found.message):
-        return replace(found, message=f"a sequence of length {index[2]} is applied to {int(index[1]) + 1}")
-    return replace(found, message=_ERRORS.get(found.code, found.message))

@@ -68,7 +68,7 @@ def show_aliases(files: str, translation: Translation, trace: TraceData) -> list
         records = list(_evaluate_alias(_make_resolver(files, config), config.alias, states, trace.loop_start))
         if records and len(records) == len(states):
             first = [f"{name} = {values.text(value)}" for name, value in records[0].items()]
-            return [first, *(_list_changes(old, new) for old, new in pairwise(records))]
+            return [first, *(values.list_alias_changes(old, new) for old, new in pairwise(records))]
     return None
 
 
@@ -89,12 +89,6 @@ def _evaluate_alias(
         record = resolver.evaluator.value_with(term, given)
         if isinstance(record, Table) and record and all(map(is_atom, record)):
             yield {word_of(name): _as_text(value, order) for name, value in record.items()}
-
-
-def _list_changes(old: dict[str, values.TlaValue], new: dict[str, values.TlaValue]) -> list[str]:
-    absent = "(undefined)"
-    lines = [line for name in old | new for line in values.changes(name, old.get(name, absent), new.get(name, absent))]
-    return lines or ["(no field of the ALIAS changes)"]
 
 
 def _read_config(files: str) -> Config | None:

@@ -120,3 +120,10 @@ def changes(path: str, old: TlaValue, new: TlaValue) -> Iterator[str]:
             yield from (f"{path} {sign} {text(item)}" for item in these.items if item not in others)
         return
     yield whole
+
+
+def list_alias_changes(old: dict[str, TlaValue], new: dict[str, TlaValue]) -> list[str]:
+    """One line for each part of the fields of an ALIAS that a step changes."""
+    absent = "(undefined)"
+    lines = [line for name in old | new for line in changes(name, old.get(name, absent), new.get(name, absent))]
+    return lines or ["(no field of the ALIAS changes)"]

@@ -22,6 +22,7 @@ from pyspec.run.search import cache, sources, tla
 from pyspec.run.search.expecting import list_uncompared, list_unvisited
 from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
+from pyspec.run.search.tla_general import search_either_way
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
@@ -141,12 +142,20 @@ def cached_or_search(
     name = cache.key(request.path, request.decides()) if request.use_cache and not checkpoint_folder(request) else None
     if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
         return {**stored, "cached": True}
-    with refusing_after(request.max_seconds):
+
+    def search_typed() -> Report:
+        nonlocal spec
         spec = spec or load(request.path)
-        report = search(request, spec, progress, together)
+        return search(request, spec, progress, together)
+
+    with refusing_after(request.max_seconds):
+        report = search_either_way(request, search_typed, progress)
     # Budgets are not in the key, so only a report that no budget has affected may be stored.
     if name and is_complete(report) and not _cut_short(request, report):
-        remember(name, report, spec)
+        if spec is not None:
+            remember(name, report, spec)
+        elif name.sources == sources.resolve(request.path):  # a TLA+ model without a translation, still unchanged
+            cache.store(name, report, name.sources.files)
     return report
 
 

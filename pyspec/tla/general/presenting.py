@@ -21,6 +21,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, overall
 from pyspec.model.traces.steps import Failing, Step, TraceData
 from pyspec.model.traces.trace import Trace
+from pyspec.model.traces.vacuity import unless_empty
 from pyspec.tla import values as printed
 from pyspec.tla.config import Assignment, ModelValue, SetValue
 from pyspec.tla.general.judging import Findings, Run
@@ -172,7 +173,7 @@ class Presenter:
         found, model = self.found, self.model
         error = found.error
         if not (found.generated or error or found.stopped_by):
-            error = Diagnostic("E0718", "the initial predicate allows no state", model.start_span)
+            error = Diagnostic("E0715", "there is no initial state", model.start_span)
         properties = tuple(self._verdict(claim, passing) for claim in claims if claim not in found.omitted)
         counts = zip(model.actions, found.fired, strict=True)
         result = CheckResult(
@@ -186,9 +187,9 @@ class Presenter:
             seconds=0.0,
             properties=properties,
             actions=tuple(ActionCount(name, fired, span) for (name, span), fired in counts),
+            error=error,
+            error_trace=found.error_run and self._trace(found.error_run, None),
             stopped_by=found.stopped_by,
             limited=found.limited,
         )
-        # The error is in the words of TLA+ already.
-        written = self.origin.in_original_terms(result)
-        return replace(written, error=error, error_trace=found.error_run and self._trace(found.error_run, None))
+        return self.origin.in_original_terms(unless_empty(result))

@@ -6,14 +6,14 @@ import difflib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import Protocol
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.tla.config import Assignment, Config, ModelValue, Override, SetValue, Value
 from pyspec.tla.syntax.modules import Modules, built_in
 from pyspec.tla.syntax.tree import Assumption, Declaration, Definition, Instance, Module, Node, Unit
-from pyspec.tla.translate.resolve import Resolver
 from pyspec.tla.translate.result import Omission
-from pyspec.tla.translate.scopes import Setting
+from pyspec.tla.translate.scopes import Operator, Scopes, Setting
 
 Line = Assignment | Override
 
@@ -85,10 +85,18 @@ def _defined_names(module: Module) -> set[str]:
     return {unit.name for unit in module.units if isinstance(unit, Definition)}
 
 
+class Usage(Protocol):
+    """The names of a model, and the lines of its configuration and the definitions that were used so far."""
+
+    scopes: Scopes
+    applied: set[Line]
+    used: set[Operator]
+
+
 class ConfiguredLines:
     """The assignments and replacements of a configuration."""
 
-    def __init__(self, resolver: Resolver, config: Config) -> None:
+    def __init__(self, resolver: Usage, config: Config) -> None:
         self.resolver = resolver
         self.scopes = resolver.scopes
         self.modules = resolver.scopes.modules

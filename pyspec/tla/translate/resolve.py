@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -34,6 +35,7 @@ from pyspec.tla.translate.terms import Function, Symbol, Term, Unsupported
 from pyspec.tla.translate.values import Value
 
 MOST_TERMS = 1_500_000
+MOST_COPIES = 3000  # of one definition; more show early that layers of definitions multiply
 MOST_CALLS = 150  # open at once
 #: A constant whose definition has one of these is written as its value.
 _COMPUTED = frozenset({"choose", "fold", "merge", "text", "concat", "except"})
@@ -74,6 +76,7 @@ class Resolver:
         self.fairness = fairness  # whether any property needs it
         self.mode = _Mode()
         self.budget = MOST_TERMS
+        self.copies: Counter[Definition] = Counter()
         self.computed: dict[Operator, Value | None] = {}
         self.shared: dict[Operator, Term] = {}
         self.level: Variable | None = None  # stands for TLCGet("level"), once that is used
@@ -198,7 +201,7 @@ class Resolver:
         args = [*(Argument(arg, scope) for arg in head.args), *more]
         if not rest:
             return self._use(meaning, head, args)
-        part = _selected(meaning.definition.body, rest) if isinstance(meaning, Operator) else None
+        part = select_part(meaning.definition.body, rest) if isinstance(meaning, Operator) else None
         if part is None or not isinstance(meaning, Operator):
             return _unsupported("this name of a subexpression", node.span)
         names: dict[str, Meaning] = {p.name: arg for p, arg in zip(meaning.definition.parameters, args)}
@@ -236,7 +239,7 @@ class Resolver:
         if plain and operator in self.shared:
             return replace(self.shared[operator], span=span)
         if definition.body.kind == "unbounded choose":
-            self.computed[operator] = ModelValue(definition.name) if _is_outsider(definition.body) else None
+            self.computed[operator] = ModelValue(definition.name) if is_outsider(definition.body) else None
         if self.computed.get(operator) is None:
             found = self._copy(operator, span, [])
             found.value.origin = None if found.free else operator
@@ -256,8 +259,11 @@ class Resolver:
         """The call of a new copy of an operator, or a recursive call of the copy that is being built."""
         definition = operator.definition
         self.used.add(operator)
+        self.copies[definition] += definition.span.file != BUILT_IN_FILE
+        if self.copies[definition] > MOST_COPIES:
+            raise Unsupported(f"`{definition.name}` needs more than {MOST_COPIES:,} copies, one for each call", span)
         parameters = _parameters(definition)
-        passed = [_operator_behind(arg) if p.arity else None for p, arg in zip(parameters, args)]
+        passed = [find_operator(arg) if p.arity else None for p, arg in zip(parameters, args)]
         values = [None if p.arity else self.term(arg.node, arg.scope) for p, arg in zip(parameters, args)]
         if operator in self.mode.open:
             function, first = self.mode.open[operator]
@@ -315,7 +321,7 @@ class Resolver:
 
     def _apply(self, node: Node, scope: Scope) -> Term:
         function, key = node.args
-        operator = _operator_behind(Argument(function, scope))
+        operator = find_operator(Argument(function, scope))
         if not isinstance(operator, Operator) or not operator.definition.is_function:
             return Term("apply", node.span, self._each(node.args, scope))
         count = len(operator.definition.body.bounds)
@@ -474,7 +480,7 @@ def _parameters(definition: Definition) -> Sequence[Parameter]:
     return definition.parameters
 
 
-def _operator_behind(argument: Argument) -> Meaning | None:
+def find_operator(argument: Argument) -> Meaning | None:
     """What an argument names, through any number of parameters."""
     while argument.node.kind == "call" and not argument.node.args:
         meaning = argument.scope.find(argument.node.name)
@@ -486,12 +492,13 @@ def _operator_behind(argument: Argument) -> Meaning | None:
     return argument
 
 
-def _is_outsider(choice: Node) -> bool:
+def is_outsider(choice: Node) -> bool:
     """Whether this is `CHOOSE x : x \\notin S`, which TLC's users replace by a model value."""
     return choice.args[0].name == "\\notin" and choice.args[0].args[0].name == choice.name
 
 
-def _selected(node: Node, selectors: Sequence[Node]) -> Node | None:
+def select_part(node: Node, selectors: Sequence[Node]) -> Node | None:
+    """The operand or labelled part that `!1` or `!name` selects, if there is one."""
     for selector in selectors:
         operands = node.args if node.kind in ("and", "or", "call") and (not node.name or len(node.args) < 3) else ()
         labelled = [one for one in (node, *operands) if one.kind == "label" and one.name == selector.name]

@@ -1,0 +1,125 @@
+"""The way out for a TLA+ model whose typed translation cannot give its verdict: the general representation.
+
+The translation is tried first, since its search is far faster. A violation that it finds stands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.origin import ForeignPath
+from pyspec.run.reports.outcomes import NOT_TRANSLATED
+from pyspec.run.reports.report import of_result
+from pyspec.run.reports.schema import ContextFields, Report
+from pyspec.run.search import tla
+from pyspec.run.search.request import Request
+
+if TYPE_CHECKING:
+    from pyspec.tla.general.checking import Checked
+
+MISMATCH = "W0720"
+#: A search of so many states shows whether the general representation can check what the translation left out.
+TRIAL_STATES = 200
+
+
+def _describe(problem: Mapping[str, Any]) -> str:
+    place = f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and problem["line"] > 1 else ""
+    return f"{problem['message'].removeprefix('cannot translate this: ')}{place}"
+
+
+def _write_note(reason: str) -> str:
+    return f"checked without types, which is slower, because of the translation: {reason}"
+
+
+def explain_refusal(refusal: SpecError) -> str:
+    """The note for a model whose translation raised an error. Raises that, unless a limit of ours caused it."""
+    from pyspec.tla.loading import is_limit
+
+    problem = refusal.diagnostics[0]
+    if not is_limit(problem):
+        raise refusal
+    return _write_note(_describe({"message": problem.message, "file": problem.span.file, "line": problem.span.line}))
+
+
+def _list_warnings(report: Report, code: str) -> list[Any]:
+    return [warning for warning in report["warnings"] if warning["code"] == code]
+
+
+def _require_plain(model: str | None, flaws: tuple[str, ...], path: str) -> None:
+    if model not in (None, "ci"):
+        raise error("E0709", f"{Path(path).stem} has no model {model}", hint="its only model is ci")
+    if flaws:
+        raise error("E0710", f"{Path(path).stem} has no flaw {flaws[0]}")
+
+
+def _to_report(checked: Checked, path: str, context: ContextFields) -> Report:
+    from pyspec.model.instances.instance import describe_constants
+
+    instance, result, scope = checked
+    common: ContextFields = {"constants": describe_constants(instance), "notes": list(result.notes)}
+    return {**of_result(result, path), **common, **context, **scope.to_json()}
+
+
+def _search(request: Request, note: str) -> Report:
+    from pyspec.tla.general.checking import check
+    from pyspec.tla.loading import read_config
+
+    _require_plain(request.model, request.flaws, request.path)
+    files = tla.model(tla.with_constants(request.path, request.consts))
+    checked = check(files, read_config(files), request, [note], request.without)
+    context: ContextFields = {
+        "known_mistakes": [],
+        "asked": list(request.only or ()),
+        "each": request.keep_going or bool(request.only),
+        "files": list(files.files()),
+    }
+    return _to_report(checked, request.path, context)
+
+
+def search_either_way(request: Request, typed: Callable[[], Report], progress: Any = None) -> Report:
+    """The report of `typed`, which searches the translation, or else that of a search without types."""
+    if not isinstance(request.path, ForeignPath):
+        return typed()
+    request = replace(request, progress=progress)
+    needs_native = bool(request.engine == "native" or request.checkpoint or request.resume or request.ranks)
+    try:
+        report = typed()
+    except SpecError as refusal:
+        note = explain_refusal(refusal)
+        if needs_native:
+            hint = "it may be checked without types, but not with --engine native, --checkpoint, --resume or --mpi"
+            raise SpecError([replace(refusal.diagnostics[0], hint=hint)]) from None
+        return _search(request, note)
+    if report["verdict"] == "violated" or report["stopped_by"]:
+        return report
+    omitted = _list_warnings(report, NOT_TRANSLATED)
+    if omitted and not needs_native and _checks_more(request, len(omitted)):
+        return _search(request, _write_note(_describe(omitted[0])))
+    return report
+
+
+def _checks_more(request: Request, omitted: int) -> bool:
+    try:
+        trial = _search(replace(request, max_states=TRIAL_STATES, progress=None), "")
+    except SpecError:
+        return False
+    return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
+
+
+def walk_generally(
+    path: str, refusal: SpecError, without: tuple[str, ...], *, runs: int, steps: int, seed: int
+) -> Report:
+    """The report on random walks of a model whose translation raised an error. Raises that if there is no way out."""
+    if not isinstance(path, ForeignPath):
+        raise refusal
+    from pyspec.tla.general.checking import simulate
+    from pyspec.tla.loading import read_config
+
+    files = tla.model(path)
+    note = explain_refusal(refusal)
+    checked = simulate(files, read_config(files), [note], without, runs, steps, seed)
+    return _to_report(checked, path, {"seed": seed, "runs": runs, "each": True})
