@@ -36,7 +36,7 @@ NO_CAPACITIES = {"capacity set": 1 << 16, "capacity seq": 1 << 16}
 _UNBOUNDED = ("open", "proof")
 CANNOT_HOLD = "E0030"
 #: Besides evaluation errors, the codes of what a translation cannot express or an instance cannot hold.
-_LIMITS = frozenset({NOT_TRANSLATED, "E0028", CANNOT_HOLD, "E0705", "E0712", "E0714"})
+_LIMITS = frozenset({NOT_TRANSLATED, "E0028", CANNOT_HOLD, "E0705", "E0706", "E0707", "E0712", "E0713", "E0714"})
 #: Division by zero and Assert.
 _UNMISTAKABLE = ("E0603", "E0611")
 _BEYOND = {
@@ -203,8 +203,15 @@ class Imported:
         except SpecError:
             if problem.code in _UNMISTAKABLE:
                 return problem
-        reason = _BEYOND.get(problem.code, "a value does not fit the type that was inferred for it")
-        raise error(CANNOT_HOLD, reason, problem.span, "`pyspec check` can go on without types")
+        reason = _BEYOND.get(problem.code, "the inferred types cannot express a value or an ENABLED")
+        # The position in the translation may be that of a helper, which stands for no line of the module.
+        raise error(CANNOT_HOLD, reason, Span(str(self.files)), "`pyspec check` can go on without types")
+
+    def find_doubt(self) -> Diagnostic | None:
+        """A place where TLC may stop with an error that a search of the translation does not notice."""
+        translation = self.translation(self.bounds("tight"))
+        places = [*translation.mismatches.items(), *translation.doubts.items()]
+        return Diagnostic("W0720", places[0][1], places[0][0], severity="warning") if places else None
 
     def _guess(self) -> Bounds:
         if not guessing.needs_bounds(self.translation(Bounds())):

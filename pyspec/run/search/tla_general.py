@@ -1,24 +1,28 @@
 """The way out for a TLA+ model whose typed translation cannot give its verdict: the general representation.
 
-The translation is tried first, since its search is far faster. A violation that it finds stands.
+The translation is tried first, since its search is far faster. A violation that it finds stands. The general
+representation takes over if the translation is refused, cannot hold a value, leaves a property out, or may have passed
+over a place where TLC stops with an error.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
+from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
 from pyspec.run.reports.report import of_result
-from pyspec.run.reports.schema import ContextFields, Report
+from pyspec.run.reports.schema import ContextFields, DiagnosticReport, Report
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
 
 if TYPE_CHECKING:
+    from pyspec.check.options import Progress
     from pyspec.tla.general.checking import Checked
 
 MISMATCH = "W0720"
@@ -26,13 +30,10 @@ MISMATCH = "W0720"
 TRIAL_STATES = 200
 
 
-def _describe(problem: Mapping[str, Any]) -> str:
+def _write_note(problem: DiagnosticReport) -> str:
+    """Says why a model is checked in the general representation."""
     place = f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and problem["line"] > 1 else ""
-    return f"{problem['message'].removeprefix('cannot translate this: ')}{place}"
-
-
-def _write_note(reason: str) -> str:
-    return f"checked without types, which is slower, because of the translation: {reason}"
+    return f"checked without types, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
 
 
 def explain_refusal(refusal: SpecError) -> str:
@@ -42,10 +43,10 @@ def explain_refusal(refusal: SpecError) -> str:
     problem = refusal.diagnostics[0]
     if not is_limit(problem):
         raise refusal
-    return _write_note(_describe({"message": problem.message, "file": problem.span.file, "line": problem.span.line}))
+    return _write_note(to_json(problem))
 
 
-def _list_warnings(report: Report, code: str) -> list[Any]:
+def _list_warnings(report: Report, code: str) -> list[DiagnosticReport]:
     return [warning for warning in report["warnings"] if warning["code"] == code]
 
 
@@ -80,7 +81,7 @@ def _search(request: Request, note: str) -> Report:
     return _to_report(checked, request.path, context)
 
 
-def search_either_way(request: Request, typed: Callable[[], Report], progress: Any = None) -> Report:
+def search_either_way(request: Request, typed: Callable[[], Report], progress: Progress | None) -> Report:
     """The report of `typed`, which searches the translation, or else that of a search without types."""
     if not isinstance(request.path, ForeignPath):
         return typed()
@@ -98,8 +99,16 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: A
         return report
     omitted = _list_warnings(report, NOT_TRANSLATED)
     if omitted and not needs_native and _checks_more(request, len(omitted)):
-        return _search(request, _write_note(_describe(omitted[0])))
-    return report
+        return _search(request, _write_note(omitted[0]))
+    doubt = tla.imported(request.path).find_doubt() if report["verdict"] == "holds" else None
+    if doubt is None:
+        return report
+    note = _write_note(to_json(doubt))
+    second = _search(replace(request, checkpoint=None, resume=None), note)
+    if second["verdict"] != "holds":
+        return second
+    warnings = [warning for warning in report["warnings"] if warning["code"] != MISMATCH]
+    return {**report, "warnings": warnings, "notes": [*report["notes"], f"also {note}; that never happens"]}
 
 
 def _checks_more(request: Request, omitted: int) -> bool:

@@ -18,17 +18,17 @@ def mismatches(types: Inference) -> dict[Span, str]:
     return dict(found[line] for line in sorted(found))
 
 
-def _kinds(of: Type) -> list[str]:
+def list_kinds(of: Type) -> list[str]:
     """The kinds of the values of a type, without model values, which TLC compares with anything."""
     strings = ["a string"] if any(isinstance(atom, str) for atom in of.root().atoms) else []
     return sorted({*(_WORDS[kind] for kind in of.root().kinds), *strings})
 
 
 def _mismatch(types: Inference, one: Type, other: Type) -> str | None:
-    left, right = _kinds(one), _kinds(other)
+    left, right = list_kinds(one), list_kinds(other)
     pairs = [(a, b) for a in left for b in right if a != b]
     if left == right == ["a set"]:  # inference has merged the types of their elements
-        inner = _kinds(types.part(one, "element"))
+        inner = list_kinds(types.part(one, "element"))
         return f"this may compare {inner[0]} with {inner[1]}" if len(inner) > 1 else None
     if not pairs:
         return None

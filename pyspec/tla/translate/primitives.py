@@ -8,7 +8,7 @@ from pyspec.base.source import Span
 from pyspec.tla.translate.json_text import as_json
 from pyspec.tla.translate.membership import is_large
 from pyspec.tla.translate.randomness import RANDOM_ELEMENT, RANDOM_SUBSET
-from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, literal, operation, walk
+from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, literal, may_fail, operation, walk
 
 #: operator -> the kind of its term, and its number of arguments
 _DIRECT = {
@@ -77,8 +77,11 @@ def _assertion(condition: Term, text: Term) -> Term:
 def _is_finite(of: Term) -> Term:
     if any(part.kind in ("infinite", "sequences") for part in walk([of])):
         return Term("unsupported", of.span, value="IsFiniteSet of a set that may be infinite")
+    if is_large(of) and may_fail(of):
+        return Term("unsupported", of.span, value="IsFiniteSet of a large set that may be undefined")
     finite = literal(True, of.span)
-    return finite if of.is_constant() or is_large(of) else binder("forall", Symbol("x"), of, finite)  # evaluates it
+    is_defined = is_large(of) or (of.is_constant() and not may_fail(of))
+    return finite if is_defined else binder("forall", Symbol("x"), of, finite)  # evaluates it
 
 
 def _random_subset(count: Term, of: Term) -> Term:

@@ -76,6 +76,8 @@ class Resolver:
         self.fairness = fairness  # whether any property needs it
         self.mode = _Mode()
         self.budget = MOST_TERMS
+        self.under_enabled: list[tuple[Term, bool]] = []  # each action, and whether it is that of WF or SF
+        self.patterns: list[tuple[Term, int]] = []  # the sets whose elements must be tuples of these sizes
         self.copies: Counter[Definition] = Counter()
         self.computed: dict[Operator, Value | None] = {}
         self.shared: dict[Operator, Term] = {}
@@ -366,6 +368,7 @@ class Resolver:
         inner, sets = Scope(scope), [self.term(bound.over, scope) for bound in node.bounds]
         symbols = [Symbol("_".join(bound.names)) for bound in node.bounds]
         parts = [pair for bound, symbol in zip(node.bounds, symbols) for pair in self._bind(bound, symbol, inner)]
+        self.patterns += [(over, len(bound.names)) for bound, over in zip(node.bounds, sets) if bound.unpacks]
         body = _lets(parts, self.term(node.args[0], inner))
         if node.kind == "image":
             return Term("image", node.span, (*sets, body), symbols=tuple(symbols))
@@ -440,6 +443,7 @@ class Resolver:
         targets: dict[Variable | Argument, Symbol] = {}
         with self._in_mode(next=targets, own=arg.scope.replaced):
             action = self.term(arg.node, arg.scope)
+        self.under_enabled.append((action, node.name != "\\enabled"))
         return enabled(action, list(targets.values()))
 
     def _composed(self, node: Node, first: Argument, second: Argument) -> Term:

@@ -176,3 +176,4 @@ class Translation:
     unapplied: tuple[Omission, ...] = ()  # what is given and not used, where that cannot make a pass wrong
     stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
     alias: str | None = None
+    doubts: Mapping[Span, str] = field(default_factory=dict)  # like `mismatches`, but too vague for a warning

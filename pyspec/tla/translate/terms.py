@@ -12,6 +12,7 @@ from pyspec.tla.syntax.tree import Unit
 from pyspec.tla.translate.values import Order, Table, Value, is_atom
 
 TEMPORAL = frozenset({"always", "eventually", "leads to", "WF", "SF"})
+_PARTIAL = frozenset({"apply", "choose", "div", "mod", "pow", "head", "tail", "subsequence", "max", "min", "undefined"})
 
 
 class Unsupported(SpecError):
@@ -139,6 +140,12 @@ def walk(roots: Iterable[Term]) -> Iterator[Term]:
             seen.add(term)
             yield term
             todo += term.parts()
+
+
+def may_fail(term: Term) -> bool:
+    """Whether a term, or one that a name in it stands for, has an operation that is undefined for some operands."""
+    named = [symbol.value for symbol in term.reads() if symbol.value]
+    return any(part.kind in _PARTIAL for part in walk([term, *named]))
 
 
 def parameters_in(term: Term) -> set[Parameter]:

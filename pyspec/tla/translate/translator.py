@@ -20,6 +20,7 @@ from pyspec.tla.translate import function_rules, logic_rules, set_rules
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.comparisons import mismatches
 from pyspec.tla.translate.document import Document
+from pyspec.tla.translate.doubts import find_mixtures, find_skipped_operands
 from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.infer import Inference
 from pyspec.tla.translate.layout import Comment, Doc, group
@@ -64,11 +65,13 @@ class Translator:
         with _deep_recursion(self.span):
             modules = Modules(path, libraries)
             self.behaviour = _behaviour(modules, config, {})
+            skipped = list(find_skipped_operands(self.behaviour))
             if for_proofs:
                 self.behaviour, types, self.coverage = _generalized(self.behaviour, modules, config)
             else:
                 types = _inferred(self.behaviour)
             self.mismatches = mismatches(types)
+            self.doubts = dict([*skipped, *find_mixtures(types, self.behaviour.resolver.patterns)])
             writer = _writer(self.behaviour, types, for_proofs)
             self.specification = Specification(writer, self.behaviour)
             self.specification.declare()
@@ -114,7 +117,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, alias=self.alias)
+        return replace(written, stale=self.stale, alias=self.alias, doubts=self.doubts)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:
