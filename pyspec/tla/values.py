@@ -126,4 +126,4 @@ def list_alias_changes(old: dict[str, TlaValue], new: dict[str, TlaValue]) -> li
     """One line for each part of the fields of an ALIAS that a step changes."""
     absent = "(undefined)"
     lines = [line for name in old | new for line in changes(name, old.get(name, absent), new.get(name, absent))]
-    return lines or ["(no field of the ALIAS changes)"]
+    return lines or ["(nothing that is shown changes)"]

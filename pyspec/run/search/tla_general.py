@@ -30,7 +30,7 @@ MISMATCH = "W0720"
 TRIAL_STATES = 200
 
 
-def _write_note(problem: DiagnosticReport) -> str:
+def write_note(problem: DiagnosticReport) -> str:
     """Says why a model is checked in the general representation."""
     place = f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and problem["line"] > 1 else ""
     return f"checked without types, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
@@ -43,7 +43,7 @@ def explain_refusal(refusal: SpecError) -> str:
     problem = refusal.diagnostics[0]
     if not is_limit(problem):
         raise refusal
-    return _write_note(to_json(problem))
+    return write_note(to_json(problem))
 
 
 def _list_warnings(report: Report, code: str) -> list[DiagnosticReport]:
@@ -99,11 +99,11 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: P
         return report
     omitted = _list_warnings(report, NOT_TRANSLATED)
     if omitted and not needs_native and _checks_more(request, len(omitted)):
-        return _search(request, _write_note(omitted[0]))
+        return _search(request, write_note(omitted[0]))
     doubt = tla.imported(request.path).find_doubt() if report["verdict"] == "holds" else None
     if doubt is None:
         return report
-    note = _write_note(to_json(doubt))
+    note = write_note(to_json(doubt))
     second = _search(replace(request, checkpoint=None, resume=None), note)
     if second["verdict"] != "holds":
         return second

@@ -26,7 +26,7 @@ from pyspec.tla.translate.terms import Symbol, Unsupported
 
 #: What a text gives: a Python Boolean; a value; a value that may be lazy; or, for an action, the steps.
 Mode = Literal["test", "value", "lazy", "steps"]
-NO_STATE = "None"
+NO_STATE = "NO_STATE"
 MOST_DEPTH = 24  # of expressions in one function; Python's parser takes 200 parentheses
 MOST_EXPRESSIONS = 1_000_000
 MOST_OPEN_CALLS = 1000
@@ -101,6 +101,7 @@ class Compiler:
         self.slots: dict[Variable | Argument, int] = {one: slot for slot, one in enumerate(scopes.variables)}
         #: The steps of the next-state relation from a state, once that is compiled.
         self.successors: Callable[[Value], Iterable[Partial]] = lambda _: ()
+        self.random_choices: list[Span] = []  # those that are replaced by all their values
         self._rules = rules
         self._built_in = built_in
         self._steps = steps
@@ -329,6 +330,7 @@ class Compiler:
         bindings = []
         # A definition between RECURSIVE F(_) and F may call F, which may use cells that do not exist yet.
         declared = {unit.name for unit in let.units if isinstance(unit, Declaration)}
+        used = self.levels.list_used(let)
         inner = Scope(scope)
         for unit in let.units:
             inner.names |= self.names.scopes.definitions(unit, let.units, inner)
@@ -338,7 +340,7 @@ class Compiler:
                 continue
             operator.lets = {}
             waits = any(self._is_later(name, unit, let) for name in declared)
-            if place is None or unit.parameters or waits:
+            if place is None or unit.parameters or waits or unit.name not in used:
                 continue
             level = self.levels.of_meaning(operator)
             if level and not level & (ACTION | TEMPORAL):

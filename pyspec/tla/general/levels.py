@@ -164,11 +164,16 @@ class Levels:
         if node.kind == "except":
             return self._all_uses(node.args[:-1]) | _without(self._find_uses(node.args[-1]), "@")
         if node.kind == "let":
-            return self._through_definitions(node, uses)
+            return _without(self._through_definitions(node), (unit.name for unit in node.units))
         bound = node.names if node.kind == "lambda" else [name for bound in node.bounds for name in bound.names]
         return _without(uses, bound) | self._all_uses([bound.over for bound in node.bounds])
 
-    def _through_definitions(self, let: Node, uses: set[Use]) -> set[Use]:
+    def list_used(self, let: Node) -> set[str | Node]:
+        """The names that the body of a LET uses, directly or through its definitions."""
+        return {name for name, _ in self._through_definitions(let)}
+
+    def _through_definitions(self, let: Node) -> set[Use]:
+        uses = self._all_uses(let.args)
         defined = {unit.name: unit for unit in let.units if isinstance(unit, Definition)}
         if any(isinstance(unit, Instance) for unit in let.units):
             uses |= {("TLCGet", False), ("\\prime", False)}  # its definitions are not looked at, so assume the most
@@ -179,4 +184,4 @@ class Levels:
                 more = {(use, enabled or inner) for use, inner in self._uses_of_unit(defined[name])} - uses
                 uses |= more
                 todo += more
-        return _without(uses, defined)
+        return uses

@@ -289,6 +289,8 @@ class Model:
             self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
         if reward := config.reward:
             self.unapplied.append(Omission(f"_RL_REWARD {reward.text}", "it only guides TLC's walks", reward.span))
+        for span in self.compiler.random_choices[:1]:
+            self.unapplied.append(Omission("the random choices", "every value that they can have is searched", span))
         definitions = (operator.definition for operator in self.compiler.names.used)
         names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
         for printer in sorted(names & {"Print", "PrintT"}):

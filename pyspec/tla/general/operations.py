@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NoReturn
 
@@ -300,6 +301,23 @@ def is_prefix(first: Value, second: Value) -> bool:
 def to_string(value: Value) -> Value:
     """ToString."""
     return STRINGS[text(to_printed(value))]
+
+
+def to_json(value: Value) -> Value:
+    """ToJson and its variants, as the community module writes them."""
+
+    def convert(part: Value) -> object:
+        if type(part) is frozenset:
+            return [convert(item) for item in ORDERED[part]]
+        if type(part) is Function and part.domain.is_sequence:
+            return [convert(item) for item in part.row]
+        if type(part) is Function:
+            return {key.text if type(key) is String else describe(key): convert(item) for key, item in part.items()}
+        if isinstance(part, Lazy):
+            raise Beyond("an infinite or very large set or function is written as JSON")
+        return part if type(part) is int else TRUTH.get(part, part.text)
+
+    return STRINGS[json.dumps(convert(value), separators=(",", ":"))]
 
 
 # TLC's registers

@@ -60,7 +60,7 @@ _TEMPLATES = {
     "Append": ("append({}, {})", "vv", "v"),
     "SubSeq": ("subsequence({}, {}, {})", "vvv", "v"),
     "ToString": ("to_string({})", "v", "v"),
-    "TLCGet": ("get_register({})", "v", "v"),
+    **dict.fromkeys(("ToJson", "ToJsonArray", "ToJsonObject"), ("to_json({})", "v", "v")),
     "TLCSet": ("set_register({}, {})", "vv", "t"),
     "Values_": ("values_of({})", "v", "v"),
     "IsPrefix_": ("is_prefix({}, {})", "vv", "t"),
@@ -123,6 +123,12 @@ def _assertion(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> C
     return Code(f"({_emit(c, condition, place, 'test')} or {failure})", "test")
 
 
+def _get_register(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
+    key = use.arguments[0]
+    text = c.marked(f"get_register({_emit(c, key, place, 'value')})", span, place)
+    return Code(f"({text} + 1)" if place.primed and key.node.value == "level" else text, "value")
+
+
 def _applied(c: Compiler, operator: Argument, names: Sequence[str], span: Span, place: Place, mode: Mode) -> str:
     """An operator argument, applied to the values of Python variables."""
     scope = Scope(None, {name: Held(Symbol(name)) for name in names})
@@ -179,6 +185,7 @@ _SPECIAL: dict[tuple[str, int], Callable[[Compiler, Use, Span, Place, Mode], Cod
     **dict.fromkeys((("FoldSet_", 3), ("FoldAny_", 3), ("FoldSeq_", 3)), _fold),
     ("\\union", 1): _flatten,
     ("Assert", 2): _assertion,
+    ("TLCGet", 1): _get_register,
     ("Select_", 2): _select,
     ("\\prime", 1): _prime,
     ("\\unchanged", 1): _unchanged,

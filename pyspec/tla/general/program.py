@@ -10,6 +10,7 @@ import functools
 import itertools
 import re
 import traceback
+import warnings
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -67,7 +68,7 @@ class Program:
 
     def __init__(self) -> None:
         self.space: dict[str, Any] = {**vars(values), **vars(lazy), **vars(operations)}
-        self.space |= {"partial": functools.partial, "product": itertools.product}
+        self.space |= {"partial": functools.partial, "NO_STATE": {}}
         self.definitions: dict[str, tuple[str, Span]] = {}  # the operator that a function stands for
         self._numbers = itertools.count()
         self._routines: dict[str, Routine] = {}
@@ -128,7 +129,9 @@ class Program:
         file = f"{_FILE}{len(self._sources)}>"
         self._sources[file] = source.split("\n")
         self._unloaded = []
-        exec(compile(source, file, "exec"), self.space)  # the module's own words appear only as constants
+        with warnings.catch_warnings(action="ignore", category=SyntaxWarning):  # a module may have `1[2]`
+            code = compile(source, file, "exec")
+        exec(code, self.space)  # the module's own words appear only as constants
         for cell, name in self._cells:
             cell[2] = self.space[name]
         self._cells = []

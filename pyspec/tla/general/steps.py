@@ -16,7 +16,7 @@ from pyspec.tla.general.levels import ACTION, STATE, Held
 from pyspec.tla.general.names import Use
 from pyspec.tla.general.operations import Partial
 from pyspec.tla.general.values import Beyond, Value
-from pyspec.tla.syntax.tree import Node
+from pyspec.tla.syntax.tree import Bound, Node
 from pyspec.tla.translate.scopes import Argument, Operator, Scope, Variable
 
 MOST_BLOCKS = 10  # around a conjunct; Python allows 20 loops, and one quantifier may add several
@@ -116,7 +116,7 @@ def _straight_use(
         return _keep(c, use.arguments[0], span, tests, place)
     if meaning is None and use.name in ("\\eq", "\\in", "\\subseteq"):
         slot = _find_target(c, use.arguments[0], place, primed=place.assigns == STATE)
-        if slot is not None and use.name != "\\eq":
+        if slot is not None and (use.name != "\\eq" or _find_choices(c, use.arguments[1], "RandomElement")):
             return None
         if slot is not None:
             value = c.emit(use.arguments[1].node, use.arguments[1].scope, place, "value")
@@ -134,7 +134,7 @@ def _branching(c: Compiler, first: Argument, rest: list[Argument], place: Place,
         return _conjunction(c, parts, place, blocks + 1, end)
 
     if node.kind == "exists":
-        heads, elements, inner = loops(c, node.bounds, scope, place)
+        heads, elements, inner = loops(c, _without_sampling(c, node.bounds, scope), scope, place)
         body = _conjunction(c, [Argument(node.args[0], inner), *rest], place, blocks + len(elements), end)
         return [*heads, *indent(body, len(elements))]
     if node.kind == "forall":
@@ -148,8 +148,10 @@ def _branching(c: Compiler, first: Argument, rest: list[Argument], place: Place,
         return _for_each(c, _compose(c, use, place), rest, place, blocks, end)
     if use and use.name != "\\implies":
         slot = _find_target(c, use.arguments[0], place, primed=place.assigns == STATE)
-        over = c.emit(use.arguments[1].node, use.arguments[1].scope, place, "lazy")
-        over = over if use.name == "\\in" else f"Subsets({over})"
+        random = {"\\eq": "RandomElement", "\\in": "RandomSubset"}.get(use.name, "")
+        choices = _find_choices(c, use.arguments[1], random) or use.arguments[1]
+        over = c.emit(choices.node, choices.scope, place, "lazy")
+        over = f"Subsets({over})" if use.name == "\\subseteq" else over
         text = f"assign_each({place.next}, {slot}, {over})"
         return _for_each(c, c.marked(text, node.span, place), rest, place, blocks, end)
     if rest:  # each branch would need its own copy of the rest
@@ -188,6 +190,23 @@ def _compose(c: Compiler, use: Use, place: Place) -> str:
         ends = call_steps(c, second, replace(place, now=between), place.next)
         routine.lines = [f"for {between} in {call_steps(c, first, replace(place, own=()), '{}')}: yield from {ends}"]
     return routine.call()
+
+
+# Random choices. Only where more choices give more steps are all taken, which covers every run of TLC.
+
+
+def _find_choices(c: Compiler, term: Argument, operator: str) -> Argument | None:
+    """The set that an expression chooses from, if it is a use of this random operator."""
+    use = c.names.resolve(term.node, term.scope)
+    if not use or use.meaning is not None or use.name != operator or not use.arguments:
+        return None
+    c.random_choices.append(term.node.span)
+    return use.arguments[-1]
+
+
+def _without_sampling(c: Compiler, bounds: Sequence[Bound], scope: Scope) -> list[Bound]:
+    choices = [_find_choices(c, Argument(bound.over, scope), "RandomSubset") for bound in bounds]
+    return [replace(bound, over=whole.node) if whole else bound for bound, whole in zip(bounds, choices, strict=True)]
 
 
 # Variables
@@ -294,7 +313,7 @@ class Splitter:
             if node.kind == "or" or (node.kind in ("and", "label") and len(node.args) == 1):
                 return [line for arg in node.args for line in self.split(Argument(arg, scope), label, bound, place)]
             if node.kind == "exists":
-                heads, elements, inner = loops(c, node.bounds, scope, place)
+                heads, elements, inner = loops(c, _without_sampling(c, node.bounds, scope), scope, place)
                 deeper = replace(place, depth=place.depth + len(elements))
                 body = self.split(Argument(node.args[0], inner), label, [*bound, *elements], deeper)
                 return [*heads, *indent(body, len(elements))]

@@ -78,8 +78,10 @@ def _list_overridden(merge: Term) -> Iterator[Term]:
 
 def find_mixtures(types: Inference, patterns: Iterable[tuple[Term, int]]) -> Iterator[Doubt]:
     """The places where values of different kinds may meet: in a set, inside compared values, or in a tuple pattern."""
+    equations = (term for term in types.known if isinstance(term, Term) and term.kind == "eq")
+    with_empty = {term.span for term in equations if any(map(_is_empty, term.args))}  # the sizes decide these
     for one, other, span in types.comparisons:
-        if _is_compound(one) and _is_compound(other) and _has_mixed_parts(shape_of(one), set()):
+        if span not in with_empty and _is_compound(one) and _is_compound(other) and _has_mixed_parts(shape_of(one), set()):
             yield span, "the values that this compares may have parts of different kinds"
     judged: set[Shape] = set()
     for term, of in list(types.known.items()):
@@ -95,6 +97,10 @@ def find_mixtures(types: Inference, patterns: Iterable[tuple[Term, int]]) -> Ite
     for over, size in patterns:
         if over in types.known and not _has_only_tuples(types.element(over), size):
             yield over.span, "an element of this may not fit the tuple of names"
+
+
+def _is_empty(term: Term) -> bool:
+    return meaning(term).kind in ("set", "tuple") and not meaning(term).args
 
 
 def _has_only_tuples(of: Type, size: int) -> bool:
