@@ -32,8 +32,12 @@ TRIAL_STATES = 200
 
 def write_note(problem: DiagnosticReport) -> str:
     """Says why a model is checked in the general representation."""
-    place = f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and problem["line"] > 1 else ""
-    return f"checked without types, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
+    place = (
+        f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and (problem["line"] or 0) > 1 else ""
+    )
+    return (
+        f"checked without types, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
+    )
 
 
 def explain_refusal(refusal: SpecError) -> str:

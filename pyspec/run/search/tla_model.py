@@ -10,18 +10,18 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import VerdictScope
-from pyspec.check.options import SearchOptions
-from pyspec.run.reports.diagnostics import to_json
-from pyspec.run.search.tla_general import MISMATCH, explain_refusal, write_note
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_search, scope_of_walks
+from pyspec.check.options import SearchOptions
 from pyspec.check.statemodel import Choice, Engine, StateModel
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import Assessment, CheckResult
+from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.search import tla
+from pyspec.run.search.tla_general import MISMATCH, explain_refusal, write_note
 from pyspec.tla.loading import NO_CAPACITIES, ModelOrigin
 
 

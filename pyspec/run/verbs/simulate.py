@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.deadline import refusing_after, seconds_left
-from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.outcomes import RunResult
@@ -16,6 +16,7 @@ from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import load
+from pyspec.run.search.tla_general import walk_generally
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -113,9 +114,12 @@ def walk_model(
     overrides = dict(as_constants(consts))
     path = tla.fitted(path, "roomy", overrides.items())
     with refusing_after(max_seconds):
-        instance = instantiate(load(path), model, overrides, as_names(flaws))
-        origin = instance.spec.origin
-        walked = origin.in_original_terms(origin.searched(instance, overrides, walk)) if origin else walk(instance)
+        try:
+            instance = instantiate(load(path), model, overrides, as_names(flaws))
+            origin = instance.spec.origin
+            walked = origin.in_original_terms(origin.searched(instance, overrides, walk)) if origin else walk(instance)
+        except SpecError as refusal:
+            return walk_generally(path, refusal, without, runs=runs, steps=steps, seed=seed)
     scope = scope_of_walks(select(instance), walked, runs, seed)
     context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
     return {**of_result(walked, path), **context, **scope.to_json()}

@@ -100,7 +100,9 @@ def check(
             partial=is_partial,
         )
         scope = scope_of_search(presenter.instance, result)
-        assumed = [f"the permutations in {name} map behaviours to behaviours, as TLC assumes" for name in result.symmetry]
+        assumed = [
+            f"the permutations in {name} map behaviours to behaviours, as TLC assumes" for name in result.symmetry
+        ]
         if lively and model.assumed:
             places = dict.fromkeys(describe_place(span) for _, span, _ in model.assumed)
             assumed.append(f"for liveness, the conjuncts of the specification at {', '.join(places)}")
@@ -147,7 +149,9 @@ def simulate(
         claims = _select(model, None, without)
         found = take_walks(model, claims, runs, steps, seed, seconds_left(None))
         found.undecided = {claim: "not tried: no run is infinite" for claim in claims if claim.kind == "temporal"}
-        model.omissions += [Omission(name.text, "it needs a complete search", name.span) for name in config.postconditions]
+        model.omissions += [
+            Omission(name.text, "it needs a complete search", name.span) for name in config.postconditions
+        ]
         presenter = Presenter(model, found, files.files(), (*files.outdated_copies(), *notes))
         result = presenter.make_result(claims, ("unknown", f"sampled: {runs} runs, seed {seed}"))
         result = replace(result, seconds=time.monotonic() - began)

@@ -196,7 +196,9 @@ class Compiler:
 
     # Definitions
 
-    def _operator(self, operator: Operator, arguments: Sequence[Argument], span: Span, place: Place, mode: Mode) -> Code:
+    def _operator(
+        self, operator: Operator, arguments: Sequence[Argument], span: Span, place: Place, mode: Mode
+    ) -> Code:
         definition = operator.definition
         if len(arguments) != len(definition.parameters):
             return self.refuse(f"`{definition.name}` takes {len(definition.parameters)} arguments", span, place, mode)
@@ -229,7 +231,9 @@ class Compiler:
         finally:
             self._open_calls -= 1
 
-    def call(self, operator: Operator, arguments: Sequence[Argument], span: Span, place: Place, mode: Mode) -> str | None:
+    def call(
+        self, operator: Operator, arguments: Sequence[Argument], span: Span, place: Place, mode: Mode
+    ) -> str | None:
         """The call of the function that all such uses of a definition share; None if it needs a copy."""
         if operator in self._copied:
             return None
@@ -348,7 +352,9 @@ class Compiler:
                     routine.lines = [f"return {self._body(operator, inner, place.inside(), 'lazy')}"]
                 name = self.program.local()
                 states = (place.now, place.next)
-                inner.names[unit.name] = Held(Symbol(name), level=level, is_cell=True, states=states, otherwise=operator)
+                inner.names[unit.name] = Held(
+                    Symbol(name), level=level, is_cell=True, states=states, otherwise=operator
+                )
                 bindings.append(f"({name} := {routine.cell()})")
         return bindings, inner
 

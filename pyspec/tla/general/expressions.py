@@ -127,7 +127,9 @@ def _function(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -
 
 def _apply(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> Code:
     function = c.emit(node.args[0], scope, place, "lazy")
-    return Code(c.marked(f"{function}[{c.emit(node.args[1], scope, place, 'value')}]", node.span, place, "apply"), "value")
+    return Code(
+        c.marked(f"{function}[{c.emit(node.args[1], scope, place, 'value')}]", node.span, place, "apply"), "value"
+    )
 
 
 def _except(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> Code:
@@ -168,7 +170,9 @@ def _set(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> Cod
 
 
 def _tuple(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> Code:
-    return Code(f"{c.program.constant(SEQUENCES[len(node.args)])}[{row(_all(c, node, scope, place, 'value'))}]", "value")
+    return Code(
+        f"{c.program.constant(SEQUENCES[len(node.args)])}[{row(_all(c, node, scope, place, 'value'))}]", "value"
+    )
 
 
 def _fields(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> tuple[str, str]:

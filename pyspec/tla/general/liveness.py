@@ -151,7 +151,9 @@ def _decide(explored: Explored, claim: Claim, products: Products, is_whole: bool
         return
     # Fairness of the steps of the specification leaves some behaviour, but that of other actions may leave none.
     if not explored.at_limit and assumed != ltl.TRUE and find(ltl.TRUE) is None:
-        judge.found.undecided[claim] = "no behaviour satisfies the fairness and the other conjuncts of the specification"
+        judge.found.undecided[claim] = (
+            "no behaviour satisfies the fairness and the other conjuncts of the specification"
+        )
     elif explored.at_limit:
         holds = PropertyResult(claim.name, claim.kind, "holds", "")
         result = within_limit(holds, [Obligation(assumed, formula) for formula in claim.formulas], products)

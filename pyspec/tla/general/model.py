@@ -142,13 +142,17 @@ class Model:
             holds = self._decide(assumption, scope) if id(scope.replaced) in instances else True
             name = assumption.name or "ASSUME"
             if holds is False:
-                self.omissions.append(Omission(name, "this assumption of an instanced module is false", assumption.span))
+                self.omissions.append(
+                    Omission(name, "this assumption of an instanced module is false", assumption.span)
+                )
             elif holds is not True and may_refine and scope.replaced:
                 reason = "a refinement may need this assumption of an instanced module, which cannot be evaluated"
                 self.omissions.append(Omission(name, reason, assumption.span))
             elif holds is not True:
                 reason = "in an instanced module, and neither evaluated nor assumed"
-                self.unapplied.append(Omission(f"the ASSUME at {describe_place(assumption.span)}", reason, assumption.span))
+                self.unapplied.append(
+                    Omission(f"the ASSUME at {describe_place(assumption.span)}", reason, assumption.span)
+                )
 
     # The behaviour
 

@@ -369,7 +369,9 @@ def keep(now: Sequence[Value], known: Partial, variables: tuple[int, ...]) -> Pa
     return after
 
 
-def conjoin(steps: Callable[[Partial, Value], Iterator[Partial]], known: Partial, items: Iterable[Value]) -> list[Partial]:
+def conjoin(
+    steps: Callable[[Partial, Value], Iterator[Partial]], known: Partial, items: Iterable[Value]
+) -> list[Partial]:
     """`\\A` around an action: the conjunction of `steps` for each item."""
     results = [known]
     for item in items:

@@ -75,7 +75,9 @@ def emit_built_in(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -
     name, arguments = use.name, use.arguments
     if name in _TEMPLATES and len(_TEMPLATES[name][1]) == len(arguments):
         template, modes, result = _TEMPLATES[name]
-        operands = [_emit(c, argument, place, _MODES[letter]) for argument, letter in zip(arguments, modes, strict=True)]
+        operands = [
+            _emit(c, argument, place, _MODES[letter]) for argument, letter in zip(arguments, modes, strict=True)
+        ]
         return Code(c.marked(template.format(*operands), span, place), _MODES[result])
     if (name, len(arguments)) in _SPECIAL:
         return _SPECIAL[name, len(arguments)](c, use, span, place, mode)

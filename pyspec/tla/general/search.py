@@ -15,7 +15,7 @@ from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import SearchOptions
 from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
 from pyspec.tla.general.liveness import Explored, decide_liveness
-from pyspec.tla.general.model import DEADLOCK, Claim, Model, State
+from pyspec.tla.general.model import DEADLOCK, Claim, Model
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.symmetry import Keys, Permutation
 from pyspec.tla.general.values import REGISTERS, forget_orders

@@ -208,7 +208,7 @@ def equal(left: Value, right: Value) -> bool:
         if kind is int or kind is String or kind is Boolean:
             return left == right  # type: ignore[no-any-return]  # both are of one plain type
         if kind is frozenset and len(left) != len(right):
-            ORDERED[left], ORDERED[right]  # noqa: B018 - TLC sorts both, which may fail
+            ORDERED[left], ORDERED[right]
             return False
     one = RANKS[left]
     other = RANKS[right]

@@ -81,13 +81,20 @@ def find_mixtures(types: Inference, patterns: Iterable[tuple[Term, int]]) -> Ite
     equations = (term for term in types.known if isinstance(term, Term) and term.kind == "eq")
     with_empty = {term.span for term in equations if any(map(_is_empty, term.args))}  # the sizes decide these
     for one, other, span in types.comparisons:
-        if span not in with_empty and _is_compound(one) and _is_compound(other) and _has_mixed_parts(shape_of(one), set()):
+        if (
+            span not in with_empty
+            and _is_compound(one)
+            and _is_compound(other)
+            and _has_mixed_parts(shape_of(one), set())
+        ):
             yield span, "the values that this compares may have parts of different kinds"
     judged: set[Shape] = set()
     for term, of in list(types.known.items()):
         if not isinstance(term, Term):
             continue
-        if term.kind == "is" and set(list_kinds(types.term(term.args[0]))) - {_KIND_OF_TEST.get(term.value, "a function")}:
+        if term.kind == "is" and set(list_kinds(types.term(term.args[0]))) - {
+            _KIND_OF_TEST.get(term.value, "a function")
+        }:
             yield term.span, "this may test a value of another kind for membership"
         if of.root().kinds & {"set", "function"} and (shape := shape_of(of)) not in judged:
             judged.add(shape)
@@ -128,6 +135,8 @@ def _has_mixed_parts(shape: Shape, seen: set[Shape]) -> bool:
     for record in shape.records:
         for name, given in record.items():
             is_changed = ("field", name) in shape.uses or "records are functions" in shape.uses
-            by_names.setdefault((frozenset(record), name), []).append(shape.parts["field", name] if is_changed else given)
+            by_names.setdefault((frozenset(record), name), []).append(
+                shape.parts["field", name] if is_changed else given
+            )
     others = [[part] for name, part in shape.parts.items() if name[0] != "field"]
     return any(_is_mixed(places, seen) for places in (*by_names.values(), *others))

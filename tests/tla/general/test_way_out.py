@@ -53,12 +53,17 @@ CASES = {
     "a tree": Case(TREE + "Inv == Height(tree) = n", PLAIN, "holds", 4),
     "an invariant of a tree": Case(TREE + "Inv == Height(tree) < 3", PLAIN, "violated"),
     "a deadlock in a tree": Case(TREE, "INIT Init NEXT Grow", "violated"),
-    "a constraint": Case(TREE + "Inv == n < 3 \\/ Height(tree) = 3\nLow == n < 3", PLAIN + "CONSTRAINT Low", "holds", 3),
+    "a constraint": Case(
+        TREE + "Inv == n < 3 \\/ Height(tree) = 3\nLow == n < 3", PLAIN + "CONSTRAINT Low", "holds", 3
+    ),
     "an action constraint": Case(TREE + "Inv == TRUE\nLow == n' < 3", PLAIN + "ACTION_CONSTRAINT Low", "holds", 3),
     "a step property": Case(TREE + "Spec == Init /\\ [][Next]_vars\nLive == [][n' < 3]_n", TEMPORAL, "violated"),
-    "weak fairness": Case(TREE + "Spec == Init /\\ [][Next]_vars /\\ WF_vars(Grow)\nLive == <>(n = 3)", TEMPORAL, "violated"),
+    "weak fairness": Case(
+        TREE + "Spec == Init /\\ [][Next]_vars /\\ WF_vars(Grow)\nLive == <>(n = 3)", TEMPORAL, "violated"
+    ),
     "strong fairness": Case(
-        TREE + "Spec == Init /\\ [][Next]_vars /\\ \\A k \\in 0..2 : SF_vars(n = k /\\ Grow)\nLive == []<>(Height(tree) = 3)",
+        TREE
+        + "Spec == Init /\\ [][Next]_vars /\\ \\A k \\in 0..2 : SF_vars(n = k /\\ Grow)\nLive == []<>(Height(tree) = 3)",
         TEMPORAL,
         "holds",
         4,
@@ -95,7 +100,7 @@ CASES = {
     "a number and a string": Case(COUNT + 'Inv == (IF x = 2 THEN "a" ELSE x) # 7', PLAIN, "error"),
     "a number and a string that never meet": Case(COUNT + 'Inv == (IF x = 3 THEN "a" ELSE x) # 7', PLAIN, "holds", 3),
     "inside records": Case(COUNT + 'Inv == [a |-> IF x = 2 THEN "a" ELSE x] # [a |-> 7]', PLAIN, "error"),
-    "in a stored set": Case("VARIABLE s\nInit == s = {}\nNext == s' = s \\cup {1, \"a\"}\nInv == TRUE", PLAIN, "error"),
+    "in a stored set": Case('VARIABLE s\nInit == s = {}\nNext == s\' = s \\cup {1, "a"}\nInv == TRUE', PLAIN, "error"),
     "a string and Nat": Case(COUNT + 'Inv == (IF x = 2 THEN "a" ELSE x) \\in Nat \\/ x = 2', PLAIN, "error"),
     "the operand of Seq": undefined("<<>> \\in Seq(At)"),
     "the operand of SUBSET": undefined("{} \\in SUBSET At"),
@@ -109,7 +114,7 @@ CASES = {
 
 def check(path: Path, **options: Any) -> tuple[int, Any, str]:
     done = run.check(path, engine="python", cache=False, **options)
-    return done.exit_code, done.to_json()["results"][0], done.text
+    return done.exit_code, done.to_json(), done.text
 
 
 @pytest.mark.parametrize("name", CASES)
