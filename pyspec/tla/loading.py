@@ -193,12 +193,19 @@ class Imported:
         from pyspec.tla.general.checking import find_error
 
         forms = translation.variables.items()
+        states = trace.states() if trace else []
         run = [
             {translation.names[name].name: values.read(state.values()[name], form) for name, form in forms}
-            for state in (trace.states() if trace else ())
+            for state in states[-2:]
         ]
+        if problem.code == "E0608" and len(states) > guessing.MOST_CAPACITY // 2:
+            # It grows with each step. Without types that would only go on until the memory is full.
+            name = max(run[-1], key=lambda variable: len(values.text(run[-1][variable])))
+            span = next(origin.span for origin in translation.names.values() if origin.name == name)
+            message = f"the variable {name} grows beyond {guessing.MOST_CAPACITY:,} elements, which is the limit"
+            raise error("E0031", message, span, "if the state grows without end, add a CONSTRAINT")
         try:
-            if genuine := find_error(self.files, self.config, run):
+            if genuine := find_error(self.files, self.config, run, len(states)):
                 return genuine
         except SpecError:
             if problem.code in _UNMISTAKABLE:

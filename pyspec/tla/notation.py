@@ -24,7 +24,7 @@ from pyspec.tla.translate.result import UNDECIDED, MapForm, OptionForm, Translat
 
 NOT_TRANSLATED = "E0024"
 _WORST_FIRST = ("violated", "incomplete", "unknown", "holds")
-_MISMATCH = "there TLC stops with an error, and pyspec takes the values as different"
+_MISMATCH = "there TLC stops with an error, and the translation takes the values as different"
 _STALE = "the translation is what is checked; translate the algorithm again"
 
 

@@ -158,17 +158,20 @@ def simulate(
         return presenter.instance, result, scope_of_walks(presenter.instance, result, runs, seed)
 
 
-def find_error(files: ModelFiles, config: Config, run: Sequence[Mapping[str, TlaValue]]) -> Diagnostic | None:
+def find_error(
+    files: ModelFiles, config: Config, run: Sequence[Mapping[str, TlaValue]], length: int
+) -> Diagnostic | None:
     """The evaluation error that the module has at the end of a run, or without one in its initial states.
 
-    None if there is none in the last state, in the step to it or in the steps from it. Raises SpecError.
+    `run` has the last two of its `length` states. Returns None if there is no error in the last state, in the step to
+    it or in the steps from it. Raises SpecError.
     """
     with _compiled(files, config) as model:
         judge = Judge(model, model.claims, keep_going=True)
-        states = [tuple(from_printed(state[unit.name]) for unit in model.variables) for state in run[-2:]]
+        states = [tuple(from_printed(state[unit.name]) for unit in model.variables) for state in run]
         with suppress(Finished):
             try:
-                _evaluate_at(judge, states, len(run))
+                _evaluate_at(judge, states, length)
             except FAILURES as problem:
                 judge.fail(problem, model.start_span, list)
         return judge.found.error

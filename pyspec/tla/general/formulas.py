@@ -1,4 +1,4 @@
-"""Takes temporal formulas apart: into conjuncts, and into formulas of linear temporal logic over compiled predicates."""
+"""Takes temporal formulas apart: into conjuncts, and into linear temporal logic over compiled predicates."""
 
 from __future__ import annotations
 

@@ -268,7 +268,7 @@ class LazyFunction(Lazy):
         result = self.known.get(key)
         if result is None:
             if not member(key, self.keys):
-                raise KeyError(key)
+                raise Undefined(f"a function is applied to {describe(key)}, outside its domain", "E0605")
             result = self.known[key] = self.rule(self, key)
         return result
 

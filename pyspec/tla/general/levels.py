@@ -1,4 +1,4 @@
-"""Finds what an expression depends on, without expanding its definitions. The answer may be too large, never too small."""
+"""Finds what an expression depends on, without expanding definitions. It may find too much, never too little."""
 
 from __future__ import annotations
 

@@ -282,10 +282,12 @@ class Model:
             claim.formulas += ltl.flattened("and", formula)
         elif claim.kind == "step":
             claim.predicates.append(self.formulas.compile(term))
-        elif self.formulas.level(term) & (ACTION | TEMPORAL):
-            raise Unsupported("it is not a predicate on states", claim.span)
         else:
-            claim.predicates += map(self.formulas.compile, self.formulas.split_predicate(term))
+            parts = list(self.formulas.split_predicate(term))
+            # Unfolded, since an action that is an argument may end up under ENABLED.
+            if any(self.formulas.level(self.formulas.unfold(part)) & (ACTION | TEMPORAL) for part in parts):
+                raise Unsupported("it is not a predicate on states", claim.span)
+            claim.predicates += map(self.formulas.compile, parts)
 
     def _list_unused_settings(self) -> None:
         config = self.config

@@ -158,13 +158,16 @@ def intersect(left: Value, right: Value) -> Value:
     """`left \\cap right`, which may be lazy."""
     if type(left) is not frozenset and type(right) is frozenset:
         left, right = right, left
+    elif type(right) is frozenset:
+        ORDERED[left | right]  # fails if the elements cannot be compared
+        return left & right
     return select(left, lambda item: member(item, right))
 
 
 def subtract(left: Value, right: Value) -> Value:
     """`left \\ right`, which may be lazy."""
-    if type(left) is frozenset and type(right) is frozenset and right <= left:
-        ORDERED[left]  # every comparison is between its elements
+    if type(left) is frozenset and type(right) is frozenset:
+        ORDERED[left | right]  # fails if the elements cannot be compared
         return left - right
     return select(left, lambda item: not member(item, right))
 

@@ -33,6 +33,11 @@ from pyspec.tla.notation import Notation
 from pyspec.tla.translate.result import Origin, Translation
 
 
+def _text_of(value: object) -> str:
+    assert isinstance(value, Atom)
+    return value.name
+
+
 class Outline(Notation):
     """The origin of an outline. It knows the values and the explanations of the traces that were made."""
 
@@ -44,15 +49,18 @@ class Outline(Notation):
 
     def show_variable(self, variable: str, value: object) -> str:
         """The value of a variable, as TLC prints it."""
-        return printed.text(self.shown[value])
+        return _text_of(value)
 
     def changes(self, variable: str, old: object, new: object) -> list[str]:
         """One line for each part of a variable that a step changes."""
-        return list(printed.changes(variable, self.shown[old], self.shown[new]))
+        try:
+            return list(printed.changes(variable, self.shown[old], self.shown[new]))
+        except RecursionError:
+            return [f"{variable}: {_text_of(old)} -> {_text_of(new)}"]
 
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments."""
-        inner = ", ".join(printed.text(self.shown[value]) for value in arguments)
+        inner = ", ".join(map(_text_of, arguments))
         return f"{action}({inner})" if inner else action
 
     def explanation(self, trace: TraceData, prop: core.Property) -> list[str]:

@@ -183,12 +183,7 @@ class Program:
             return Diagnostic("E0029", f"{mark.subject} is read before it has a value", mark.span)
         if isinstance(problem, KeyError) and mark.role == "truth":
             return Diagnostic("E0029", f"{describe(problem.args[0])} is used as a Boolean", mark.span)
-        if isinstance(problem, KeyError):
-            key = problem.args[0]
-            if type(key) is values.String:
-                return Diagnostic("E0609", f"a record or function does not have the field {describe(key)}", mark.span)
-            return Diagnostic("E0605", f"a function is applied to {describe(key)}, outside its domain", mark.span)
-        what = "a value that is no function is applied" if mark.role == "apply" else "an operand is no integer"
+        what = "a value that is no function is applied" if mark.role == "apply" else "an operand is of the wrong kind"
         return Diagnostic("E0029", what, mark.span)
 
     def _endless(self, problem: BaseException, span: Span) -> SpecError:

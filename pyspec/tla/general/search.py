@@ -11,6 +11,7 @@ from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from functools import partial
 
+from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import SearchOptions
 from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
@@ -23,7 +24,8 @@ from pyspec.tla.general.values import REGISTERS, forget_orders
 LOOK_EVERY = 500  # generated states, between two looks at the clock and the memory
 FIRST_PAUSE = 5000  # expanded states, before the first search for a fair cycle
 GROWTH = 6  # of the graph between two such searches, so that all together cost little more than the last
-MEMORY_SHARE = 0.8  # of the machine, if no budget is given
+LIVELY_SHARE = 0.7  # of a time budget; the rest is for the search for a fair cycle
+MEMORY_SHARE = 0.5  # of the machine, if no budget is given
 
 
 class Search:
@@ -41,7 +43,8 @@ class Search:
         self._key = Keys(group, model.view if viewed else None).choose()
         self._numbers: dict[Hashable, int] = {}
         self._is_limited = bool(model.limits or model.step_limits)
-        self._ends = None if options.max_seconds is None else time.monotonic() + options.max_seconds
+        seconds = options.max_seconds and options.max_seconds * (LIVELY_SHARE if self.lively else 1)
+        self._ends = None if seconds is None else time.monotonic() + seconds
         self._memory = options.memory or MEMORY_SHARE * min(machine_memory(), memory_limit() or machine_memory())
         self._next_look = 0
 
@@ -49,17 +52,23 @@ class Search:
         """Searches until all states are expanded, or something ends it. Raises SpecError at a limit of ours."""
         found = self.found
         try:
-            with suppress(Finished):
-                self._start()
-                self._expand_all()
-                found.complete = True
-            if self.lively and (found.complete or found.stopped_by in ("states", "time")):
-                with suppress(Finished):
-                    decide_liveness(self.graph, is_whole=found.complete)
-        except KeyboardInterrupt:
-            found.stopped_by = "interrupt"
+            with time_limit(self.options.max_seconds):  # for one slow step, and for liveness
+                self._search_and_decide()
+        except (KeyboardInterrupt, OutOfTime) as stop:
+            found.stopped_by = "time" if isinstance(stop, OutOfTime) else "interrupt"
             found.complete = False
         return found
+
+    def _search_and_decide(self) -> None:
+        found = self.found
+        with suppress(Finished):
+            self._start()
+            self._expand_all()
+            found.complete = True
+        if self.lively and (found.complete or found.stopped_by in ("states", "time")):
+            with suppress(Finished):
+                decide_liveness(self.graph, is_whole=found.complete)
+            found.complete = found.complete and found.error is None
 
     def _start(self) -> None:
         for state in self.judge.list_initial():

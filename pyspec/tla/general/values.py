@@ -92,6 +92,13 @@ class Function(dict[Value, Value]):
     __eq__ = object.__eq__
     __ne__ = object.__ne__
 
+    def __missing__(self, key: Value) -> Value:
+        if type(key) is String:
+            raise Undefined(f"{describe(self)} does not have the field {describe(key)}", "E0609")
+        if self.domain.is_sequence:
+            raise Undefined(f"a sequence of length {len(self)} is applied to {describe(key)}", "E0604")
+        raise Undefined(f"a function is applied to {describe(key)}, outside its domain", "E0605")
+
 
 class Domain(dict[tuple[Value, ...], Function]):
     """The functions on one set, by their rows. A lookup makes the function if it is new."""

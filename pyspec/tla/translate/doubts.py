@@ -12,7 +12,7 @@ from pyspec.base.source import Span
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.comparisons import list_kinds
 from pyspec.tla.translate.infer import Inference
-from pyspec.tla.translate.membership import is_large
+from pyspec.tla.translate.membership import is_large, list_fields
 from pyspec.tla.translate.shapes import Shape, Type, shape_of
 from pyspec.tla.translate.terms import Term, may_fail, meaning, walk
 
@@ -41,10 +41,11 @@ def find_skipped_operands(behaviour: Behaviour) -> Iterator[Doubt]:
     # What the steps of the specification compute has been evaluated by the search anyway.
     computed = {term.span for term in walk(steps) if _is_assignment(term)}
     for action, is_fairness in behaviour.resolver.under_enabled:
+        if not is_fairness and _is_run(action, behaviour):
+            continue
         for term in walk([action]):
             if _is_assignment(term) and may_fail(term.args[1]) and not (is_fairness and term.span in computed):
-                if is_fairness or not _is_run(action, behaviour):
-                    yield term.span, "under ENABLED, this new value may be undefined"
+                yield term.span, "under ENABLED, this new value may be undefined"
 
 
 def _is_run(action: Term, behaviour: Behaviour) -> bool:
@@ -71,9 +72,12 @@ def _list_operands(large: Term) -> Iterator[Term]:
 
 
 def _list_overridden(merge: Term) -> Iterator[Term]:
-    first, second = map(meaning, merge.args)
-    if first.kind == second.kind == "record":
-        yield from (value for name, value in zip(second.value, second.args, strict=True) if name in first.value)
+    first, second = map(list_fields, merge.args)
+    written = meaning(merge.args[1])
+    if first and second and written.kind == "record":
+        yield from (value for name, value in zip(second, written.args, strict=True) if name in first)
+    elif first and second and not set(first).isdisjoint(second):
+        yield written
 
 
 def find_mixtures(types: Inference, patterns: Iterable[tuple[Term, int]]) -> Iterator[Doubt]:

@@ -229,6 +229,19 @@ def _select(w: Writer, term: Term, want: Rep) -> Code:
     return c.image(Code(name, items.rep.item), [(name, items)], w.condition(term.args[1]), "seq")
 
 
+def _domain(w: Writer, term: Term, want: Rep) -> Code:
+    if w.rep(term.args[0]).alternative("function") or not w.rep(term.args[0]).alternative("record"):
+        return w.domain_of(w.operand(term.args[0], "function"))
+    rep = w.rep(term)
+
+    def list_fields(record: Code) -> Code:
+        cases = record.rep.cases
+        names = [c.display([w.atom(name, rep.item) for name in case.fields], rep) for case in cases]
+        return c.chain([(w.is_case(record, [case]), fields) for case, fields in zip(cases, names, strict=True)])
+
+    return w.helper("fields_of", {"value": w.operand(term.args[0], "record")}, list_fields)
+
+
 RULES: dict[str, Rule] = {
     "tuple": lambda w, term, want: make_tuple(w, w.rep(term), term.args),
     "record": lambda w, term, want: make_record(w, w.rep(term), dict(zip(term.value, term.args))),
@@ -237,7 +250,7 @@ RULES: dict[str, Rule] = {
     "apply": _apply,
     "except": _except,
     "merge": _merge,
-    "domain": lambda w, term, want: w.domain_of(w.operand(term.args[0], "function")),
+    "domain": _domain,
     "values": lambda w, term, want: w.values_of(w.operand(term.args[0], "function")),
     "len": lambda w, term, want: length(sequence(w, term.args[0])),
     "head": _head,

@@ -271,6 +271,28 @@ class Inference(Solver):
     def _domain(self, term: Term) -> Type:
         return self._set_of(self.part(self._indexed(self.term(term.args[0]), lambda: True), "key"))
 
+    def _compare_sets(self, term: Term, of: Callable[[Term], Type]) -> Type:
+        """An equation or inclusion. To compare the DOMAIN of a record, its fields need not share a type."""
+        for side in term.args:
+            if side.kind == "domain" and side not in self.known:
+                self.known[side] = self._set_of(self._keys_or_fields(self.term(side.args[0])))
+        return self._compared(term, *map(of, term.args))
+
+    def _keys_or_fields(self, function: Type) -> Type:
+        keys = self.new()
+        self._indexed(function, lambda: "function" in function.root().kinds)
+
+        def update() -> bool:
+            shape, atoms = shape_of(function), keys.root().atoms
+            if "function" in function.root().kinds or "records are functions" in shape.uses:
+                return self.unify(keys, self.part(function, "key"))
+            fresh = shape.field_names() - atoms
+            atoms |= fresh
+            return bool(fresh)
+
+        self.deferred.append(update)
+        return keys
+
     def _values(self, term: Term) -> Type:
         function = self.term(term.args[0])
         return self._set_of(
@@ -346,9 +368,9 @@ _RULES: dict[str, Callable[[Inference, Term], Type]] = {
     "parameter": Inference._parameter,
     "let": Inference._let,
     "if": Inference._if,
-    "eq": lambda i, term: i._compared(term, *map(i.term, term.args)),
+    "eq": lambda i, term: i._compare_sets(term, i.term),
     "in": Inference._in,
-    "subset": lambda i, term: i._compared(term, *map(i.element, term.args)),
+    "subset": lambda i, term: i._compare_sets(term, i.element),
     "prefix": lambda i, term: i._compared(term, *map(i._sequence, term.args)),
     "range": Inference._range,
     "set": lambda i, term: i._set_of(*map(i.term, term.args)),

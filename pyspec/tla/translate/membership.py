@@ -78,12 +78,21 @@ def _used(use: Term, function: Term) -> Term:
     )
 
 
+def list_fields(term: Term) -> tuple[str, ...] | None:
+    """The fields of a term that is written as a record, or as a choice between records with the same fields."""
+    written = meaning(term)
+    if written.kind != "if":
+        return written.value if written.kind == "record" else None
+    arms = [list_fields(arm) for arm in written.args[1:] if arm.kind != "undefined"]
+    return arms[0] if arms and all(arm and set(arm) == set(arms[0] or ()) for arm in arms) else None
+
+
 def _merged(first: Term, second: Term) -> Term:
     """`first @@ second` for records whose fields are known, so that the result is a record too."""
     symbols = defined("left", first), defined("right", second)
     fields: dict[str, Term] = {}
     for symbol, record in zip(symbols, (first, second)):
-        for index, name in enumerate(meaning(record).value):
+        for index, name in enumerate(list_fields(record) or ()):
             read = operation("apply", name_of(symbol, record.span), literal(name, record.span))
             fields.setdefault(name, record.args[index] if record.kind == "record" else read)
     whole = operation("record", *fields.values(), value=tuple(fields))
@@ -92,7 +101,7 @@ def _merged(first: Term, second: Term) -> Term:
 
 def simplify(term: Term) -> None:
     """Rewrites a term in place if it tests membership in a large set, uses a function on one, or merges records."""
-    if term.kind == "merge" and all(meaning(arg).kind == "record" for arg in term.args):
+    if term.kind == "merge" and all(map(list_fields, term.args)):
         term.become(_merged(*term.args))
     if term.kind in ("apply", "domain") and is_endless(term.args[0]):
         term.become(_used(term, term.args[0]))

@@ -102,12 +102,12 @@ Same == Permutations(Node)"""
     assert (found.code, found.json["distinct"], found.json["symmetry"]) == (0, 5, [])
 
 
-def test_growth_without_end_is_an_error_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_growth_without_end_is_refused_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sampling, "WORK", 8)
     monkeypatch.setattr(bounds, "MOST_CAPACITY", 12)
     write("Grows", "EXTENDS Sequences\nVARIABLE s\nInit == s = <<>>\nNext == s' = Append(s, TRUE)")
     found = command("check Grows.tla --engine python")
-    assert found.code == 1 and "E0608" in found.out and "add a CONSTRAINT" in found.out
+    assert found.code == 2 and "the variable s grows" in found.out and "add a CONSTRAINT" in found.out
 
 
 def test_the_guess_is_the_same_each_time(command: Command) -> None:
@@ -176,7 +176,7 @@ def test_a_folder_is_searched_for_specifications_only(command: Command) -> None:
 
 
 @pytest.mark.solver
-@pytest.mark.parametrize("verb", ["check --engine python", "import --max-states 0", "prove --no-search --threads 1"])
+@pytest.mark.parametrize("verb", ["import --max-states 0", "prove --no-search --threads 1"])
 def test_commands_warn_of_a_comparison_that_tlc_refuses(command: Command, verb: str) -> None:
     write("Kinds", 'VARIABLE x\nInit == x = 0\nNext == x # "done" /\\ x\' = 1')
     found = command(f"{verb} Kinds.tla")

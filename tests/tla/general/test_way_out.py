@@ -63,7 +63,8 @@ CASES = {
     ),
     "strong fairness": Case(
         TREE
-        + "Spec == Init /\\ [][Next]_vars /\\ \\A k \\in 0..2 : SF_vars(n = k /\\ Grow)\nLive == []<>(Height(tree) = 3)",
+        + "Spec == Init /\\ [][Next]_vars /\\ \\A k \\in 0..2 : SF_vars(n = k /\\ Grow)\n"
+        + "Live == []<>(Height(tree) = 3)",
         TEMPORAL,
         "holds",
         4,
@@ -92,7 +93,8 @@ CASES = {
     ),
     "a property that is not translated": Case(COUNT + 'Inv == ToString(x) # "2"', PLAIN, "violated"),
     "fields of different kinds": Case(
-        """VARIABLE r\nInit == r = [k |-> "a", v |-> 0]\nNext == r' = [k |-> "b"]\nInv == r.k = "b" => DOMAIN r = {"k"}""",
+        """VARIABLE r\nInit == r = [k |-> "a", v |-> 0]\nNext == r' = [k |-> "b"]\n"""
+        'Inv == r.k = "b" => DOMAIN r = {"k"}',
         PLAIN,
         "holds",
         2,
@@ -145,11 +147,24 @@ def test_a_counterexample_has_the_actions_and_values_of_the_module(tmp_path: Pat
     assert "x: {<<a, {}>>} -> {<<a, {<<a, {}>>}>>}" in text
 
 
+@pytest.mark.parametrize(
+    "shape", ['DOMAIN r = {"k", "v"}', '{"k"} \\subseteq DOMAIN r', '(Either @@ [b |-> TRUE]).k = "a"']
+)
+def test_the_fields_of_a_record_keep_their_types(tmp_path: Path, shape: str) -> None:
+    body = f"""VARIABLE r
+Init == r = [k |-> "a", v |-> 0]
+Next == r' = [r EXCEPT !.v = 1]
+Either == IF r.v = 0 THEN [k |-> r.k, v |-> 1] ELSE [v |-> 0, k |-> "a"]
+Inv == r.k = "a" /\\ {shape}"""
+    code, report, text = check(write(tmp_path, body, PLAIN))
+    assert (code, report["distinct"], "without types" in text) == (0, 2, False), text
+
+
 def test_an_error_has_its_own_line(tmp_path: Path) -> None:
     body = TREE + "Inv == n < 3 \\/\n  tree.kids[3] = tree\nLast == TRUE"
     _, report, _ = check(write(tmp_path, body, PLAIN))
     (error,) = report["errors"]
-    assert (error["code"], error["line"]) == ("E0605", 12)
+    assert (error["code"], error["line"]) == ("E0604", 12)
     assert report["error_trace"]["length"] == 3
 
 
