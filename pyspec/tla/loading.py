@@ -13,6 +13,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.origin import Translated
 from pyspec.base.source import Span
 from pyspec.lang import core, load
+from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.tla import bounds as guessing
@@ -42,7 +43,7 @@ _UNMISTAKABLE = ("E0603", "E0611")
 _BEYOND = {
     "E0601": "an integer is outside the widest range that a variable can have",
     "E0608": f"a set or sequence has more than {guessing.MOST_CAPACITY:,} elements",
-    "E0612": f"a recursion is more than {guessing.MOST_DEPTH:,} calls deep",
+    "E0612": f"a recursion is more than {MOST_DEPTH:,} calls deep",
 }
 
 

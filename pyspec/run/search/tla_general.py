@@ -61,12 +61,12 @@ def _require_plain(model: str | None, flaws: tuple[str, ...], path: str) -> None
         raise error("E0710", f"{Path(path).stem} has no flaw {flaws[0]}")
 
 
-def _to_report(checked: Checked, path: str, context: ContextFields) -> Report:
+def _to_report(checked: Checked, path: str, each: bool) -> Report:
     from pyspec.model.instances.instance import describe_constants
 
     instance, result, scope = checked
-    common: ContextFields = {"constants": describe_constants(instance), "notes": list(result.notes)}
-    return {**of_result(result, path), **common, **context, **scope.to_json()}
+    context: ContextFields = {"constants": describe_constants(instance), "notes": list(result.notes), "each": each}
+    return {**of_result(result, path), **context, **scope.to_json()}
 
 
 def _search(request: Request, note: str) -> Report:
@@ -76,13 +76,8 @@ def _search(request: Request, note: str) -> Report:
     _require_plain(request.model, request.flaws, request.path)
     files = tla.model(tla.with_constants(request.path, request.consts))
     checked = check(files, read_config(files), request, [note], request.without)
-    context: ContextFields = {
-        "known_mistakes": [],
-        "asked": list(request.only or ()),
-        "each": request.keep_going or bool(request.only),
-        "files": list(files.files()),
-    }
-    return _to_report(checked, request.path, context)
+    report = _to_report(checked, request.path, each=request.keep_going or bool(request.only))
+    return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": list(files.files())}
 
 
 def search_either_way(request: Request, typed: Callable[[], Report], progress: Progress | None) -> Report:
@@ -135,4 +130,4 @@ def walk_generally(
     files = tla.model(path)
     note = explain_refusal(refusal)
     checked = simulate(files, read_config(files), [note], without, runs, steps, seed)
-    return _to_report(checked, path, {"seed": seed, "runs": runs, "each": True})
+    return {**_to_report(checked, path, each=True), "seed": seed, "runs": runs}

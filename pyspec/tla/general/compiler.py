@@ -204,6 +204,8 @@ class Compiler:
             return self.refuse(f"`{definition.name}` takes {len(definition.parameters)} arguments", span, place, mode)
         if definition.body.kind == "unbounded choose" and not arguments and is_outsider(definition.body):
             return Code(self.program.constant(MODEL_VALUES[definition.name]), "value")
+        if not arguments and definition.body.kind == "literal":
+            return Code(self.emit(definition.body, operator.scope, place, mode), mode)
         if not arguments and not self.levels.of_meaning(operator):
             if operator not in self._constants:
                 with self.program.routine(packed=True) as routine:

@@ -127,7 +127,7 @@ class Infinite(LazySet):
     def has(self, item: Value) -> bool:
         if type(item) is not (String if self.name == "STRING" else int):
             return _refuse(item, self.name)
-        return self.name != "Nat" or item >= 0
+        return self.name != "Nat" or (type(item) is int and item >= 0)
 
 
 class Interval(LazySet):

@@ -45,7 +45,7 @@ class Explored:
 
     def record_steps(self, source: int, targets: Sequence[int | None]) -> None:
         """Records the successors of the next state to expand. None stands for one beyond the limits."""
-        self.edges.append(tuple(target for target in dict.fromkeys(targets) if target not in (None, source)))  # type: ignore[misc]  # None is left out
+        self.edges.append(tuple(target for target in dict.fromkeys(targets) if target is not None and target != source))
         if None in targets:
             self.at_limit.add(source)
 

@@ -85,8 +85,8 @@ class Model:
         self._read_other_conjuncts(others)
         self.limits = [self._required("CONSTRAINT", name) for name in config.constraints]
         self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
-        self.view = config.view and self._required("VIEW", config.view)
-        self.alias = config.alias and self.formulas.compile(self._named(config.alias), "value")
+        self.view = self._required("VIEW", config.view) if config.view else None
+        self.alias = self.formulas.compile(self._named(config.alias), "value") if config.alias else None
         self.postconditions = [(name, self.formulas.compile(self._named(name))) for name in config.postconditions]
         self.symmetry = config.symmetry and self.formulas.evaluate_constant(self._named(config.symmetry))
         omissions, unapplied = lines.account()
@@ -192,7 +192,9 @@ class Model:
         return inner if inner.node.kind == "box" else None
 
     def _split(self, whole: Argument) -> tuple[list[Argument], Argument, list[Argument]]:
-        starts, boxes, others = [], [], []
+        starts: list[Argument] = []
+        boxes: list[Argument] = []
+        others: list[Argument] = []
         for term in self.formulas.list_conjuncts(whole):
             level = self.formulas.level(term)
             if level & TEMPORAL and (box := self._find_box(term)):

@@ -12,7 +12,7 @@ from pyspec.tla.general.expressions import collect, row
 from pyspec.tla.general.lazy import Infinite
 from pyspec.tla.general.levels import Held
 from pyspec.tla.general.names import Use
-from pyspec.tla.general.values import FALSE, SEQUENCES, TRUE
+from pyspec.tla.general.values import FALSE, SEQUENCES, TRUE, ModelValue, String
 from pyspec.tla.syntax.tree import Node
 from pyspec.tla.translate.scopes import Argument, Scope
 from pyspec.tla.translate.terms import Symbol
@@ -97,12 +97,14 @@ def _emit(c: Compiler, argument: Argument, place: Place, mode: Mode) -> str:
 
 def _equality(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     left, right = (_emit(c, argument, place, "value") for argument in use.arguments)
-    literal = use.arguments[1].node
+    kind = type(c.program.space.get(right))
     text = f"equal({left}, {right})"
     # The commonest guards need no call.
-    if literal.kind == "literal" and isinstance(literal.value, str):
+    if kind is ModelValue:
+        text = f"{left} is {right}"
+    elif kind is String:
         text = f"(t := {left}) is {right} or type(t) is not String and equal(t, {right})"
-    elif literal.kind == "literal" and type(literal.value) is int:
+    elif right.isdigit():
         text = f"t == {right} if type(t := {left}) is int else equal(t, {right})"
     return Code(c.marked(text if use.name == "\\eq" else f"not ({text})", span, place), "test")
 

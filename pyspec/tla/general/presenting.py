@@ -132,7 +132,7 @@ class Presenter:
             self.origin.aliases[steps] = lines
         if claim:
             self.origin.reasons[self.labels[claim]] = list(self._explain(run, claim))
-        return Trace(steps, run.loop, claim and Failing(self.labels[claim]), self.instance)
+        return Trace(steps, run.loop, Failing(self.labels[claim]) if claim else None, self.instance)
 
     def _apply_alias(self, run: Run) -> list[list[str]] | None:
         """As in TLC, a primed variable is that of the next state, and an ALIAS that fails is not applied."""
@@ -173,7 +173,10 @@ class Presenter:
         if claim in found.violations:
             trace = self._trace(found.violations[claim], claim)
             return PropertyResult(label, claim.kind, "violated", "counterexample", trace, claim.span)
-        verdict, evidence = ("unknown", found.undecided[claim]) if claim in found.undecided else passing
+        verdict, evidence = passing
+        if claim in found.undecided:
+            verdict = "unknown"
+            evidence = found.undecided[claim]
         return PropertyResult(label, claim.kind, verdict, evidence, None, claim.span, found.stranded.get(claim, 0))
 
     def make_result(self, claims: Sequence[Claim], passing: tuple[Verdict, str]) -> CheckResult:
@@ -196,7 +199,7 @@ class Presenter:
             properties=properties,
             actions=tuple(ActionCount(name, fired, span) for (name, span), fired in counts),
             error=error,
-            error_trace=found.error_run and self._trace(found.error_run, None),
+            error_trace=self._trace(found.error_run, None) if found.error_run else None,
             stopped_by=found.stopped_by,
             limited=found.limited,
         )

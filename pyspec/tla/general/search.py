@@ -73,7 +73,7 @@ class Search:
     def _start(self) -> None:
         for state in self.judge.list_initial():
             self.found.generated += 1
-            moves = partial(list, [Move(None, (), state)])
+            moves = [Move(None, (), state)].copy
             try:
                 number = self._visit(None, Move(None, (), state), 1)
             except FAILURES as problem:

@@ -107,7 +107,7 @@ def test_growth_without_end_is_refused_with_a_hint(command: Command, monkeypatch
     monkeypatch.setattr(bounds, "MOST_CAPACITY", 12)
     write("Grows", "EXTENDS Sequences\nVARIABLE s\nInit == s = <<>>\nNext == s' = Append(s, TRUE)")
     found = command("check Grows.tla --engine python")
-    assert found.code == 2 and "the variable s grows" in found.out and "add a CONSTRAINT" in found.out
+    assert found.code == 2 and "the variable s grows" in found.err and "add a CONSTRAINT" in found.err
 
 
 def test_the_guess_is_the_same_each_time(command: Command) -> None:

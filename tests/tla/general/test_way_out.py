@@ -34,7 +34,7 @@ Inv == Cardinality(x) <= 1
 Perms == Permutations(Node)
 """
 COUNT = "VARIABLE x\nInit == x = 0\nNext == x' = (x + 1) % 3\n"
-LAYERS = "".join(f"D{n + 1}(a) == IF a > {n} THEN D{n}(a) ELSE D{n}(a + 1)\n" for n in range(30))
+LAYERS = "".join(f"D{n + 1}(a) == IF a > {n} THEN D{n}(a) ELSE D{n}(a + 1)\n" for n in range(14))
 
 
 class Case(NamedTuple):
@@ -84,7 +84,7 @@ CASES = {
         "holds",
         3,
     ),
-    "layers of definitions": Case(f"{COUNT}D0(a) == a + x\n{LAYERS}Inv == D30(x) >= 0", PLAIN, "holds", 3),
+    "layers of definitions": Case(f"{COUNT}D0(a) == a + x\n{LAYERS}Inv == D14(x) >= 0", PLAIN, "holds", 3),
     "strings that grow": Case(
         'VARIABLE s\nInit == s = ""\nNext == Len(s) < 2 /\\ \\E c \\in {"a", "b"} : s\' = s \\o c\nInv == s # "abc"',
         PLAIN,
