@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 from math import inf
 from pathlib import Path
 from typing import NamedTuple
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.observe.progress import Progress
 from pyspec.observe.sources import text_lines, unfit
 
@@ -78,10 +80,14 @@ class Server:
     survived: set[int] = field(default_factory=set)  #: the gaps that a connection outlived: those were no restarts
     connections: dict[str, int] = field(default_factory=dict)  #: address -> the number of gaps before it was last seen
     clients: set[str] = field(default_factory=set)  #: the connections that are certainly not from a master
+    requesters: set[str] = field(default_factory=set)  #: the connections that have taken or used a lock
     masters: set[str] = field(default_factory=set)
     last_replicated: float = -inf
     last_written: float = -inf  #: when a client last worked on a lock
     has_releases: bool = False
+    is_pooled: bool = False  #: a holder has used its token on another connection than it took the lock on
+    began_in_use: bool = False  #: a lock was held from before the recording, or that begins with a broken connection
+    has_started: bool = False  #: the server has answered MONITOR
     first_request: int = 0  #: the line of the first attempt to take a lock
 
     def covers(self, start: float, end: float) -> bool:
@@ -99,6 +105,8 @@ def commands(server: Server, progress: Progress) -> Iterator[list[Command]]:
         for number, text in texts:
             if not (match := LINE.match(text)):
                 is_interrupted |= _is_interruption(server.path, number, text)
+                server.has_started |= text.lstrip("+").startswith("OK")
+                server.began_in_use |= server.last == -inf and text.startswith("Error: ")
                 continue
             stamp, database, client, rest = match.groups()
             time = float(stamp)
@@ -116,9 +124,25 @@ def commands(server: Server, progress: Progress) -> Iterator[list[Command]]:
             yield batch
 
 
+def recordings(source: Path) -> list[Path]:
+    """A file itself, or the files below a folder that begin like MONITOR's output. Raises SpecError if it has none."""
+    if not source.is_dir():
+        return [source]
+    found = [path for path in sorted(source.rglob("*")) if path.is_file() and _is_recording(path)]
+    if not found:
+        raise unfit("this is a folder without MONITOR output", source, f"expected {SOURCES}")
+    return found
+
+
+def _is_recording(path: Path) -> bool:
+    with suppress(SpecError):
+        for _, text in islice(text_lines(path), 10):
+            if LINE.match(text) or INTERRUPTION.match(text):
+                return True
+    return False
+
+
 def _check_kind(path: Path) -> None:
-    if path.is_dir():
-        raise unfit("this is a folder", path, f"expected {SOURCES}")
     if path.suffix in (".aof", ".rdb", ".manifest"):
         raise unfit("Redis's data files do not show who asked for a lock, or when", path, f"expected {SOURCES}")
 
@@ -145,6 +169,7 @@ def _note_connections(server: Server, batch: list[Command]) -> None:
     if len(server.connections) > CONNECTIONS:
         server.connections.clear()
         server.clients.clear()
+        server.requesters.clear()
     connections, clients = server.connections, server.clients
     gaps = len(server.gaps) - sum(one.name == GAP for one in batch)
     for _, _, client, name, words, _ in batch:
