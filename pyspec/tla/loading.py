@@ -211,9 +211,21 @@ class Imported:
         except SpecError:
             if problem.code in _UNMISTAKABLE:
                 return problem
-        reason = _BEYOND.get(problem.code, "the inferred types cannot express a value or an ENABLED")
-        # The position in the translation may be that of a helper, which stands for no line of the module.
-        raise error(CANNOT_HOLD, reason, Span(str(self.files)), "`pyspec check` can go on without types")
+        raise self._explain_limit(problem, trace, translation)
+
+    def _explain_limit(self, problem: Diagnostic, trace: Trace | None, translation: Translation) -> SpecError:
+        """Names the action that failed. The error's own position may be a helper's, which stands for no line."""
+        last = trace.steps[-1] if trace and trace.steps else None
+        action = translation.names.get(last.action or "") if last and last.state is None else None
+        if problem.code in _BEYOND:
+            reason = _BEYOND[problem.code]
+        elif translation.nested:
+            reason = f"a value of {' or '.join(translation.nested)} may be nested more deeply than its type allows"
+        else:
+            reason = "the translation cannot evaluate an ENABLED, an argument or a value"
+        span = action.span if action else Span(str(self.files))
+        message = f"in {action.name}, {reason}" if action else reason
+        return error(CANNOT_HOLD, message, span, "`pyspec check` can go on without types")
 
     def find_doubt(self) -> Diagnostic | None:
         """A place where TLC may stop with an error that a search of the translation does not notice."""

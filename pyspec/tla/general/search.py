@@ -46,7 +46,7 @@ class Search:
         seconds = options.max_seconds and options.max_seconds * (LIVELY_SHARE if self.lively else 1)
         self._ends = None if seconds is None else time.monotonic() + seconds
         self._memory = options.memory or MEMORY_SHARE * min(machine_memory(), memory_limit() or machine_memory())
-        self._next_look = 0
+        self._next_look = LOOK_EVERY
 
     def run(self) -> Findings:
         """Searches until all states are expanded, or something ends it. Raises SpecError at a limit of ours."""
@@ -156,15 +156,14 @@ class Search:
                 self.judge.close(claim)
                 if not self.options.keep_going:
                     raise Finished
-        self._look()
 
     def _look(self) -> None:
         """Tests the budgets, and reports progress."""
         found = self.found
-        if self._ends is not None and time.monotonic() > self._ends:
-            self._stop("time")
         if found.generated < self._next_look:
             return
+        if self._ends is not None and time.monotonic() > self._ends:
+            self._stop("time")
         self._next_look = found.generated + LOOK_EVERY
         forget_orders()
         if resident_memory() > self._memory:

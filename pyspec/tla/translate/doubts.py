@@ -144,3 +144,19 @@ def _has_mixed_parts(shape: Shape, seen: set[Shape]) -> bool:
             )
     others = [[part] for name, part in shape.parts.items() if name[0] != "field"]
     return any(_is_mixed(places, seen) for places in (*by_names.values(), *others))
+
+
+def is_nested(of: Type) -> bool:
+    """Whether the values of a type may have parts that contain values of their own type."""
+    finished: set[Shape] = set()
+
+    def has_cycle(place: Type, around: frozenset[Shape]) -> bool:
+        shape = shape_of(place)
+        if not _is_compound(place) or shape in finished:
+            return False
+        if shape in around or any(has_cycle(part, around | {shape}) for part in shape.parts.values()):
+            return True
+        finished.add(shape)
+        return False
+
+    return has_cycle(of, frozenset())

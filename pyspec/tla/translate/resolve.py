@@ -35,7 +35,7 @@ from pyspec.tla.translate.terms import Function, Symbol, Term, Unsupported
 from pyspec.tla.translate.values import Value
 
 MOST_TERMS = 1_500_000
-MOST_COPIES = 3000  # of one definition; more show early that layers of definitions multiply
+MOST_COPIES = 1500  # of one definition; more show early that layers of definitions multiply
 MOST_CALLS = 150  # open at once
 #: A constant whose definition has one of these is written as its value.
 _COMPUTED = frozenset({"choose", "fold", "merge", "text", "concat", "except"})

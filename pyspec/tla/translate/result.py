@@ -175,4 +175,5 @@ class Translation:
     coverage: Coverage | None = None  # of a translation for proofs
     unapplied: tuple[Omission, ...] = ()  # what is given and not used, where that cannot make a pass wrong
     stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
+    nested: tuple[str, ...] = ()  # the variables with a type that contains itself, and is cut off at some depth
     doubts: Mapping[Span, str] = field(default_factory=dict)  # like `mismatches`, but too vague for a warning

@@ -20,7 +20,7 @@ from pyspec.tla.translate import function_rules, logic_rules, set_rules
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.comparisons import mismatches
 from pyspec.tla.translate.document import Document
-from pyspec.tla.translate.doubts import find_mixtures, find_skipped_operands
+from pyspec.tla.translate.doubts import find_mixtures, find_skipped_operands, is_nested
 from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.infer import Inference
 from pyspec.tla.translate.layout import Comment, Doc, group
@@ -72,6 +72,8 @@ class Translator:
                 types = _inferred(self.behaviour)
             self.mismatches = mismatches(types)
             self.doubts = dict([*skipped, *find_mixtures(types, self.behaviour.resolver.patterns)])
+            variables = (variable.now for variable in self.behaviour.variables)
+            self.nested = tuple(symbol.name for symbol in variables if is_nested(types.symbol(symbol)))
             writer = _writer(self.behaviour, types, for_proofs)
             self.specification = Specification(writer, self.behaviour)
             self.specification.declare()
@@ -116,7 +118,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, doubts=self.doubts)
+        return replace(written, stale=self.stale, doubts=self.doubts, nested=self.nested)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

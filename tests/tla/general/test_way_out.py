@@ -182,6 +182,13 @@ def test_a_recursion_without_end_is_named_and_is_no_violation(tmp_path: Path, de
     assert "the recursion of `F` does not end" in text
 
 
+def test_a_command_that_needs_types_names_the_variable_and_the_action(tmp_path: Path) -> None:
+    done = run.import_tla(write(tmp_path, TREE + "Inv == TRUE", PLAIN), output=tmp_path / "M.pspec")
+    (error,) = done.to_json()["errors"]
+    assert (done.exit_code, error["code"], error["line"]) == (2, "E0030", 6)
+    assert error["message"].startswith("in Grow, a value of tree")
+
+
 def test_an_infinite_value_is_refused_with_its_variable(tmp_path: Path) -> None:
     code, report, _ = check(write(tmp_path, COUNT + "Step == x' = Nat", "INIT Init NEXT Step"))
     (error,) = report["errors"]
