@@ -10,20 +10,33 @@ import shutil
 import sys
 import tempfile
 from collections import Counter, deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache, partial
 from heapq import heappop
 from operator import call
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Self
 
-from pyspec.sim import clocks, files, guards, randomness, socket_module, timestamps
-from pyspec.sim.addresses import Directory
-from pyspec.sim.cleanup import COLLECTOR, muted
+from pyspec.sim import (
+    clocks,
+    files,
+    guards,
+    locks,
+    polling,
+    randomness,
+    socket_module,
+    thread_locals,
+    thread_loop,
+    threads,
+    timestamps,
+)
+from pyspec.sim.addresses import Directory, is_local
+from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
 from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
+from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.network import Link, Network
 from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
@@ -39,7 +52,8 @@ _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
 @cache
 def _patcher() -> Patcher:
     guards.install_audit_hook()
-    modules = (clocks, randomness, files, timestamps, socket_module, guards)
+    threading = (polling, locks, threads, thread_locals, thread_loop)
+    modules = (clocks, randomness, files, timestamps, socket_module, *threading, guards)
     return Patcher(patch for module in modules for patch in module.patches())
 
 
@@ -73,11 +87,12 @@ class Simulation:
         step_seconds: float = 5.0,
         version: int = MODEL_VERSION,
         sqlite_rollback: bool = False,
+        unpreempted: Collection[CodeType] = (),
     ) -> None:
         """A power loss tears writes at multiples of `sector_size`. A step may use `step_seconds` of CPU time.
 
         An earlier `version` of the model repeats the runs of earlier releases. With `sqlite_rollback`, a power loss can
-        undo the last commit of SQLite under its default settings.
+        undo the last commit of SQLite under its default settings. No thread is preempted in the code of `unpreempted`.
         """
         if isinstance(nodes, str) or not nodes or len(set(nodes)) != len(nodes):
             raise ValueError(f"nodes must be a list of different names, not {nodes!r}")
@@ -99,6 +114,7 @@ class Simulation:
         directory = Directory(list(self._machines.values()), addresses)
         self._network = Network(self._scheduler, directory, conditions or Conditions(), str(seed))
         self._run = Run(self._network, self._machines, observer)
+        self._run.unpreempted = unpreempted
         self._requests: deque[Callable[[], object]] = deque()
         self._resources: ExitStack | None = None
         self._entered = self._busy = self._stopping = False
@@ -114,15 +130,19 @@ class Simulation:
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
+            guard_loaded_libraries()
             generators = _patcher().apply(self._start)
             resources.callback(_patcher().undo)
             for generator in generators:  # they were seeded before the simulation, perhaps by the operating system
                 resources.callback(generator.setstate, generator.getstate())
                 generator.seed(f"{self.seed} shared")
+            resources.callback(setattr, CURRENT, "node_ips", CURRENT.node_ips)
+            CURRENT.node_ips = frozenset(machine.ip for machine in self._machines.values() if not is_local(machine.ip))
             COLLECTOR.take_over()
             resources.callback(COLLECTOR.hand_back)
             resources.enter_context(watchdog(self._step_seconds))
             resources.enter_context(closing_async_generators())
+            resources.callback(stop_tracing_nothing)
             resources.callback(self._end_all)
             for machine in self._machines.values():
                 self._boot(machine)
@@ -153,6 +173,11 @@ class Simulation:
     def losses(self) -> Mapping[int, Sequence[str]]:
         """Descriptions of what each power loss took from the disk, by the index of its step."""
         return self._run.losses
+
+    @property
+    def has_threads(self) -> bool:
+        """Whether any node has started a thread."""
+        return self._run.stalls.has_threads
 
     @property
     def effects(self) -> Counter[str]:
@@ -201,6 +226,15 @@ class Simulation:
     def is_up(self, node: str) -> bool:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
+
+    def stall_only_while(self, is_unchanged: Callable[[str], bool]) -> None:
+        """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""
+        self._run.stalls.is_unchanged = is_unchanged
+
+    def is_midway(self, node: str, stalls: bool = True) -> bool:
+        """Return whether a thread of the node is stalled, or holds a lock that the observer has just taken."""
+        process = self._process(self._machine(node))
+        return process is not None and ((stalls and bool(process.threads.stalled)) or process.threads.observer_met_lock)
 
     def at(self, time: float, callback: Callable[[], object]) -> None:
         """Call the callback at a virtual time, outside any node."""
@@ -367,7 +401,7 @@ class Simulation:
 
         def run(process: Incarnation) -> None:
             if process.started and not process.dead:
-                process.run("client", None, None, function, process.program)
+                process.call(function)
 
         if process is not None and process.started and not machine.reasons:
             run(process)
@@ -432,7 +466,7 @@ class Simulation:
     def _forget(self) -> None:
         self._scheduler.events.clear()
         self._requests.clear()
-        self._run.observer = None
+        self._run.observer = self._run.stalls.is_unchanged = None
         for machine in self._machines.values():
             machine.backlog.clear()
             machine.disk.files.clear()
