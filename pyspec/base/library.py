@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from pathlib import Path
 
 _PACKAGE = Path(__file__).resolve().parents[1]
@@ -27,6 +28,14 @@ def manual_page(name: str) -> str:
 def library() -> dict[str, Path]:
     """The file of each specification in the library, by name."""
     return {path.stem: path for path in sorted((home() / "specs").glob("*.pspec"))}
+
+
+def list_module_files(dotted: Sequence[str], importer: str | os.PathLike[str]) -> list[Path]:
+    """Where an `import` looks for its file, in order: beside the importer, in its `lib`, above it, in the library."""
+    relative = Path(*dotted).with_suffix(".pspec")
+    here = Path(os.path.realpath(importer)).parent
+    bundled = [home() / "specs"] if dotted[0] == "lib" else []
+    return [folder / relative for folder in (here, here / "lib", *here.parents, *bundled)]
 
 
 def in_folders() -> dict[str, str]:

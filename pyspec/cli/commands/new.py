@@ -9,6 +9,7 @@ import click
 
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
+from pyspec.base.library import home
 from pyspec.cli.output.console import make_console
 from pyspec.run.reports import exits
 from pyspec.run.reports.text import plain
@@ -75,6 +76,6 @@ def _copy(name: str, source: str) -> dict[str, str]:
             found[f"{name}.pspec"] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {name}", text, count=1)
         elif Path(file).resolve().is_relative_to(folder):
             found[Path(file).resolve().relative_to(folder).as_posix()] = text
-        else:
+        elif not Path(file).resolve().is_relative_to(home() / "specs" / "lib"):  # those are found from anywhere
             raise error("E0004", f"{source} needs {file}, which is not in its folder; copy both by hand")
     return found

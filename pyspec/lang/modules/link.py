@@ -12,6 +12,7 @@ from itertools import chain
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.library import list_module_files
 from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
@@ -241,13 +242,14 @@ def _parameters_of(file: s.File) -> tuple[s.Decl, ...]:
 
 
 def find(d: s.Import, path: Path) -> Path:
-    """The file of a module: next to the importing file, in its `lib`, or in a folder above."""
-    relative = Path(*d.path).with_suffix(".pspec")
+    """The file of a module: next to the importing file, in its `lib`, in a folder above, or in the library."""
+    candidates = list_module_files(d.path, path)
+    for candidate in candidates:
+        if candidate.is_file():
+            return candidate
     here = path.resolve().parent
-    for folder in (here, here / "lib", *here.parents):
-        if (folder / relative).is_file():
-            return folder / relative
-    names = [p.stem for folder in (here, here / "lib") if folder.is_dir() for p in folder.glob("*.pspec")]
+    bundled = [candidates[-1].parent] if d.path[0] == "lib" else []
+    names = [p.stem for folder in (here, here / "lib", *bundled) if folder.is_dir() for p in folder.glob("*.pspec")]
     raise error("E0004", f"there is no module {'.'.join(d.path)}", d.span, closest(d.path[-1], names))
 
 

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from pyspec.base.library import list_module_files
 from pyspec.base.origin import ForeignPath
 from pyspec.base.program import digest
 from pyspec.base.text import Undecodable, read_text
@@ -83,10 +84,8 @@ def _code(text: str | None) -> str:
 
 def _candidates(keyword: str, dotted: str, importer: str) -> Iterator[str]:
     """Where the linker looks for the file of an `import` or a `refines`, in its order."""
-    here = Path(os.path.realpath(importer)).parent
-    relative = Path(*re.findall(_NAME, dotted)).with_suffix(".pspec")
-    for folder in (here, here / "lib", *here.parents) if keyword == "import" else (here,):
-        yield str(folder / relative)
+    files = list_module_files(re.findall(_NAME, dotted), importer)
+    return map(str, files if keyword == "import" else files[:1])
 
 
 def _first_file(candidates: Iterator[str]) -> tuple[str | None, list[str]]:
