@@ -68,7 +68,7 @@ def show_aliases(files: str, config: Config, translation: Translation, trace: Tr
         records = states
         notes = [f"(the ALIAS {config.alias.text} cannot be evaluated to a record, so the variables are shown)"]
     first = [f"{name} = {values.text(value)}" for record in records[:1] for name, value in record.items()]
-    return [notes + first, *(_list_changes(old, new) for old, new in pairwise(records))]
+    return [notes + first, *(values.list_alias_changes(old, new) for old, new in pairwise(records))]
 
 
 def _evaluate_alias(
@@ -88,12 +88,6 @@ def _evaluate_alias(
         record = resolver.evaluator.value_with(term, given)
         if isinstance(record, Table) and record and all(map(is_atom, record)):
             yield {word_of(name): _as_text(value, order) for name, value in record.items()}
-
-
-def _list_changes(old: dict[str, values.TlaValue], new: dict[str, values.TlaValue]) -> list[str]:
-    absent = "(undefined)"
-    lines = [line for name in old | new for line in values.changes(name, old.get(name, absent), new.get(name, absent))]
-    return lines or ["(nothing that is shown changes)"]
 
 
 def _make_resolver(files: str, config: Config) -> Resolver:
