@@ -7,13 +7,14 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from pyspec.check.behaviour import compare
+from pyspec.check.behaviour import Behaviour, compare
 from pyspec.check.options import SearchOptions
 from pyspec.check.projection import Projection
 from pyspec.check.same_core import have_same_core
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.native.search.comparison import compare_natively
+from tests.library import library_spec
 
 LOCK = """protocol lock
 "Tickets."
@@ -81,6 +82,11 @@ def test_any_other_edit_is_another_core(replacements: tuple[str, ...]) -> None:
     assert not have_same_core(load_text(LOCK), load_text(edit(*replacements)))
 
 
+def summarize(behaviour: Behaviour) -> list[tuple[str, int]]:
+    """The verdict and the length of the run in each direction."""
+    return [(way.verdict, len(way.trace.steps) if way.trace else 0) for way in (behaviour.added, behaviour.removed)]
+
+
 def instances(*replacements: str, model: str = "") -> tuple[Instance, Instance]:
     old, new = (instantiate(load_text(text + model)) for text in (LOCK, edit(*replacements)))
     return old, new
@@ -101,11 +107,8 @@ def test_the_engines_agree(replacements: tuple[str, ...], model: str, verdicts: 
     old, new = instances(*replacements, model=model)
     native = compare_natively(old, new, SearchOptions())
     reference = compare(old, new, Projection(old, new))
-    assert native is not None and native.limited == reference.limited
+    assert native is not None and native.limited == reference.limited and summarize(native) == summarize(reference)
     assert (native.added.verdict, native.removed.verdict) == verdicts
-    for ours, theirs in ((native.added, reference.added), (native.removed, reference.removed)):
-        assert ours.verdict == theirs.verdict
-        assert (ours.trace and len(ours.trace.steps)) == (theirs.trace and len(theirs.trace.steps))
 
 
 @pytest.mark.compiler
@@ -118,3 +121,16 @@ def test_a_budget_decides_nothing() -> None:
 @pytest.mark.parametrize("replacements", [("0..3", "0..4"), ("{n: 0", "{n: 1"), ("turns[p] + 1", "turns[p] + 4")])
 def test_other_types_initial_states_and_errors_are_left_to_the_interpreter(replacements: tuple[str, ...]) -> None:
     assert compare_natively(*instances(*replacements), SearchOptions()) is None
+
+
+@pytest.mark.slow
+@pytest.mark.compiler
+@pytest.mark.parametrize("name", ["two_phase_commit", "fenced_lock", "lww_register", "transaction_commit"])
+def test_the_engines_agree_on_the_flaws_of_the_library(name: str) -> None:
+    spec = library_spec(name)
+    old = instantiate(spec)
+    for flaw in spec.flaws[:3]:
+        new = instantiate(spec, flaws=(flaw.name,))
+        native = compare_natively(old, new, SearchOptions())
+        reference = compare(old, new, Projection(old, new))
+        assert native is not None and summarize(native) == summarize(reference), flaw.name

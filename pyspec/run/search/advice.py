@@ -23,6 +23,8 @@ from pyspec.run.search.request import Request
 MAX_VARIABLES = 3
 MAX_SUGGESTIONS = 5
 MAX_PROPERTIES = 2
+#: Beyond this, the number of states that the types allow says nothing about what a search can do.
+MAX_POSSIBLE = 10**10
 #: While the levels grow faster than this, an extrapolation is off by orders of magnitude.
 MAX_FACTOR = 1.3
 #: While they grow faster than this, the end is so far away that every constant should be lowered.
@@ -55,7 +57,7 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
         "levels": levels,
         "factor": factor and round(factor, 2),
         "estimate": estimate and _round(estimate),
-        "at_most": int(possible) if possible <= 1000 * result.distinct else None,
+        "at_most": int(possible) if possible <= MAX_POSSIBLE else None,
         "sampled": len(sample.level) + len(sample.others),
         "variables": [_of_variable(part, spec) for part in parts[:MAX_VARIABLES]],
         "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps and part.values > 2],
