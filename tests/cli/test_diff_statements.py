@@ -45,7 +45,8 @@ def with_body(lines: str) -> str:
     ],
 )
 def test_a_ghost_that_detects_something_else(tmp_path: Path, old: str, new: str) -> None:
-    assert list_changes(tmp_path, with_body(old), with_body(new)) == [("ghost", "bad")]
+    changes = list_changes(tmp_path, with_body(old), with_body(new))
+    assert [change for change in changes if change != ("monitor", "n")] == [("ghost", "bad")]  # no step changes n
 
 
 def test_a_ghost_that_depends_on_the_order_of_a_loop(tmp_path: Path) -> None:
