@@ -64,7 +64,7 @@ def test_a_new_evaluation_error_is_a_difference(diff: Any) -> None:
 
 
 def test_an_unfinished_search_is_not_the_same(diff: Any) -> None:
-    done = diff(OLD, OLD, "--json --max-states 2")
+    done = diff(OLD, OLD + "action idle: n = n\n", "--json --max-states 2")
     assert (done.code, done.json["verdict"], changes(done)) == (3, "unknown", [])
     assert ("small", "incomplete", "incomplete") in changes(done, "undecided")
 

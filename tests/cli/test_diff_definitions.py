@@ -204,7 +204,7 @@ def test_another_network_is_a_change_and_its_messages_are_skipped(tmp_path: Path
     [
         (f"var idle: bool = true\n{COUNTER}", "var idle: bool = true\nvar m: bool = true\n"),
         (f"{COUNTER}init where n == 1\n", f"{COUNTER}init where n == 2\n"),
-        (f"{COUNTER}invariant i: 1 // n < 5\n", f"{COUNTER}invariant i: 1 // n < 5\n"),
+        (f"{COUNTER}invariant i: 1 // n < 5\n", f"{COUNTER}action idle: n = n\ninvariant i: 1 // n < 5\n"),
     ],
     ids=["nothing shared changes", "no initial state", "both fail"],
 )

@@ -143,9 +143,10 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
     if is_same:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})
-        how = "are unchanged" if unchanged else "are the same up to comments, docstrings and local names"
-        notes.append(f"the specification and its imports {how}, so nothing was searched")
-        scope = diff_scope.of_unchanged(new.request.path) if unchanged else diff_scope.of_same_core()
+        same = "the versions are the same up to comments, docstrings and local names"
+        why = "the specification and its imports are unchanged" if unchanged else same
+        notes.append(f"{why}, so nothing was searched")
+        scope = diff_scope.of_unchanged(new.request.path) if unchanged else diff_scope.of_same_core(new.spec)
     else:
         searches = (_search(old), _search(new))
         verdicts = (_verdicts(old, searches[0]), _verdicts(new, searches[1]))

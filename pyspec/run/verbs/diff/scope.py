@@ -13,6 +13,7 @@ from pyspec.run.search import tla
 if TYPE_CHECKING:
     from pyspec.check.behaviour import Behaviour
     from pyspec.check.projection import Projection
+    from pyspec.lang.core import Spec
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
 
 #: The kind, verdict and trace of everything that has a verdict, by its group and its name.
@@ -26,10 +27,12 @@ def of_unchanged(path: str) -> VerdictScope:
     return VerdictScope((checked,), (), tuple(_list_untranslated(path, "either")))
 
 
-def of_same_core() -> VerdictScope:
+def of_same_core(spec: Spec) -> VerdictScope:
     """The lists for versions that differ only in what has no meaning."""
-    extent = "the specification and all that it imports, in every model"
-    return VerdictScope((CheckedClaim("the same definitions", "exhaustive", extent),))
+    from pyspec.check.claims import list_unimported
+
+    extent = "the specification and what it imports, in every model"
+    return VerdictScope((CheckedClaim("the same definitions", "exhaustive", extent),), (), tuple(list_unimported(spec)))
 
 
 def of_comparison(
