@@ -113,13 +113,19 @@ def _suggest(
     is_steep = (_find_factor(sample) or STEEP) >= STEEP
     if lowered := lower_constants(spec, instance, dict(request.consts), parts, is_steep=is_steep):
         options = " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in lowered.items())
-        yield {"kind": "constants", "where": "command", "line": options, "why": "the largest variables depend on these"}
+        why = f"the largest variables depend on these{_warn_of_goals(instance)}"
+        yield {"kind": "constants", "where": "command", "line": options, "why": why}
     yield from (symmetry for symmetry in symmetries if symmetry["where"] != "remove")
     if not is_limit_first:
         yield from (limit for limit, _ in limits)
     if not is_view_first:
         yield from views
     yield from _suggest_methods(request, instance, parts)
+
+
+def _warn_of_goals(instance: Instance) -> str:
+    has_goal = any(prop.kind == "reachable" for prop in instance.spec.properties)
+    return "; a goal may then be out of reach" if has_goal else ""
 
 
 def _suggest_budget(result: CheckResult, estimate: int | None) -> Iterator[SuggestionReport]:
@@ -192,6 +198,7 @@ def _suggest_limits(
         if limit := write_limit(instance, sample, part.var):
             line, is_closing = limit
             why = f"{'all' if is_closing else 'many'} of the deepest states in the sample are beyond it"
+            why += _warn_of_goals(instance)
             yield {"kind": "limit", "where": "model", "line": line, "why": why}, is_closing
 
 
