@@ -127,7 +127,7 @@ def test_other_types_initial_states_and_errors_are_left_to_the_interpreter(repla
 @pytest.mark.compiler
 @pytest.mark.parametrize("name", ["two_phase_commit", "fenced_lock", "lww_register", "transaction_commit"])
 def test_the_engines_agree_on_the_flaws_of_the_library(name: str) -> None:
-    spec = library_spec(name)
+    spec = library_spec(Path(__file__).parents[2] / "specs" / f"{name}.pspec")
     old = instantiate(spec)
     for flaw in spec.flaws[:3]:
         new = instantiate(spec, flaws=(flaw.name,))
