@@ -34,6 +34,7 @@ class Cause(Enum):
     LATER = auto()  #: it lags, or was copied earlier
     LOCAL = auto()  #: maintenance statements without GTIDs, or another source of a multi-source replica
     SKIPPED = auto()  #: it has later ones, as with a replication filter
+    FILTERED = auto()  #: the replication filter in its option files leaves them out
     MAINTENANCE = auto()  #: a replica wrote them, but they change no data
     PERHAPS_ERRANT = auto()
     PERHAPS_LOST = auto()

@@ -10,13 +10,14 @@ from itertools import combinations
 from pathlib import Path
 
 from pyspec.base.words import plural
-from pyspec.observe.binlog import advice, causes, files, findings, holes, pairs, sides, unseen
+from pyspec.observe.binlog import advice, causes, files, filters, findings, holes, pairs, sides, unseen
 from pyspec.observe.binlog.causes import Absence, Cause
-from pyspec.observe.binlog.content import Difference
+from pyspec.observe.binlog.content import Difference, predates
 from pyspec.observe.binlog.log import Log, read_log
 from pyspec.observe.binlog.pairs import LISTED, LOGGED, UNLOGGED, Pair, Run, Side
 from pyspec.observe.binlog.purged import purged_findings
 from pyspec.observe.binlog.resets import agree_before_reset, drop_reloaded
+from pyspec.observe.binlog.reuse import separate_reused
 from pyspec.observe.binlog.window import window
 from pyspec.observe.comparison import VERDICTS, Comparison, Finding, Omission
 from pyspec.observe.progress import Progress
@@ -43,8 +44,13 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
     logs, omitted = _read(sources, progress)
     clusters = {log.name: files.read_galera_state(log.files[0], progress.files) for log in logs}
     is_galera = is_galera or any(uuid is not None for uuid in clusters.values())
+    rules = {log: one for log, source in zip(logs, sources, strict=True) if (one := filters.read_filter(source))}
+    separate_reused(logs, progress)
     matched = [pairs.match(one, other, progress) for one, other in combinations(logs, 2)]
-    absent = [absence for pair in matched for absence in causes.merged(causes.absences(pair, logs))]
+    absent: list[Absence] = []
+    for pair in matched:
+        absent += causes.merged(list(filters.excuse_absences(causes.absences(pair, logs), rules, progress)))
+        filters.excuse_differences(pair, rules, progress)
     # Of several reports about the same transactions, the one from the log of their writer is kept.
     absent.sort(key=lambda absence: absence.runs[0].origin != absence.runs[0].log.server)
     reported = [
@@ -80,7 +86,7 @@ def compare_logs(sources: Sequence[Path], progress: Progress, is_galera: bool = 
             *(part for log in logs for part in unseen.find_missing_files(log, views[log])),
             *unseen.name_ends(logs),
         ],
-        assumed=[_ASSUMED],
+        assumed=[_ASSUMED, *(_name_filter(log, one) for log, one in rules.items() if one.has_explained)],
     )
 
 
@@ -116,6 +122,10 @@ def _read(sources: Sequence[Path], progress: Progress) -> tuple[list[Log], list[
     return logs, omitted
 
 
+def _name_filter(log: Log, rules: filters.Filter) -> str:
+    return f"{log.name} is meant to lack the tables that the filter in {', '.join(map(str, rules.paths))} leaves out"
+
+
 def _judge_galera(found: Sequence[Finding], clusters: dict[str, str | None]) -> list[Finding]:
     """A difference of GTIDs proves nothing among Galera nodes, and equal ones do not make two clusters one."""
     step = advice.advise_checksums(list(clusters))
@@ -141,7 +151,7 @@ def _differences(pair: Pair, logs: Sequence[Log]) -> Iterator[Finding]:
         doubt = ""
         if one.is_mariadb and is_reset and len(mine) + _FIRST > pair.sides[0].marks[series].count(LOGGED):
             doubt = "they differ from the start: the logs may be of two clusters, or from before and after a reset"
-        elif one.is_mariadb and (_is_shifted(*runs) or _is_shifted(runs[1], runs[0])):
+        elif one.is_mariadb and (_is_shifted(*runs) or _is_shifted(runs[1], runs[0])) and not _spans_restart(*runs):
             doubt = f"they have the same changes under other GTIDs: {_GALERA}"
         elif kind is Difference.UNCLEAR:
             doubt = "they are logged in different formats, so they may still make the same changes"
@@ -155,6 +165,12 @@ def _is_shifted(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
     first = mine[0].index.digests[mine[0].start : mine[0].stop][: causes.SAMPLE]
     later = set(theirs[0].index.digests[theirs[0].start :][:_MAX_SHIFT])
     return 2 * sum(digest in later for digest in first) > len(first)
+
+
+def _spans_restart(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
+    """Whether their source started between the two versions. Equal changes then are a statement that was repeated."""
+    one, other = mine[0].decode(), theirs[0].decode()
+    return predates(one, other) or predates(other, one)
 
 
 def _is_slight(mine: Sequence[Run], theirs: Sequence[Run]) -> bool:
@@ -205,7 +221,8 @@ def _states(log: Log, logs: Sequence[Log], matched: Sequence[Pair], absent: Sequ
     # A state is one bit, so that the states against several servers can be joined as big integers.
     bits = {series: bytearray(len(index)) for series, index in log.series.items()}
     for absence in absent:
-        state = list(_REASONS).index(absence.cause) if absence.cause in _REASONS else _CHECKED
+        cause = Cause.LOCAL if absence.cause is Cause.FILTERED else absence.cause
+        state = list(_REASONS).index(cause) if cause in _REASONS else _CHECKED
         with_state = bytes(byte | 1 << state for byte in range(256))
         for run in (run for run in (*absence.runs, *absence.instead) if run.log is log):
             bits[run.series][run.start : run.stop] = bits[run.series][run.start : run.stop].translate(with_state)

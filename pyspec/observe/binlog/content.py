@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 
 from pyspec.observe.binlog import events, gtids, rows
-from pyspec.observe.binlog.log import Log, transaction_events
+from pyspec.observe.binlog.log import OFFSET_BITS, Log, transaction_events
 
 _COMMENTS = r"(?:\s|/\*.*?\*/|(?:#|--\s)[^\n]*\n)*+"
 _CONTROL = re.compile(r"(BEGIN|COMMIT|ROLLBACK)$|(SAVEPOINT|ROLLBACK TO|XA START|XA END) |# Dum")
@@ -26,6 +26,23 @@ _TABLE = re.compile(
     r"|\w+(?: OR REPLACE)?(?: TEMPORARY)? TABLE)"
     rf"(?:\s+(?:LOW_PRIORITY|HIGH_PRIORITY|DELAYED|QUICK|IGNORE|INTO|FROM|TABLE|IF|NOT|EXISTS)\b)*"
     rf"\s+({_NAME}(?:\.{_NAME})?)",
+    re.IGNORECASE | re.DOTALL,
+)
+_DATABASE = re.compile(
+    rf"{_COMMENTS}(?:CREATE|DROP|ALTER) (?:DATABASE|SCHEMA)(?: IF(?: NOT)? EXISTS)?\s+({_NAME})", re.IGNORECASE
+)
+_INDEX = re.compile(
+    rf"{_COMMENTS}(?:CREATE|DROP)(?: \w+)? INDEX\s+{_NAME}\s+ON\s+({_NAME}(?:\.{_NAME})?)", re.IGNORECASE
+)
+_STORED_OBJECT = re.compile(
+    rf"{_COMMENTS}(?:CREATE|ALTER|DROP(?!.*,))(?: OR REPLACE| \w+=\S+| SQL SECURITY \w+)* "
+    rf"(?:VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT)(?: IF(?: NOT)? EXISTS)?\s+(?:({_NAME})\.)?",
+    re.IGNORECASE | re.DOTALL,
+)
+#: Statements that change one table only.
+_ONE_TABLE = re.compile(
+    rf"{_COMMENTS}(?:(?:INSERT|REPLACE|LOAD|CREATE|TRUNCATE)\b|ALTER\b(?!.*\b(?:RENAME|EXCHANGE)\b)"
+    r"|(?:UPDATE|DELETE|DROP)\b(?:(?!\bJOIN\b)[^,])*?(?:\bSET\b|\bWHERE\b|$))",
     re.IGNORECASE | re.DOTALL,
 )
 _KEPT = 1000  #: characters of each statement
@@ -53,6 +70,7 @@ class Transaction:
     has_exact_time: bool = False  #: the time is the original commit timestamp, which identifies it
     first: str = ""  #: its first statement or row, for people
     tables: dict[str, None] = field(default_factory=dict)
+    changed: set[str | None] = field(default_factory=set)  #: its tables, with None if it may change others
     statements: list[str] = field(default_factory=list)  #: the beginnings of those that are logged as statements
     dml: Counter[int] = field(default_factory=Counter)  #: hashes of the DML statements among them
     annotations: Counter[int] = field(default_factory=Counter)  #: hashes of DML statements that are logged as rows
@@ -97,6 +115,15 @@ def decode(log: Log, place: int) -> Transaction:
     return found
 
 
+def read_time(log: Log, place: int) -> float:
+    """Reads only the time of a transaction."""
+    return _time_of(next(transaction_events(log, place)))
+
+
+def _time_of(gtid_event: bytes) -> float:
+    return gtids.commit_timestamp(gtid_event) / 1e6 or int(events.HEADER.unpack_from(gtid_event)[0])
+
+
 def _with_tables(log: Log, place: int) -> Iterator[tuple[bytes, rows.Table | None]]:
     """Yields the events of a transaction, each rows event with its table."""
     tables: dict[bytes, rows.Table] = {}
@@ -113,8 +140,9 @@ def _with_tables(log: Log, place: int) -> Iterator[tuple[bytes, rows.Table | Non
 def _add(found: Transaction, event: bytes, table: rows.Table | None) -> None:
     kind = event[4]
     if kind in events.GTIDS:
-        exact, found.origin = gtids.commit_timestamp(event), gtids.identify(event)[2]
-        found.time, found.has_exact_time = exact / 1e6 or events.HEADER.unpack_from(event)[0], bool(exact)
+        found.origin = gtids.identify(event)[2]
+        found.time = _time_of(event)
+        found.has_exact_time = bool(gtids.commit_timestamp(event))
     elif kind in (events.QUERY, events.LOAD_QUERY):
         _add_statement(found, event)
     elif kind in (events.ANNOTATE_ROWS, events.ROWS_QUERY):
@@ -134,14 +162,30 @@ def _add_statement(found: Transaction, event: bytes) -> None:
     found.statements.append(text[:_KEPT])
     if _DML.match(text):
         found.dml[hash(text)] += 1
-    if match := _TABLE.match(text[:_KEPT]):
-        name, database = match[1].replace("`", ""), events.database_of(event).decode(errors="replace")
-        found.tables[name if "." in name or not database else f"{database}.{name}"] = None
+    database = events.database_of(event).decode(errors="replace")
+    if table := _name_table(text, database):
+        found.tables[table] = None
+    found.changed.add(name_changed(text, database))
+
+
+def _name_table(statement: str, database: str) -> str | None:
+    if (match := _TABLE.match(statement[:_KEPT]) or _INDEX.match(statement[:_KEPT])) is None:
+        return None
+    name = match[1].replace("`", "")
+    return name if "." in name or not database else f"{database}.{name}"
+
+
+def name_changed(statement: str, database: str) -> str | None:
+    """The only table that a statement changes, or `database.` if it is for no table. None if that is not clear."""
+    if match := _DATABASE.match(statement[:_KEPT]) or _STORED_OBJECT.match(statement):
+        return (match[1] or database).replace("`", "") + "."
+    return _name_table(statement, database) if _ONE_TABLE.match(statement) else None
 
 
 def _add_rows(found: Transaction, event: bytes, table: rows.Table) -> None:
     verb = events.ROWS[event[4]]
     found.tables[table.name] = None
+    found.changed.add(table.name)
     shape = found.shapes.setdefault(table.name, set())
     shape.add((table.columns, *events.row_images(event, event[4])[0]))
     try:
@@ -176,7 +220,7 @@ def difference(one: Transaction, other: Transaction) -> Difference:
         return Difference.NONE if one.is_maintenance and other.is_maintenance else Difference.PARTIAL
     same_time = one.time == other.time
     is_exact = one.has_exact_time and other.has_exact_time
-    if is_exact and not same_time:
+    if (is_exact and not same_time) or predates(one, other) or predates(other, one):
         return Difference.REUSED
     texts, other_texts = one.dml + one.annotations, other.dml + other.annotations
     if not is_exact and texts - other_texts and other_texts - texts:
@@ -198,6 +242,14 @@ def difference(one: Transaction, other: Transaction) -> Difference:
     # Only the second is left to identify it, and a source that restarts within that second may use its GTID again.
     is_after_crash = not is_same_format and (_follows_crash(one) or _follows_crash(other))
     return Difference.UNCLEAR if is_after_crash and not (texts and texts == other_texts) else Difference.FORMAT
+
+
+def predates(copy: Transaction, own: Transaction) -> bool:
+    """Whether a replica has a change from before the start of the source's process that wrote `own`."""
+    if not copy.origin == own.origin == own.log.server != copy.log.server or own.is_maintenance:
+        return False
+    earlier = own.log.files[: (own.place >> OFFSET_BITS) + 1]
+    return any(file.is_startup and file.server == own.origin and copy.time < file.time <= own.time for file in earlier)
 
 
 def _follows_crash(trx: Transaction) -> bool:

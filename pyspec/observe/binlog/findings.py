@@ -18,12 +18,13 @@ from pyspec.observe.binlog.pairs import Run
 from pyspec.observe.comparison import Finding
 from pyspec.observe.sources import utc
 
+_NORMAL = (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL, Cause.FILTERED, Cause.MAINTENANCE)
 _SHOWN = 4  # transactions, or ranges of GTIDs, in the text
 _LISTED = 1000  # ranges of GTIDs in the JSON
 _SEARCHED = 1000  # transactions whose tables are named
 _WIDTH = 120
 _SECRET = re.compile(r"\b(IDENTIFIED|PASSWORD)\b.*", re.IGNORECASE | re.DOTALL)
-_FILTER = "a replication filter would explain this, and so would skipping them, or a restored backup"
+_FILTER = "a replication filter would explain this (add its my.cnf), and so would skipping them, or a restored backup"
 
 
 def runs_of(log: Log, series: Series, indexes: Iterable[int]) -> list[Run]:
@@ -104,7 +105,7 @@ def of_absence(absence: Absence, logs: Sequence[Log], at_least: bool, is_galera:
     With `at_least`, it also lacks some whose logs are gone.
     """
     cause, runs = absence.cause, absence.runs
-    if cause in (Cause.UNRELATED, Cause.OLDER, Cause.SETUP, Cause.LATER, Cause.LOCAL, Cause.MAINTENANCE):
+    if cause in _NORMAL:
         return None
     if absence.instead:
         return _fork(absence, at_least, is_galera)
