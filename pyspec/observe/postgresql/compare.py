@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from pyspec.observe.comparison import Comparison, Finding, Unseen
+from pyspec.observe.comparison import Comparison, Unseen
 from pyspec.observe.postgresql.coverage import list_omissions, list_unseen
 from pyspec.observe.postgresql.findings import Judge
 from pyspec.observe.postgresql.forks import Fork, find_forks
 from pyspec.observe.postgresql.overlap import overlap
+from pyspec.observe.postgresql.restores import find_restored
 from pyspec.observe.postgresql.timelines import read_server
 from pyspec.observe.postgresql.wal import lsn_text
 from pyspec.observe.progress import Progress
@@ -31,7 +32,7 @@ def compare_folders(sources: Sequence[Path], progress: Progress) -> Comparison:
         raise unfit(message, other.path, "only physical replicas can be compared")
     common = overlap(branches, progress)
     forks = find_forks(branches, common, progress)
-    findings: list[Finding] = []
+    findings = list(find_restored(servers, common, progress))
     unseen: list[Unseen] = []
     notes: list[str] = []
     failovers: list[Fork] = []

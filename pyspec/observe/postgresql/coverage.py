@@ -61,9 +61,9 @@ def _hole(branch: Branch, gap: Gap, common: Overlap) -> Unseen:
 
 
 def _behind_control_file(server: Server, common: Overlap) -> Iterator[Unseen]:
-    if server.checkpoint is None:
+    if server.control is None:
         return
-    timeline, lsn = server.checkpoint
+    timeline, lsn = server.control.timeline, server.control.checkpoint
     if not any(branch.timeline >= timeline and common.last.get(branch, -1) >= lsn for branch in server.branches):
         yield Unseen(
             f"the WAL of {server.name} up to {lsn_text(lsn)} (timeline {timeline})",

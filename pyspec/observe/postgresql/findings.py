@@ -83,7 +83,7 @@ class Judge:
             f"{amount(sides[0])} on {old.name} (timeline {old.timeline}){period(lost)} "
             f"{'is' if lost.count == 1 else 'are'} not on {new.name} (timeline {new.timeline}), which forked at {lsn}"
         )
-        judged = self._as_intended(lost, kept) or self._by_settings(lost)
+        judged = self._as_intended(lost, kept) or self._as_housekeeping(lost) or self._by_settings(lost)
         details = [*describe(old, lost), *describe(new, kept), judged.why]
         details.append("pg_rewind or a new base backup removes the transactions that only its target has")
         facts = {"fork": lsn, **as_json(old, lost), "sides": [as_json(old, lost), as_json(new, kept)]}
@@ -113,6 +113,15 @@ class Judge:
             f"timeline {side.timeline} {evidence}: nothing is lost if it is only a test of a backup",
             f"if clients used timeline {side.timeline}, add the data directory of its server; "
             f"otherwise leave out the files {side.timeline:08X}*",
+        )
+
+    def _as_housekeeping(self, lost: Commits) -> _Judgement | None:
+        if lost.housekeeping < lost.count:
+            return None
+        return _Judgement(
+            "unknown",
+            "they change only system catalogs: TRUNCATE does that, but so do VACUUM FULL, REINDEX and temporary tables",
+            f"compare the tables and their definitions on {self.fork.old.name} and {self.fork.new.name}",
         )
 
     def _by_settings(self, lost: Commits) -> _Judgement:

@@ -11,10 +11,11 @@ from dataclasses import dataclass
 
 MALFORMED = (struct.error, IndexError)
 HEADER = struct.Struct("<4xI8xBB")  #: transaction, flags, resource manager
-XLOG, XACT, STANDBY, HEAP2, HEAP, SEQUENCE, GENERIC = 0, 1, 8, 9, 10, 15, 20
+XLOG, XACT, STORAGE, STANDBY, HEAP2, HEAP, SEQUENCE, GENERIC = 0, 1, 2, 8, 9, 10, 15, 20
 COMMIT, PREPARE, ABORT, COMMIT_PREPARED, ABORT_PREPARED = 0x00, 0x10, 0x20, 0x30, 0x40
 ENDINGS = (COMMIT, ABORT, COMMIT_PREPARED, ABORT_PREPARED)
 SHUTDOWN, CHECKPOINT, RUNNING_TRANSACTIONS = 0x00, 0x10, 0x10
+CREATE_FILE = 0x10
 FIRST_USER_FILE = 16384
 #: The page magic of each version.
 VERSION_12, VERSION_15, VERSION_18 = 0xD101, 0xD110, 0xD118
@@ -42,6 +43,7 @@ class Ending:
     xid: int
     children: tuple[int, ...]
     has_analyzed: bool  #: it has changed pg_statistic
+    drops_files: bool
 
 
 @dataclass(frozen=True)
@@ -73,7 +75,8 @@ def read_ending(record: bytes, magic: int) -> Ending:
             at += 4 + length * size
     if parts & 16:  # a prepared transaction
         (xid,) = struct.unpack_from("<I", data, at)
-    return Ending(time, xid, children, magic in _STATISTICS_CACHE and _STATISTICS_CACHE[magic] in caches)
+    has_analyzed = magic in _STATISTICS_CACHE and _STATISTICS_CACHE[magic] in caches
+    return Ending(time, xid, children, has_analyzed, bool(parts & 4))
 
 
 def read_checkpoint(record: bytes, magic: int) -> Checkpoint:

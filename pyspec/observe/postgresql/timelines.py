@@ -21,7 +21,8 @@ _OTHERWISE_COMPRESSED = re.compile(r"[0-9A-F]{24}.*\.(zst|lz4|bz2|xz|br|lzo)(\.p
 _HISTORY_LINE = re.compile(r"\s*(\d{1,10})\s+([0-9A-Fa-f]{1,8})/([0-9A-Fa-f]{1,8})(?:\s+(.*))?")
 _HISTORY_NAME = re.compile(r"[0-9A-F]{8}\.history(\.gz)?")
 _WAL_FOLDERS = ("pg_wal", "pg_xlog")
-_CONTROL = struct.Struct("<Q I 20x Q")  # system identifier, version of the layout, position of the last checkpoint
+_CONTROL = struct.Struct("<Q I 4x I 4x q Q")  # system identifier, version of the layout, state, time, last checkpoint
+_PRIMARY_STATES = (1, 6)  # DB_SHUTDOWNED and DB_IN_PRODUCTION
 
 
 @dataclass(frozen=True)
@@ -60,6 +61,16 @@ class Branch:
         return f"{begun[-1] if begun else self.timeline:08X}{start >> 32:08X}{(start & 0xFFFFFFFF) // size:08X}"
 
 
+@dataclass(frozen=True)
+class Control:
+    """What pg_control says: the timeline and position of the last checkpoint, and when the file was written."""
+
+    timeline: int
+    checkpoint: int
+    time: int
+    is_primary: bool
+
+
 @dataclass(frozen=True, eq=False)
 class Server:
     """One source. `unreadable` has each WAL file whose header is invalid, with the reason."""
@@ -69,7 +80,7 @@ class Server:
     unreadable: Sequence[tuple[Path, str]]
     settings: Settings
     is_archive: bool
-    checkpoint: tuple[int, int] | None  #: the timeline and position of the last one, by pg_control
+    control: Control | None
 
 
 def read_server(name: str, folder: Path, files: Inventory) -> Server:
@@ -110,8 +121,8 @@ def read_server(name: str, folder: Path, files: Inventory) -> Server:
     is_archive = is_archive and not (data / "postgresql.conf").is_file()
     histories = {timeline: histories[timeline] for timeline in sorted(wanted)}
     branches = [_branch(name, timeline, histories, segments, is_archive) for timeline in histories]
-    checkpoint = _last_checkpoint(folder / "global" / "pg_control", next(iter(segments.values())), files)
-    return Server(name, branches, unreadable, read_settings(data, files), is_archive, checkpoint)
+    control = _read_control(folder / "global" / "pg_control", next(iter(segments.values())), files)
+    return Server(name, branches, unreadable, read_settings(data, files), is_archive, control)
 
 
 def _checksum_in_name(path: Path) -> str:
@@ -119,20 +130,21 @@ def _checksum_in_name(path: Path) -> str:
     return path.name[24:65] if path.name[24:25] == "-" else ""
 
 
-def _last_checkpoint(path: Path, segment: Segment, files: Inventory) -> tuple[int, int] | None:
+def _read_control(path: Path, segment: Segment, files: Inventory) -> Control | None:
     """Reads `ControlFileData` (pg_control.h). Its checksum is its last field, whose place depends on the version."""
     if not path.is_file():
         return None
     with path.open("rb") as file:
         data = file.read(512).ljust(512, b"\0")
-    system, version, lsn = _CONTROL.unpack_from(data)
+    system, version, state, time, lsn = _CONTROL.unpack_from(data)
     sums = ((google_crc32c.value(data[:at]).to_bytes(4, "little"), data[at : at + 4]) for at in range(200, 508, 4))
     if system != segment.system or all(computed != stored for computed, stored in sums):
         files.skip(path, "damaged, or of another cluster than the WAL: copy it again")
         return None
     files.read(path)
     # Before version 11, the position of the checkpoint before the last comes in between.
-    return struct.unpack_from("<I", data, 48 if version >= 1100 else 56)[0], lsn
+    (timeline,) = struct.unpack_from("<I", data, 48 if version >= 1100 else 56)
+    return Control(timeline, lsn, time, state in _PRIMARY_STATES)
 
 
 def _history(wal: Path, timeline: int) -> list[Switch]:

@@ -16,6 +16,8 @@ from pyspec.observe.progress import Progress
 KEPT = 1000  #: commits that are listed one by one
 #: pg_statistic and pg_statistic_ext_data with their TOAST tables, which autovacuum writes without a client
 _STATISTICS = {2619, 2840, 3429, 3430}
+_PG_CLASS = 1259
+_PG_REWRITE = 2618
 
 #: The number of records of each change. The tablespace and the file node are 0 for any system catalog.
 Changes = Counter[Change]
@@ -47,6 +49,7 @@ class Commits:
     count: int = 0
     first: list[Commit] = field(default_factory=list)
     last: Commit | None = None
+    housekeeping: int = 0  #: those that may only rewrite a table's files, or be for a temporary table
     changes: Changes = field(default_factory=Counter)
     stretches: list[Stretch] = field(default_factory=list)  #: the WAL that was read
     gaps: list[Gap] = field(default_factory=list)  #: the WAL that is missing
@@ -108,6 +111,15 @@ def commits_from(segments: Sequence[Segment], start: int, progress: Progress) ->
     return _Scan(segments, start, progress).run() if segments else Commits()
 
 
+def find_first_commit(segments: Sequence[Segment], start: int, progress: Progress) -> float | None:
+    """Returns the time of the first commit at `start` or later."""
+    for lsn, record in Reader([one for one in segments if one.start + one.size > start], progress):
+        if lsn >= start and record[17] == XACT and record[16] & 0x70 in (records.COMMIT, records.COMMIT_PREPARED):
+            with suppress(*MALFORMED):
+                return records.read_ending(record, segments[0].magic).time
+    return None
+
+
 class _Scan:
     def __init__(self, segments: Sequence[Segment], start: int, progress: Progress) -> None:
         progress.expect(sum(segment.size for segment in segments))
@@ -116,6 +128,7 @@ class _Scan:
         self._start = start
         self._found = Commits()
         self._running: dict[int, Changes] = {}
+        self._creating: set[int] = set()  # transactions that have created a file
         self._prepared: dict[int, int] = {}  # transaction -> position
         self._tables: set[tuple[int, int]] = set()  # database and file node of what is not pg_statistic
         self._unbroken_from = 0  # the first position after the last gap
@@ -170,6 +183,9 @@ class _Scan:
             self._end(lsn, operation, records.read_ending(record, self._magic))
         elif manager == XACT and operation == records.PREPARE:
             self._prepared[xid] = lsn
+        elif manager == records.STORAGE and operation == records.CREATE_FILE:
+            if xid or lsn >= self._start:
+                self._creating.add(xid)
         elif manager == XLOG and flags & 0xF0 in (records.SHUTDOWN, records.CHECKPOINT):
             self._has_restarted |= lsn >= self._start and flags & 0xF0 == records.SHUTDOWN
             checkpoint = records.read_checkpoint(record, self._magic)
@@ -193,6 +209,9 @@ class _Scan:
         changes = self._running.pop(xid, Counter())
         for child in ending.children:
             changes.update(self._running.pop(child, ()))
+        # A file may be created before its transaction has an id.
+        has_created = not self._creating.isdisjoint((0, xid, *ending.children))
+        self._creating.difference_update((xid, *ending.children))
         if not ending.has_analyzed:
             self._tables.update(change[1:3] for change in changes)
         if lsn < self._start:
@@ -206,7 +225,9 @@ class _Scan:
         elif operation == records.COMMIT_PREPARED and prepared_at is None:  # it may be from before the start
             found.doubts.append((commit, _as_listed(changes)))
         elif operation in (records.COMMIT, records.COMMIT_PREPARED):
+            before = found.count
             self._count(commit, changes, ending.has_analyzed)
+            found.housekeeping += found.count > before and _may_be_housekeeping(changes, has_created, ending)
 
     def _count(self, commit: Commit, changes: Changes, has_analyzed: bool) -> None:
         files = {change[1:3] for change in changes}
@@ -221,6 +242,17 @@ class _Scan:
         # A later version may change data with records that are not known here.
         elif not is_whole or (may_be_statistics and len(files) > 1) or self._magic > records.VERSION_18:
             self._found.doubts.append((commit, listed))
+
+
+def _may_be_housekeeping(changes: Changes, has_created: bool, ending: Ending) -> bool:
+    """VACUUM FULL and REINDEX replace files, as TRUNCATE does. A temporary table has a row in pg_class, but neither
+    logged files nor the rule of a view."""
+    files = {change[2] for change in changes}
+    if max(files) >= records.FIRST_USER_FILE or 0 in files or _PG_REWRITE in files:
+        return False
+    if has_created or ending.drops_files:
+        return has_created and ending.drops_files
+    return any(file == _PG_CLASS and operation != "update" for _, _, file, operation in changes)
 
 
 def _as_listed(changes: Changes) -> Changes:

@@ -7,13 +7,16 @@ of the first commit on timeline 1 after the fork.
 from __future__ import annotations
 
 import json
+import struct
 import tarfile
 from pathlib import Path
 
+import google_crc32c
 import pytest
 
 from pyspec import run
 from tests.observe.cutting import Recording, check_cuts, remove_newest, remove_oldest, remove_one, truncate_newest
+from tests.observe.postgresql.writing import Log
 
 #: The exit code of each story, and a part of its report.
 STORIES = {
@@ -114,3 +117,46 @@ def test_removing_evidence(name, stories, tmp_path):
 @pytest.mark.parametrize("name", STORIES)
 def test_removing_evidence_with_more_seeds(name, stories, tmp_path):
     check_story(stories / name, tmp_path, range(3, 15))
+
+
+@pytest.mark.parametrize(
+    ("state", "updated", "code"),
+    [(6, 200, 3), (1, 200, 3), (6, 100, 0), (5, 200, 0), (2, 200, 0)],
+    ids=["restored", "restored and stopped", "an earlier copy", "a standby", "a stopped standby"],
+)
+def test_a_primary_that_ran_after_commits_that_it_lacks_gets_no_verdict(state, updated, code, tmp_path):
+    old = Log().commit(90).checkpoint(91)
+    folders = [old.save(tmp_path / "a"), old.copy().commit(101, 102).save(tmp_path / "b")]
+    # A transaction of `Log` commits as many seconds after 2000-01-01 as its number says.
+    control = struct.pack("<QI4xI4xqQ8xI", 7, 1300, state, 946_684_800 + updated, old.previous, 1).ljust(288, b"\0")
+    (tmp_path / "a/global").mkdir()
+    (tmp_path / "a/global/pg_control").write_bytes(control + struct.pack("<I", google_crc32c.value(control)))
+    result = run.observe("postgresql", folders)
+    assert result.exit_code == code
+    assert ("only on b: 2 committed transactions" in result.text) == bool(code)
+
+
+@pytest.mark.parametrize(
+    ("files", "creates", "drops", "code"),
+    [
+        pytest.param([1259, 1249], False, False, 3, id="a temporary table"),
+        pytest.param([1259], True, True, 3, id="VACUUM FULL"),
+        pytest.param([1259], True, False, 1, id="CREATE TABLE"),
+        pytest.param([1259], False, True, 1, id="DROP TABLE"),
+        pytest.param([1259, 2618], False, False, 1, id="CREATE VIEW"),
+        pytest.param([1260], False, False, 1, id="CREATE ROLE"),
+        pytest.param([1259, 16384], True, True, 1, id="TRUNCATE and INSERT"),
+    ],
+)
+@pytest.mark.parametrize("also_inserts", [False, True])
+def test_housekeeping_on_an_old_primary_is_not_called_a_loss(files, creates, drops, code, also_inserts, tmp_path):
+    old = Log().commit(90).checkpoint(91)
+    new = old.promoted().commit(91)
+    if creates:
+        old.record(91, 2, 0x10, b"\xff\x10" + bytes(16))
+    for file in files:
+        old.record(91, 10, 0, struct.pack("<BBHIIII", 0, 0, 0, 1663, 5, file, 0))
+    old.record(91, 1, 0x80, b"\xff\x1c" + struct.pack("<qII12x", 0, 4 * drops, drops))
+    old.commit(*[92] * also_inserts)
+    result = run.observe("postgresql", [old.save(tmp_path / "a"), new.save(tmp_path / "b")])
+    assert result.exit_code == (1 if also_inserts else code)
