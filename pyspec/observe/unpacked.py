@@ -92,7 +92,7 @@ class Unpacked:
 
 
 def servers_in(folder: Path, progress: Progress) -> list[Path]:
-    """The folders of an archive that may hold one for each server. The files beside them are listed as skipped."""
+    """The folders in a source that may hold one for each server. The files beside them are listed as skipped."""
     contents = _contents(folder) if folder.is_dir() else []
     for path in contents:
         if not path.is_dir():

@@ -19,6 +19,7 @@ USUAL = 16
 #: It is so many times more if the server was not stopped cleanly, and if the members were copied under load.
 WHILE_RUNNING = 8
 UNDER_LOAD = 4
+SEGMENT_BYTES = 64_000_000  #: as preallocated
 STATUS = "etcdctl endpoint status --write-out=json"  #: prints a member's revision
 
 
@@ -41,6 +42,9 @@ def examine_backlogs(folders: Sequence[Folder], databases: Databases) -> Iterato
         puts = sum(request.text.startswith("put ") for request in writes.values())
         lacking = max(puts, min(lead, len(writes) + unread)) if peers else puts + unread
         why = _sign_of_failure(folder, head) if lead > 0 or not peers else None
+        # Under load, a copy without the preallocated file is likelier than a stop.
+        if why is None and 0 < lead <= len(writes) and _was_stopped(folder, folders):
+            why = f"the log of {folder.name} has no .tmp file, as after a clean stop, which writes the database"
         if why is None and lacking <= _usual_backlog(folder, folders):
             what = f"entries {head.applied + 1:,} to {folder.commit:,} in the database of {folder.name}"
             yield Unseen(what, "its log has them; a copy or a kill may precede their effect", harmless=True)
@@ -63,10 +67,19 @@ def examine_backlogs(folders: Sequence[Folder], databases: Databases) -> Iterato
 
 
 def _usual_backlog(folder: Folder, folders: Sequence[Folder]) -> int:
-    # A clean stop removes the preallocated segment. A copy may leave it out, so its absence proves nothing.
-    was_running = any(folder.wal.glob("[01].tmp"))
     was_written_to = len({other.commit for other in folders}) > 1
-    return USUAL * (WHILE_RUNNING if was_running else 1) * (UNDER_LOAD if was_written_to else 1)
+    return USUAL * (WHILE_RUNNING if _was_running(folder) else 1) * (UNDER_LOAD if was_written_to else 1)
+
+
+def _was_running(folder: Folder) -> bool:
+    """A clean stop removes the preallocated segment."""
+    return any(folder.wal.glob("[01].tmp"))
+
+
+def _was_stopped(folder: Folder, folders: Sequence[Folder]) -> bool:
+    """A copy may leave out the preallocated segment, unless it has kept another member's, or the zeros of the log."""
+    is_verbatim = any(map(_was_running, folders)) or folder.segments.files[-1].stat().st_size == SEGMENT_BYTES
+    return is_verbatim and not _was_running(folder)
 
 
 def _sign_of_failure(folder: Folder, head: Head) -> str | None:

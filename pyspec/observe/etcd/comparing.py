@@ -26,6 +26,8 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
         files = [*folder.segments.files, database_of(folder)]
         progress.expect(sum(file.stat().st_size for file in files if file.is_file()))
         progress.files.read(*files)
+        for other in () if database_of(folder).exists() else database_of(folder).parent.glob("db[._-]*"):
+            progress.files.skip(other, "not read under this name: name it db, or remove it")
         folder.applied = last_applied(folder)
     clusters = _by_cluster(folders)
     all_logs = [Logs(cluster) for cluster in clusters]

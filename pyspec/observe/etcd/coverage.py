@@ -33,8 +33,8 @@ def list_unread(folders: Sequence[Folder], databases: Databases) -> Iterator[Omi
     has_earlier_data = [one for one in folders if one.cluster in restored or sum(map(len, one.held)) < one.commit]
     for folder, why in databases.unreadable.items():
         reason = f"the database of {folder.name}, which is damaged or was copied while etcd wrote to it ({why})"
-        # A database whose log is complete holds nothing that was not compared.
-        yield Omission(None, reason, folder in has_earlier_data, f"stop {folder.name} and copy member/snap/db again")
+        # Even a complete log does not show that the member has applied it.
+        yield Omission(None, reason, True, f"stop {folder.name} and copy member/snap/db again")
     absent = [one for one in has_earlier_data if one not in (*databases.compared, *databases.unreadable)]
     if absent and len(folders) > 1:
         # A snapshot is the result of the cluster's own log. But each member of a restored cluster starts from the

@@ -121,7 +121,11 @@ class Findings:
                 explained |= {frozenset((one, other)) for one in self.folders for other in others}
                 return [self._lost_tail(witness, writes, others)]
         lost = sorted((one for f in self.folders for one in shortfalls(f, self.folders)), key=lambda one: one.index)
-        return [*map(_conflict, self.logs.conflicts[:1]), *map(self._lost_disk, lost[:1]), *discarded(self.folders)]
+        return [
+            *map(_conflict, self.logs.conflicts[:1]),
+            *map(self._lost_disk, lost[:1]),
+            *discarded(self.folders, self.databases),
+        ]
 
     def _sides(self, pairs: Iterable[Pair], differing: Collection[Pair]) -> Iterator[tuple[list[Folder], list[Folder]]]:
         """Yields each pair that no earlier one covers, and after each of the two the folders that agree with it."""

@@ -41,12 +41,13 @@ def applied_but_replaced(
     return {index: request for index, request in requests.items() if request.is_write}, others
 
 
-def discarded(folders: Sequence[Folder]) -> Iterator[Finding]:
+def discarded(folders: Sequence[Folder], databases: Databases) -> Iterator[Finding]:
     """Yields the writes that `--force-new-cluster` dropped, if a majority may have had them."""
     for folder in (folder for folder in folders if was_forced(folder, 0)):
         indexes = {change.index for change in folder.forced}
         for start in sorted(index for index in indexes if index - 1 not in indexes):
-            if writes := _maybe_committed(folder, start, folders):
+            kept = max(_find_last_kept(one, folder, start, databases) for one in folders)
+            if writes := {at: one for at, one in _maybe_committed(folder, start, folders).items() if at > kept}:
                 summary = (
                     f"--force-new-cluster on {folder.name} discarded {plural(len(writes), 'write')} from the log "
                     "that a majority may have stored and acknowledged"
@@ -55,6 +56,16 @@ def discarded(folders: Sequence[Folder]) -> Iterator[Finding]:
                 to_decide = "look for these writes in the clients' logs: any that was acknowledged is lost"
                 facts = {"writes": as_json(writes)}
                 yield Finding("unknown", "discarded", summary, details, facts=facts, to_decide=to_decide)
+
+
+def _find_last_kept(witness: Folder, forced: Folder, start: int, databases: Databases) -> int:
+    """The last entry that was dropped from `start` on but whose effect both databases have, or 0."""
+    head = databases.heads.get(witness)
+    if witness is forced or head is None or not databases.is_contained(witness, forced):
+        return 0
+    entry = next((one for one in witness.tail if message(one)[3] == head.applied), None)
+    is_dropped = entry is not None and message(entry)[2] <= (forced.term_at(start) or 0) and head.may_come_from(entry)
+    return head.applied if is_dropped else 0
 
 
 def _maybe_committed(forced: Folder, start: int, folders: Sequence[Folder]) -> dict[int, Request]:

@@ -1,6 +1,7 @@
 """What `accepted` must account for. The archive has stopped folders of runs of tests/observe/scenarios/etcd.py."""
 
 import json
+import os
 import re
 import tarfile
 from pathlib import Path
@@ -150,3 +151,49 @@ def test_the_printed_command_gives_the_revision(tmp_path):
                 return json.loads(live.control(member, *command.split()))[0]["Status"]["header"]["revision"] == 601
 
             until(is_complete, f"{member.name} has all revisions")
+
+
+def with_databases(folder, lacking):
+    n1, n2, _ = saved(folder, *three(*(f"k{number}" for number in range(50))))
+    for member, count in ((n1, 50 - lacking), (n2, 50)):
+        save_database(member, {number + 2: f"k{number}=value" for number in range(count)}, count + 3)
+    return n1, n2
+
+
+@pytest.mark.parametrize(("lacking", "verdict"), [(0, "accepted"), (1, "unknown")])
+@pytest.mark.parametrize("sign", ["the file of a peer", "a segment of full size"])
+def test_a_cleanly_stopped_member_has_applied_all(lacking, verdict, sign, tmp_path):
+    n1, n2 = with_databases(tmp_path, lacking)
+    if sign == "the file of a peer":
+        (n2 / "member/wal/1.tmp").touch()
+    else:
+        os.truncate(max(n1.glob("member/wal/*.wal")), 64_000_000)
+    assert compared(n1, n2).verdict == verdict
+    (n1 / "member/wal/0.tmp").touch()
+    assert compared(n1, n2).verdict == "accepted"
+
+
+@pytest.mark.parametrize("change", ["emptied", "renamed", "copied"])
+def test_a_database_that_is_given_but_not_read_gets_no_verdict(change, tmp_path):
+    n1, n2 = with_databases(tmp_path, 0)
+    database = n1 / "member/snap/db"
+    if change == "emptied":
+        database.write_bytes(b"")
+    else:
+        (os.rename if change == "renamed" else os.link)(database, database.with_suffix(".bak"))
+    assert run.observe("etcd", [n1, n2]).exit_code == (0 if change == "copied" else 3)
+
+
+def test_one_folder_may_hold_all_members(tmp_path):
+    with_databases(tmp_path, 40)
+    result = run.observe("etcd", tmp_path)
+    assert result.exit_code == 3 and "the database of n1 ends 40 revisions before" in result.text
+
+
+@pytest.mark.parametrize(("applied", "verdict"), [(2, "accepted"), (1, "unknown")])
+def test_a_write_that_forcing_drops_from_the_log_may_stay_in_the_database(applied, verdict, tmp_path):
+    one, two, other = (log.entry(put("b")) for log in three("a"))
+    folders = saved(tmp_path, one.force(2, 3).entry().commit(), two, other)
+    for folder in folders:
+        save_database(folder, dict(list({2: "a=value", 3: "b=value"}.items())[:applied]), 3 + applied)
+    assert compared(*folders).verdict == verdict

@@ -210,7 +210,7 @@ def _checked(
 ) -> Iterator[_Checked]:
     """Compares the servers' data directly if the system can, and else validates the sources as traces."""
     places = (folder / (f"trace-{number}" if number > 1 else "trace") for number in itertools.count(1))
-    comparisons = _compare(chosen, sources, bool(unpacked), progress)
+    comparisons = _compare(chosen, sources, progress)
     if comparisons is not None:
         for one in comparisons:
             wanted = one.verdict in ("harmful", "rejected") or options.keeps or options.chart is not None
@@ -231,16 +231,14 @@ def _checked(
         yield _Checked(observing.summary(result), [*observing.lines(chosen, result), *advice], result)
 
 
-def _compare(
-    chosen: System, sources: Sequence[Path], is_unpacked: bool, progress: Progress
-) -> Iterator[Comparison] | None:
-    """A single archive that is refused as one server's folder may hold a folder for each server."""
+def _compare(chosen: System, sources: Sequence[Path], progress: Progress) -> Iterator[Comparison] | None:
+    """A single folder or archive that is refused as one server's folder may hold a folder for each server."""
     from pyspec.observe.unpacked import servers_in
 
     try:
         return chosen.compare(sources, progress)
     except SpecError:
-        if is_unpacked and len(sources) == 1 and len(servers := servers_in(sources[0], progress)) > 1:
+        if chosen.takes_archives and len(sources) == 1 and len(servers := servers_in(sources[0], progress)) > 1:
             with suppress(SpecError):
                 return chosen.compare(servers, progress)
         raise
