@@ -98,7 +98,9 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
         return found
     if first.is_guess:
         return _doubt(found, "the last DEL is the second holder's, which released the lock twice")
-    is_presumed = first.evidence == Evidence.PRESUMED and first.take.server.began_in_use
+    # A flush is for no key in particular, so it is no sign that this one was there.
+    is_unsupported = first.take.server.began_in_use or (found.cause == "flushed" and _is_within_first_lease(first))
+    is_presumed = first.evidence == Evidence.PRESUMED and is_unsupported
     if (first.evidence == Evidence.DOUBTFUL or is_presumed) and not is_proven:
         return _doubt(found, "the first attempt failed because the lock was already held")
     if not is_proven and found.cause == "deleted" and _may_be_release(lock, found):
@@ -108,6 +110,11 @@ def _overlap(lock: Lock, first: Holder, second: Holder, clocks: Clocks) -> Overl
     if not is_proven and _may_be_no_lock(lock, first):
         return _doubt(found, "this key, which nobody releases, is not a lock")
     return found
+
+
+def _is_within_first_lease(holder: Holder) -> bool:
+    """Whether a lease as long as its own, taken before the recording began, could still have run at its request."""
+    return holder.start - holder.take.server.first < holder.grants[0].first_deadline - holder.start
 
 
 def _may_be_release(lock: Lock, found: Overlap) -> bool:

@@ -102,7 +102,10 @@ FAULTS = {
     "WAIT answered by another": ("rejected failover", "1 7 take ann; 1 7 WAIT 1 9", "2 8 take bob", "1 6 copy ann"),
     "two masters": ("rejected two_masters", "1 7 take ann; 3 7 free ann", "2 8 take bob; 4 8 free bob"),
     "late DEL": ("rejected expired", BEFORE + "1 7 take ann; 7 8 take bob; 8 7 DEL job; 9 8 DEL job"),
-    "flush": ("harmful flushed", "1 7 take ann; 2 9 FLUSHDB; 3 8 take bob"),
+    "flush": ("harmful flushed", BEFORE + "1 7 take ann; 2 9 FLUSHDB; 3 8 take bob"),
+    "flush after the first request": ("unknown flushed", "1 7 take ann; 2 9 FLUSHDB; 3 8 take bob"),
+    "flush, and the first holder returns": ("harmful flushed", "1 7 take ann; 2 9 FLUSHDB; 3 8 take bob; 4 7 fail ann"),
+    "flush after a lease of silence": ("harmful flushed", "1 9 PING; 7 7 take ann; 8 9 FLUSHDB; 9 8 take bob"),
     "flush on a replica": ("harmful flushed", "1 7 take ann", "1 6 copy ann; 2 6 FLUSHALL; 3 8 take bob"),
     "foreign DEL": ("harmful deleted", "1 7 take ann; 2 9 DEL job; 3 8 take bob; 4 8 free bob"),
     "restart": ("harmful vanished", BEFORE + "1 7 take ann; gap; 3 8 take bob; 4 9 fail ann"),
@@ -199,14 +202,14 @@ def test_a_finding_says_who_where_when_and_how_long(tmp_path: Path) -> None:
 
 def test_thousands_of_locks_fit_on_a_screen(tmp_path: Path) -> None:
     takes = [";".join(f"{time} 7 SET k{n} {who}{n} NX EX 9" for n in range(2000)) for time, who in ((1, "a"), (3, "b"))]
-    result = run.observe("redis-lock", monitors(tmp_path, f"{takes[0]}; 2 9 FLUSHALL; {takes[1]}"))
+    result = run.observe("redis-lock", monitors(tmp_path, f"-9 9 PING; {takes[0]}; 2 9 FLUSHALL; {takes[1]}"))
     assert result.exit_code == 1 and len(result.text.splitlines()) < 15
     assert "2,000 holders lost their lock" in result.text
 
 
 def test_quoted_keys_and_gzip(tmp_path: Path) -> None:
     key = r"a\"\x20\\"
-    (path,) = monitors(tmp_path, f"1 7 SET {key} ann NX EX 9; 2 9 FLUSHALL; 3 8 SET {key} bob NX EX 9")
+    (path,) = monitors(tmp_path, f"-9 9 PING; 1 7 SET {key} ann NX EX 9; 2 9 FLUSHALL; 3 8 SET {key} bob NX EX 9")
     (tmp_path / "a.gz").write_bytes(gzip.compress(path.read_bytes()))
     (one,) = compare([tmp_path / "a.gz"], Progress())
     assert (one.name, one.verdict) == (key, "harmful")
