@@ -83,8 +83,9 @@ def test_against_all_orders(kind: str) -> None:
         if not history.operations:
             continue
         found = check_history(history, model)
-        assert found.linearizable == brute_force(history.operations, model), [str(o) for o in history.operations]
-        if found.linearizable:
+        has_order = found.linearizable or found.is_vacuous
+        assert has_order == brute_force(history.operations, model), [str(o) for o in history.operations]
+        if has_order:
             by_id = {o.id: o for o in history.operations}
             order = tuple(by_id[i] for i in sorted(found.order, key=found.order.__getitem__))
             assert respects_time(order) and allowed(order, model)
@@ -259,8 +260,8 @@ def test_values_that_nobody_has_seen_change_no_verdict() -> None:
                 clock[client] = made.end + 0.5
             operations.append(made)
         found = check_history(History("random", operations), model)
-        assert found.linearizable == brute_force(operations, model), [str(one) for one in operations]
-        verdicts.append(found.linearizable)
+        verdicts.append(found.linearizable or found.is_vacuous)
+        assert verdicts[-1] == brute_force(operations, model), [str(one) for one in operations]
     assert 100 < sum(verdicts) < len(verdicts) - 100
 
 

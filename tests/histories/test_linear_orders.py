@@ -151,7 +151,8 @@ def test_every_way_agrees_with_all_orders(kind: str) -> None:
         truth = in_any_order(operations, model)
         found = ways(operations, model)
         assert set(found.values()) == {truth}, (found, [(str(o), o.process, o.start, o.end) for o in operations])
-        assert check_history(history, model).linearizable == truth
+        verdict = check_history(history, model)
+        assert (verdict.linearizable or verdict.is_vacuous) == truth
         verdicts.append(truth)
         decided += "decide" in found
     assert 20 < sum(verdicts) < len(verdicts) - 20

@@ -8,6 +8,10 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.histories.linear import MODELS, check_history, read_history
+from pyspec.histories.operations import make_calls
+from pyspec.histories.transactions import Checker, transactions
+from pyspec.histories.transactions.levels import NAMES
 
 TRANSFER = {"from": "a", "to": "b", "amount": 1}
 WRITE, READ = [["w", "x", 1]], [["r", "y", None]]
@@ -77,3 +81,11 @@ def test_a_recording_of_clients_needs_a_commit(tmp_path: Path, system: str, name
     (tmp_path / name).write_text(text)
     result = run.observe(system, tmp_path / name)
     assert result.exit_code == 3 and "to decide: record clients" in result.text
+
+
+def test_the_python_functions_give_no_pass_either(tmp_path: Path) -> None:
+    verdict = check_history(read_history(history(tmp_path, ("write", 1, "ok"))), MODELS["register"]())
+    assert (verdict.verdict, verdict.linearizable, verdict.is_vacuous) == ("unknown", False, True)
+    rows = [{"process": 0, "type": kind, "f": "txn", "value": WRITE} for kind in ("invoke", "ok")]
+    checker = Checker(transactions(make_calls(enumerate(rows, 1))))
+    assert {checker.check(level).verdict for level in NAMES} == {"unknown"}

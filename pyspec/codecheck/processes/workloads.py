@@ -127,8 +127,6 @@ class ListAppend:
         """Check against the isolation level `consistency`."""
         history = transactions(make_calls(enumerate(rows, 1), "<history>"))
         verdict = Checker(history).check(consistency, seconds)
-        if verdict.verdict == "holds" and history.is_vacuous:
-            return "unknown", ["no committed transaction read anything"]
         return verdict.verdict, story(history, verdict) if verdict.anomalies else [verdict.why] * bool(verdict.why)
 
 

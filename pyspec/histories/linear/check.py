@@ -32,9 +32,10 @@ SLICE = 1_000  # steps of a search before the next key has its turn
 class Verdict:
     """The result for one history.
 
-    `verdict` is "linearizable", "not linearizable" or "unknown" (time ran out). `evidence` is "witness" if the commit
+    `verdict` is "linearizable", "not linearizable" or "unknown". `evidence` is "witness" if the commit
     order is a linearization, and otherwise "search". `order` maps operation ids to positions in the linearization.
-    It `is_vacuous` if no completed operation returned a result that the model constrains: that is no pass.
+    It is "unknown" if time ran out on the `unknown_keys`, or if the history `is_vacuous`: no completed operation
+    returned a result that the model constrains.
     """
 
     verdict: str
@@ -49,7 +50,7 @@ class Verdict:
 
     @property
     def linearizable(self) -> bool:
-        """Whether an order was found for every key."""
+        """Whether an order was found for every key, and some result could have ruled one out."""
         return self.verdict == "linearizable"
 
 
@@ -65,10 +66,11 @@ def check_history(history: History, model: Model, max_seconds: float = 60.0) -> 
         if isinstance(model, Table):
             _refuse_misfit(history, model)
         raise
-    verdict = "not linearizable" if run.failure is not None else "unknown" if run.searches else "linearizable"
+    is_open = bool(run.searches) or is_vacuous
+    verdict = "not linearizable" if run.failure is not None else "unknown" if is_open else "linearizable"
     seconds = time.monotonic() - started
     count = len(history.operations)
-    unknown = tuple(run.searches) if run.failure is None else ()
+    unknown = tuple(run.searches) if run.failure is None and not is_vacuous else ()
     return Verdict(verdict, run.evidence, count, len(run.parts), seconds, run.failure, run.order, unknown, is_vacuous)
 
 

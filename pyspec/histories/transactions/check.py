@@ -27,7 +27,7 @@ from pyspec.histories.transactions.writers import Writers, report_lost_updates, 
 
 @dataclass
 class Verdict:
-    """The result at one level: `holds`, `violated`, or `unknown` if a time or size limit was reached."""
+    """The result at one level: `holds`, `violated`, or `unknown` if a limit was reached or nothing was read."""
 
     level: str
     verdict: str
@@ -64,8 +64,12 @@ class Checker:
         """Whether the history satisfies a level or session guarantee."""
         if level not in NAMES:
             raise ValueError(f"there is no isolation level {level!r}, only {', '.join(NAMES)}")
-        if level not in LEVELS:
-            return self._session(level, max_seconds)
+        verdict = self._isolation(level, max_seconds) if level in LEVELS else self._session(level, max_seconds)
+        if verdict.verdict != "violated" and self.history.is_vacuous:
+            return Verdict(level, "unknown", why="no committed transaction read anything")
+        return verdict
+
+    def _isolation(self, level: str, max_seconds: float) -> Verdict:
         rules = LEVELS[level]
         observed = self.observed if rules.inferring else self._among_committed
         dependencies = [*observed.dependencies, *self._clients(rules)]

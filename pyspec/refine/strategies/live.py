@@ -268,7 +268,7 @@ def judge(mapping: ProtocolMapping, result: LiveRun) -> None:
     if rows:
         verdict = check_history(make_history(list(enumerate(rows, 1))), MODELS["kv"](), 60.0)
         result.evidence.append(f"{verdict.operations} operations on {verdict.keys} keys: {verdict.verdict}")
-        if not verdict.linearizable:
+        if not verdict.linearizable and not verdict.is_vacuous:
             reason = verdict.failure if verdict.failure is not None else verdict.unknown_keys
             result.problems.append(f"the history is {verdict.verdict}: {reason}")
     result.problems += mapping.live_problems(result.history)

@@ -35,9 +35,10 @@ def compare(seed: int, most: int = 5) -> dict[str, bool]:
     history = random_history(seed, most)
     expected = {level: holds(history) for level, holds in DEFINITIONS.items()}
     checker = Checker(transactions(make_calls(enumerate(records(history), 1))))
+    best = "unknown" if checker.history.is_vacuous else "holds"
     for level, holds in expected.items():
         verdict = checker.check(level)
-        assert verdict.verdict == ("holds" if holds else "violated"), f"seed {seed}, {level}"
+        assert verdict.verdict == (best if holds else "violated"), f"seed {seed}, {level}"
         assert bool(story(checker.history, verdict)) != holds, f"seed {seed}, {level}"
         if level in LEVELS:
             assert_names_agree(checker, verdict, expected, f"seed {seed}, {level}")
@@ -62,7 +63,7 @@ def test_writes_follow_reads_in_several_passes(monkeypatch: pytest.MonkeyPatch) 
     for seed in range(COUNT):
         history = random_history(seed)
         verdict = Checker(transactions(make_calls(enumerate(records(history), 1)))).check("writes-follow-reads")
-        assert (verdict.verdict == "holds") == DEFINITIONS["writes-follow-reads"](history), f"seed {seed}"
+        assert (verdict.verdict != "violated") == DEFINITIONS["writes-follow-reads"](history), f"seed {seed}"
 
 
 def test_the_oracle_defines_every_level() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -47,8 +46,6 @@ def linearizable(
     def check(file: str) -> CheckedHistory:
         history = read_history(file)
         verdict = check_history(history, table, max_seconds)
-        if verdict.is_vacuous:
-            verdict = replace(verdict, verdict="unknown", unknown_keys=())
         if html is not None:
             Path(html).write_text(timeline(history, verdict), encoding="utf-8", errors="backslashreplace")
         code = _EXIT_CODES[verdict.verdict]

@@ -46,8 +46,6 @@ def transactions(
         began = time.monotonic()
         checker = Checker(read_transactions(read_calls(file, lenient=True)), initial_value)
         verdict = checker.check(level, max_seconds)
-        if verdict.verdict != "violated" and checker.history.is_vacuous:
-            verdict = Verdict(level, "unknown", why="no committed transaction read anything")
         weaker = checker.strongest(level, max_seconds) if verdict.verdict == "violated" else []
         seconds = time.monotonic() - began
         report = _verdict_to_json(file, checker, verdict, weaker, seconds)
