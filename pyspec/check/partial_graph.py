@@ -22,6 +22,7 @@ from pyspec.model.traces.result import PropertyResult
 
 SMALLEST = 64  # states of the first partial graph
 GROWTH = 4  # from one partial graph to the next, and from one pause of a search to the next
+PATIENCE = 3.0  # the CPU seconds that a partial graph may always take
 SHARE = 8  # a pause examines one state in this many, so that all pauses cost a small part of the whole graph
 
 #: The verdicts in the graph of the first so many states; None if that graph cannot be built.
@@ -48,24 +49,28 @@ class Pauses:
         """The violations that this pause finds. Schedules the next."""
         assert self.due is not None
         self.due *= GROWTH
-        return _violations(decide(max(distinct // SHARE, SMALLEST)) or ())
+        return find_violations(decide, max(distinct // SHARE, SMALLEST), None)
 
 
 def find_violations(decide: Decide, distinct: int, seconds: float | None) -> Violations:
     """The violations in the smallest partial graph that has one, of up to `distinct` states.
 
-    `seconds` is what is left of the time limit; a part of the limit's grace period is used too.
+    `seconds` is what is left of the time limit; a part of the limit's grace period is used too. Large formulas can
+    make a graph far slower than its search, so none is begun that would take more than half the CPU time used so far.
     """
     until = None if seconds is None else time.monotonic() + max(seconds, 0.0) + GRACE / 2
+    allowance = max(PATIENCE, time.process_time() / 2)
     size = min(SMALLEST, distinct)
     with suppress(OutOfTime):  # the result of the search itself must not be lost
         while size:
             began = time.monotonic()
+            used = time.process_time()
             verdicts = decide(size)
             violations = _violations(verdicts or ())
             now = time.monotonic()
             is_late = until is not None and now + GROWTH * (now - began) > until
-            if violations or verdicts is None or size == distinct or is_late:
+            is_costly = GROWTH * (time.process_time() - used) > allowance
+            if violations or verdicts is None or size == distinct or is_late or is_costly:
                 return violations
             size = min(size * GROWTH, distinct)
     return {}

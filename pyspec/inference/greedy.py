@@ -234,6 +234,7 @@ class Greedy:
         # Both are tried briefly first, so that the wrong one does not use up the budget.
         crashes = (True, False) if change.crash else (False,)
         share = self._tries // len(crashes)
+        searches: list[tuple[Callable[[_Path, Change, Target, int], Sequence[Taken] | None], int]]
         searches = [(self._best_first, share), (self._level_by_level, share)]
         if change.crash:
             searches.insert(0, (self._best_first, self._tries // 16))

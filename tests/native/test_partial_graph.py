@@ -107,3 +107,10 @@ def test_every_violation_in_a_part_is_one_of_the_whole(check, monkeypatch):
                     confirmed(Machine(instance), prop, values, states, trace.loop_start)
                     violations += 1
     assert violations > 5
+
+
+def test_no_part_is_begun_that_would_take_far_longer_than_the_search(monkeypatch):
+    sizes = []
+    monkeypatch.setattr(partial_graph.time, "process_time", lambda: 10 + sum(sizes) / 1000)
+    partial_graph.find_violations(lambda size: sizes.append(size) or [], 1_000_000, None)
+    assert sizes == [64, 256, 1024, 4096]

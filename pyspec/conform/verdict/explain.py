@@ -355,7 +355,7 @@ def _choices(
             options = model.domain(action.name, at)(state, *so_far)
     except EvaluationError:
         options = []
-    slots = () if binding is None else (*binding.fields, *binding.again)
+    slots: tuple[tuple[str | None, int], ...] = () if binding is None else (*binding.fields, *binding.again)
     known = [(field, values[slot]) for field, slot in slots if values[slot] is not ABSENT]
     for option in options:
         if all((option if field is None else option[field]) == value for field, value in known):
