@@ -35,6 +35,7 @@ BUDGETS = {
 MOST_NAMES = 4
 #: The faults that never happen without a budget.
 NEED_A_BUDGET = ("crashes", "disconnects", "byzantine")
+GUIDED_MISSES = "a guided search may miss states"
 NOT_NAMED = "not named with --property"
 
 
@@ -58,6 +59,8 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
         checked.append(CheckedClaim(EVALUATION, evidence, extent))
+    if result.guided:  # also if every property is decided: an assertion may fail in a state that was not visited
+        skipped.append(SkippedClaim("the states that were not visited", GUIDED_MISSES))
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
@@ -98,6 +101,8 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     """How much of the model a search saw. It is exhaustive only if no reachable state can have been missed."""
     seen = max(result.distinct, result.beyond)
     states = plural(seen, "state")
+    if result.guided:
+        return "sampled", _with_sizes(f"{states} of a guided search", instance)
     if any(prop.evidence == "sampled" for prop in result.properties):
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = [name for name, given in (("the limit", result.limited), ("the view", result.viewed)) if given]
@@ -142,7 +147,7 @@ def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, exten
 
 def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
     if prop.evidence == "sampled":
-        return "a bit-state search may miss states"
+        return GUIDED_MISSES if result.guided else "a bit-state search may miss states"
     if prop.verdict == "unknown":
         return prop.evidence
     if result.stopped_by:

@@ -41,6 +41,8 @@ class SearchOptions:
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
+    guided: bool = False  # only look for violations, in a model that is too large to exhaust
+    seed: int = 0  # of a guided search
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
 

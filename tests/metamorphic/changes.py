@@ -104,6 +104,7 @@ def _repeat_constant(session: Session) -> list[tuple[str, str]]:
 
 
 _NATIVE = {"engine": "native"}
+_GUIDED = _NATIVE | {"guided": True, "seed": lambda session: session.random.randrange(100), "max_states": 20_000}
 _PROOF_OPTIONS = tuple(f"prove.{name}" for name in (*relations.PROOF_OPTIONS, "flaws"))
 
 CHANGES = (
@@ -111,6 +112,7 @@ CHANGES = (
     _search("two_threads", _NATIVE | {"threads": 2}, 0.3),
     _search("partial_order", _NATIVE | {"partial_order": True, "only": _choose_property}, 0.6, same_counts=False),
     _search("bitstate", _NATIVE | {"bitstate": True, "memory": 2**26}, 0.2, same_counts=False, may_refuse=True),
+    _search("guided", _GUIDED, 0.4, same_counts=False, may_refuse=True),
     _search("symmetry", {"symmetry": True}, 2.0),
     _search("one_property", {"only": _choose_property}, 2.0, same_counts=False),
     _search("first_violation", {"keep_going": False}),

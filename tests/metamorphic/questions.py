@@ -230,9 +230,13 @@ def _require_sound_shortcut(implicit: Answer, exact: Answer) -> None:
             raise Disagreement(f"{name}: {verdict}, but {exact.verdicts[name]} if messages are forged by steps")
 
 
+def _may_miss_states(question: Question) -> bool:
+    return bool(question.options.get("bitstate") or question.options.get("guided"))
+
+
 def _is_undecided(verdict: str, expected: str, answer: Answer, question: Question) -> bool:
     """Whether the options allow that the search left this property open."""
-    if question.options.get("bitstate") or not answer.finished:
+    if _may_miss_states(question) or not answer.finished:
         return verdict not in ("holds", "violated", "reached")
     if question.fairness_assumed and verdict == "unknown":
         # Without a fair behaviour, `fair` still reports a finite counterexample, and an assumption does not.
@@ -251,7 +255,7 @@ def _require_same_errors(plain: Answer, changed: Answer, question: Question) -> 
     if question.exported or FALLIBLE in plain.verdicts.keys() - changed.verdicts.keys():
         raise NotCompared("the expression that fails may be left out")
     # A property that is already violated is not evaluated again, and a search may end at a violation.
-    ended_early = not changed.finished or "incomplete" in changed.verdicts.values() or question.options.get("bitstate")
+    ended_early = not changed.finished or "incomplete" in changed.verdicts.values() or _may_miss_states(question)
     if "holds" in changed.verdicts.values() and not ended_early and changed.verdicts.get(FALLIBLE) != "violated":
         raise Disagreement(f"the change hides an evaluation error: {plain.errors}")
     raise NotCompared("the search ended before the error")

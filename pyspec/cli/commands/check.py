@@ -68,6 +68,8 @@ __all__ = [
 @click.option("--keep-going", is_flag=True, help="Continue after the first violation, until every property is decided.")
 @click.option("--partial-order", is_flag=True, help="Skip interleavings that no property can distinguish.")
 @click.option("--bitstate", is_flag=True, help="Bitstate hashing in --memory: finds violations, proves nothing.")
+@click.option("--guided", is_flag=True, help="Hunt for a violation in a model too large to exhaust; proves nothing.")
+@click.option("--seed", type=int, help="With --guided: the same seed gives the same search.  [default: 0]")
 @click.option("--mpi", is_flag=True, help="Distribute one search over the processes of mpiexec.")
 @click.option("--strict", is_flag=True, help="Also fail on warnings and on actions that never fire.")
 @click.option("--checkpoint", metavar="DIR", help="Save the search in DIR periodically, and when it is stopped.")

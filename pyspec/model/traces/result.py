@@ -82,6 +82,7 @@ class CheckResult:
     peak_bytes: int = 0
     cached: bool = False
     flaws: tuple[str, ...] = ()
+    guided: bool = False  # the search only looked for violations
     viewed: bool = False  # states with the same view counted as one
     partial: bool = False  # every requested property was decided before all states were visited
     beyond: int = 0  # states visited by a second search, for more important properties

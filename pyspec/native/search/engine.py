@@ -95,6 +95,13 @@ def check(
 def _check_locally(
     instance: Instance, asked: SearchOptions, fallback: bool, shared: tuple[Compiled, int] | None
 ) -> CheckResult:
+    if asked.guided:
+        from pyspec.native.search.guided import check_guided
+
+        try:
+            return check_guided(instance, asked)
+        except OSError as problem:
+            raise _unwritten(problem) from None
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
     own_library = asked.bitstate or asked.checkpoint or asked.resume

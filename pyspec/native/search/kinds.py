@@ -1,4 +1,4 @@
-"""Restrictions and result notes for partial-order, bit-state and distributed searches."""
+"""Restrictions and result notes for partial-order, bit-state, guided and distributed searches."""
 
 from __future__ import annotations
 
@@ -19,12 +19,14 @@ SLACK = 8192  #: slots of a table that nothing hashes to: runtime/table.h
 def refuse_impossible(instance: Instance, asked: SearchOptions) -> None:
     """Raises SpecError for options that cannot be combined with each other or with the model."""
     flags = {"--partial-order": asked.partial_order, "--bitstate": asked.bitstate, "--mpi": asked.ranks is not None}
+    flags["--guided"] = asked.guided
     kinds = [flag for flag, given in flags.items() if given]
     if len(kinds) > 1:
         raise error("E0911", f"{' and '.join(kinds)} cannot be combined")
     if kinds and asked.ranks is None and (asked.checkpoint or asked.resume):
         raise error("E0911", f"a search with {kinds[0]} cannot be saved")
-    if kinds and not asked.partial_order and (lively := liveness.wanted(instance, asked.only)):
+    lists_liveness_as_skipped = asked.guided and asked.only is None
+    if kinds and not asked.partial_order and not lists_liveness_as_skipped and (lively := liveness.wanted(instance, asked.only)):
         message = f"{kinds[0]} cannot decide liveness: {', '.join(one.name for one in lively)}"
         raise error("E0911", message, lively[0].span, "name the other properties with --property")
     if asked.ranks is not None and instance.view is not None:

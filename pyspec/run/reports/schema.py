@@ -149,7 +149,8 @@ class ContextFields(TypedDict):
     asked: NotRequired[list[str]]  # the properties named with --property
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]
-    # Only of random walks:
+    guided: NotRequired[bool]
+    # Only of random walks, and the seed also of a guided search:
     seed: NotRequired[int]
     runs: NotRequired[int]
 

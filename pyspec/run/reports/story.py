@@ -183,6 +183,9 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"failed: a flaw changes nothing{cached}", "bold red")
     if report["errors"]:
         return Line(f"error: the specification has an evaluation error{cached}", "bold red")
+    if code == exits.BUDGET and report.get("guided") and not report["stopped_by"]:
+        other = " other than the expected" if violated else ""
+        return Line(f"unknown: no violation{other} in {plural(report['distinct'], 'state')}; no proof", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
         parts = plural(len(omitted), "part")
         return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")

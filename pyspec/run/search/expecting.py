@@ -43,6 +43,8 @@ def _find_excuse(expect: Expect, request: Request) -> str | None:
         return "it is about the model without -c and --flaw"
     if request.only:
         return "--property searches for less"
+    if request.guided:
+        return "a guided search does not count all states"
     if request.partial_order or request.bitstate:
         return "the reduction changes the counts"
     return "--no-symmetry changes the count" if needs_symmetry(expect) and not request.symmetry else None

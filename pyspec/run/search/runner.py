@@ -138,7 +138,8 @@ def cached_or_search(
     request: Request, progress: ProgressLine | None, spec: core.Spec | None, together: Together | None = None
 ) -> Report:
     """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
-    name = cache.key(request.path, request.decides()) if request.use_cache and not checkpoint_folder(request) else None
+    is_cacheable = request.use_cache and not checkpoint_folder(request) and not request.guided
+    name = cache.key(request.path, request.decides()) if is_cacheable else None
     if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
         return {**stored, "cached": True}
     with refusing_after(request.max_seconds):
@@ -203,6 +204,9 @@ def search(
         "files": list(spec.files),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
+    if request.guided:
+        context["seed"] = request.seed
+        context["guided"] = True
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
@@ -292,7 +296,7 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     instance = instantiate(spec, model, dict(request.consts), request.flaws)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
-    if request.partial_order or request.bitstate:  # these reductions change the counts
+    if request.partial_order or request.bitstate or request.guided:  # these change the counts
         expects = tuple(expect for expect in expects if expect.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
@@ -418,6 +422,8 @@ def _execute(request: Request, instance: Instance, progress: Progress | None, to
         code = "E0901" if no_compiler else "E0902"
         why = f"the native engine cannot run: {problem}"
         hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`" if no_compiler else None
+        if request.guided:
+            raise error(code, why, hint=hint or "leave out --guided") from None
         if request.engine == "native" or request.checkpoint or request.resume or request.ranks is not None:
             asked = "--engine native" if request.engine == "native" else "--checkpoint and --resume"
             asked = asked if request.ranks is None else "--mpi"

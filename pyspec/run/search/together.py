@@ -46,7 +46,7 @@ class Together:
 
     def of(self, instance: Instance, options: SearchOptions) -> Shared | None:
         """The shared library of a search and the number of its variant; None if it needs its own library."""
-        if options.checkpoint or options.resume or options.partial_order or options.bitstate:
+        if options.checkpoint or options.resume or options.partial_order or options.bitstate or options.guided:
             return None
         variant = _as_asked(instance, options)
         for group in self.groups:

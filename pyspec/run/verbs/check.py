@@ -68,6 +68,8 @@ def check(
     keep_going: bool = False,
     partial_order: bool = False,
     bitstate: bool = False,
+    guided: bool = False,
+    seed: int | None = None,
     checkpoint: PathLike | None = None,
     resume: PathLike | None = None,
     ranks: Ranks | None = None,
@@ -86,7 +88,8 @@ def check(
     """Searches files, folders or library specifications for violated properties, as `pyspec check` does.
 
     `flaws` are switched on; `with_flaws` then runs every declared flaw. `only` names the properties to check.
-    `with_tla` also checks the TLA+ modules in a folder that have a configuration.
+    `with_tla` also checks the TLA+ modules in a folder that have a configuration. `guided` only looks for violations,
+    in a model that is too large to exhaust; the same `seed` gives the same search.
     """
     positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
     base = Request("", model, as_constants(consts), as_names(flaws), engine, use_cache=cache, named_only=named_only)
@@ -95,6 +98,9 @@ def check(
     )
     base = replace(base, only=as_names(only) or None, keep_going=keep_going, partial_order=partial_order, ranks=ranks)
     base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
+    if seed is not None and not guided:
+        raise UsageError("--seed needs --guided")
+    base = replace(base, guided=guided, seed=seed or 0)
     names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
     plan = _Plan(
         base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
@@ -126,6 +132,8 @@ class _Plan:
         positive(**self.budgets)
         if base.engine == "python" and (base.ranks is not None or base.partial_order or base.bitstate):
             raise UsageError("--partial-order, --bitstate and --mpi need the native engine")
+        if base.guided:
+            self._validate_guided()
         one_search(files, vars(base))
         if self.update and not self.snapshot:
             raise UsageError("--update-snapshot needs --snapshot FILE")
@@ -133,6 +141,14 @@ class _Plan:
             raise UsageError("--tla and --changed cannot be combined")
         if base.named_only and not self.with_flaws:
             raise UsageError("--named-only needs --flaws")
+
+    def _validate_guided(self) -> None:
+        if self.base.engine == "python":
+            raise UsageError("--guided needs the native engine")
+        need_all_states = {"--flaws": self.with_flaws, "--budget": self.budgets, "--snapshot": self.snapshot}
+        for flag, given in need_all_states.items():
+            if given:
+                raise UsageError(f"--guided cannot be combined with {flag}, which needs a search of all states")
 
 
 def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -> CheckRun:

@@ -1,0 +1,71 @@
+"""Generates a model for the guided search: its facts, its distances and the tables of runtime/guided.h."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from pyspec.lang import core
+from pyspec.model.instances.instance import Instance
+from pyspec.native.codegen.distance import emit_distance
+from pyspec.native.codegen.facts import FactWriter, list_node_bits
+from pyspec.native.codegen.model import CHECKED, Generated, Model
+from pyspec.native.data.domains import CannotEmit
+
+
+class GuidedModel(Model):
+    """Writes the C of one instance for a guided search."""
+
+    def __init__(self, instance: Instance) -> None:
+        super().__init__(instance, symmetry=False)
+        self._facts = FactWriter(self.em)
+        self._node_bits = list_node_bits(self.em, self.layout)
+        self._targets: list[int] = []
+
+    def write(self) -> Generated:
+        """Generates the model, followed by the search."""
+        made = super().write()
+        return replace(made, source=f'{made.source}#include "guided.h"\n')
+
+    def defines(self) -> list[str]:
+        """The macros of the model, plus the sizes of the tables."""
+        counts = {
+            "N_PARTS": self._facts.parts,
+            "N_NODES": len(self._node_bits),
+            "N_TARGETS": len(self._targets),
+            "FIXED_WORDS": self.layout.words,
+        }
+        return [*super().defines(), *(f"#define {name} {value}" for name, value in counts.items())]
+
+    def properties(self) -> None:
+        """Also emits model_facts, model_distance, ACTION, NODE_BITS and TARGET."""
+        super().properties()
+        self.functions.append('#include "facts.h"')
+        self.function("static void model_facts(const S *s, const Lens *lens, Facts *facts)", self._facts.write())
+        self._write_distances()
+        self._write_table("void (*const ACTION[])(Cx *)", (f"action_{at}" for at in range(len(self.spec.actions))))
+        self._write_table("const U NODE_BITS[]", (f"{mask}ULL" for words in self._node_bits for mask in words))
+        self._write_table("const int TARGET[]", map(str, self._targets))
+
+    def _write_table(self, head: str, entries: Iterable[str]) -> None:
+        self.functions.append(f"static {head} = {{{', '.join(entries) or 0}}};")
+
+    def _write_distances(self) -> None:
+        """Lemmas are many and matter less, so they and the goals are aimed at only if there is no invariant."""
+        numbered = list(enumerate(prop for kind in CHECKED for prop in self.by_kind[kind]))
+        aims = [(number, prop) for number, prop in numbered if prop.kind == "invariant"]
+        aims = aims or [(number, prop) for number, prop in numbered if prop.kind in ("lemma", "reachable")]
+        lines = []
+        for number, prop in aims:
+            if body := self._write_distance(prop):
+                lines += [f"if (property == {number}) {{", *body, "}"]
+                self._targets.append(number)
+        self.function("static U model_distance(Cx *cx, const S *s, int property)", [*lines, "return FAR;"])
+
+    def _write_distance(self, prop: core.Property) -> list[str]:
+        try:
+            with self.em.body("s") as lines:
+                self.em.line(f"return capped({emit_distance(self.em, prop.body, prop.kind == 'reachable')});")
+        except CannotEmit:  # it builds sets that the property itself only asks questions about
+            return []
+        return lines

@@ -1,0 +1,288 @@
+"""The guided search: a swarm of independent trials (runtime/guided.h) that look for a violation, and prove nothing.
+
+A trial depends only on the seed and its number. Threads run trials ahead, but the results are taken in order, so the
+counterexample and the counts do not depend on the threads. Only a time limit or Ctrl-C can change them. The interpreter
+replays and shortens each run that is reported. A property without such a run is never said to hold.
+"""
+
+from __future__ import annotations
+
+import ctypes as c
+import hashlib
+import random
+import threading
+import time
+from collections import deque
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from dataclasses import replace
+from itertools import count
+
+from pyspec.base.deadline import phase, uninterrupted
+from pyspec.base.resources import memory_limit, peak_memory, processors, resident_memory
+from pyspec.base.words import plural
+from pyspec.check.graph import LIVENESS
+from pyspec.check.options import SearchOptions
+from pyspec.check.simulate import Walks, result_of
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.replay import EngineDisagreement, replay
+from pyspec.model.traces.result import CheckResult, PropertyResult, overall
+from pyspec.model.traces.trace import Trace
+from pyspec.native.codegen.guided import GuidedModel
+from pyspec.native.codegen.layout import Known, decode_state
+from pyspec.native.data.domains import CannotEmit
+from pyspec.native.search.code import code_of
+from pyspec.native.search.compiled import Compiled, c_options, raise_failure
+from pyspec.native.search.library import S_INTERRUPT, S_TIME, U64, Search
+from pyspec.native.search.trial import USUAL_BYTES, TrialResult, run_trial
+
+USUAL_SECONDS = 60.0  #: the time limit if there is no other budget
+SMALLEST, LARGEST = 1 << 15, 1 << 20  #: the states that a trial visits
+LEAST_BYTES = 2 << 20  #: of one trial, whatever the memory budget
+COUNTED_LOG2 = 27  #: the bits of the table that counts distinct states
+#: The search gives up after this many visits without a new state: so many for each known state, and at least so many.
+STALE_PER_STATE, LEAST_STALE = 200, 1 << 18
+POLL = 0.02  #: seconds
+ENDINGS = {
+    "time": "the time budget (--max-seconds) ran out",
+    "usual": f"it ended after {USUAL_SECONDS:.0f} s; --max-seconds gives it longer",
+    "states": "the budget of visits (--max-states) ran out",
+    "stale": "it no longer met new states: `check` without --guided may finish",
+}
+
+
+def check_guided(instance: Instance, asked: SearchOptions) -> CheckResult:
+    """Looks for violations until a budget ends. Raises CannotEmit, CannotBuild and OSError."""
+    began = time.perf_counter()
+    wanted = tuple(p for p in instance.spec.properties if asked.only is None or p.name in asked.only or p.kind == "terminal")
+    # A view only says which states count as one, and this search has its own notion of that.
+    instance = replace(instance, spec=replace(instance.spec, properties=wanted), view=None)
+    swarm = Swarm(_compile(instance, asked.draft), asked)
+    with uninterrupted():  # the threads must end, and a counterexample that was found in time is worth its replay
+        swarm.run(began)
+        result = _confirm(instance, swarm)
+    return replace(result, seconds=time.perf_counter() - began)
+
+
+@phase("translating the model to C")
+def _compile(instance: Instance, draft: bool | None) -> Compiled:
+    began = time.perf_counter()
+    safety = tuple(prop for prop in instance.spec.properties if prop.kind not in LIVENESS)
+    try:
+        made = GuidedModel(replace(instance, spec=replace(instance.spec, properties=safety))).write()
+    except RecursionError:
+        raise CannotEmit("expressions or statements are nested too deeply") from None
+    return Compiled(made, code_of(made.source, instance, draft), time.perf_counter() - began)
+
+
+def plan_trials(most: int | None) -> Iterator[int]:
+    """The budgets of the trials, `most` in all. They follow Luby's sequence 1, 1, 2, 1, 1, 2, 4, ..., which gives each
+    size the same share of the time, since nobody knows which size a bug needs."""
+    planned = 0
+    for turn in count(1):
+        for doubling in range((turn & -turn).bit_length()):
+            budget = min(SMALLEST << doubling, LARGEST)
+            if most is not None and planned + budget >= most:
+                yield most - planned
+                return
+            planned += budget
+            yield budget
+
+
+def _share_memory(asked: SearchOptions) -> tuple[int, int]:
+    """The number of threads and the bytes of each. Threads are given up first, since they do not affect the result."""
+    threads = asked.threads or processors()
+    container = memory_limit()
+    budget = asked.memory or (container and container * 3 // 4)
+    if not budget:
+        return threads, USUAL_BYTES
+    # The hashes of a trial's visits exist twice when it ends, and those of two more trials may be waiting.
+    hashes = 4 * 4 * LARGEST
+    room = budget - resident_memory() - (1 << COUNTED_LOG2 - 3)
+    if room >= USUAL_BYTES + hashes:
+        return min(threads, room // (USUAL_BYTES + hashes)), USUAL_BYTES
+    # A power of two, so that small differences in the size of the process rarely change the search.
+    return 1, 1 << max(room - hashes, LEAST_BYTES).bit_length() - 1
+
+
+class Swarm:
+    """Runs trials on several threads, and adds up their results in order."""
+
+    def __init__(self, compiled: Compiled, asked: SearchOptions) -> None:
+        self.compiled = compiled
+        self.asked = asked
+        self.threads, self._room = _share_memory(asked)
+        self.runs: dict[int, list[list[int]]] = {}  # by the number of a property: the first run that decides it
+        self.fired = [0] * len(compiled.made.actions)
+        self.trials = 0
+        self.visits = 0
+        self.distinct = 0  # at least so many, since hashes collide
+        self.depth = 0
+        self.limited = False
+        self.ending: str | None = None  # a key of ENDINGS, "interrupt" or "decided"
+        self._last_new = 0  # the visits until the end of the last trial that met a new state
+        self._seen = (U64 * (1 << COUNTED_LOG2 - 6))()
+        self._running: set[Search] = set()
+        self._lock = threading.Lock()  # of `_running` and `_is_over`
+        self._is_over = False
+
+    def run(self, began: float) -> None:
+        """Runs trials until the search is decided or a budget ends. `began` is when its time began to count."""
+        plan = enumerate(plan_trials(self.asked.max_states))
+        ahead: deque[Future[TrialResult | None]] = deque()
+        self.compiled.code.begin()
+        with ThreadPoolExecutor(self.threads) as pool:
+            try:
+                while self.ending is None:
+                    # Some are queued, so that threads have work while the oldest trial is a large one.
+                    while self._may_queue(ahead) and (trial := next(plan, None)):
+                        ahead.append(pool.submit(self._run_trial, *trial))
+                    if not ahead:
+                        self.ending = "states"
+                    elif wait([ahead[0]], POLL).done:
+                        self._add(ahead.popleft().result())
+                    self.ending = self.ending or self._watch(time.perf_counter() - began)
+            except KeyboardInterrupt:
+                self.ending = "interrupt"
+            finally:
+                self._stop_trials()
+        if self.ending in ("time", "usual", "interrupt"):  # what the unfinished trials found is as good as any
+            for future in ahead:
+                if not self._is_decided():
+                    self._add(future.result())
+
+    def _may_queue(self, ahead: deque[Future[TrialResult | None]]) -> bool:
+        unfinished = sum(not future.done() for future in ahead)
+        return unfinished < 2 * self.threads and len(ahead) < self.threads * LARGEST // SMALLEST
+
+    def _watch(self, seconds: float) -> str | None:
+        """Reports progress and optimizes the code once that pays. Returns the ending, if the time is up."""
+        asked = self.asked
+        if asked.max_seconds is not None and seconds > asked.max_seconds:
+            return "time"
+        if asked.max_seconds is None and asked.max_states is None and seconds - self.compiled.seconds > USUAL_SECONDS:
+            return "usual"
+        if asked.progress:
+            asked.progress(self.distinct, self.visits, self.depth, 0)
+        if self.compiled.code.lasts():
+            self.compiled.code.optimize()
+        return None
+
+    def _stop_trials(self) -> None:
+        with self._lock:
+            self._is_over = True
+            for search in self._running:
+                search.stop(S_INTERRUPT, at_once=True)
+
+    def _run_trial(self, number: int, budget: int) -> TrialResult | None:
+        """Runs in a thread of the pool. None if the search is over."""
+        if self._is_over:
+            return None
+        made = self.compiled.made
+        options = c_options(SearchOptions(symmetry=False, keep_going=self.asked.keep_going, memory=1), made, "")
+        seed = int.from_bytes(hashlib.sha256(f"{self.asked.seed} {number}".encode()).digest()[:8], "little")
+        with Search(self.compiled.library.handle, made, options) as search:
+            with self._lock:
+                if self._is_over:
+                    return None
+                self._running.add(search)
+            try:
+                return run_trial(search, seed, budget, self._room)
+            finally:
+                with self._lock:
+                    self._running.remove(search)
+
+    def _add(self, trial: TrialResult | None) -> None:
+        if trial is None:
+            return
+        progress = trial.progress
+        raise_failure(progress)
+        count_new = self.compiled.library.handle.guided_count
+        count_new.restype = U64
+        new = count_new(c.byref(self._seen), U64(COUNTED_LOG2), trial.visited, U64(progress.generated))
+        self.trials += 1
+        self.visits += progress.generated
+        self.distinct += new
+        self._last_new = self.visits if new else self._last_new
+        self.depth = max(self.depth, progress.depth)
+        self.limited = self.limited or bool(progress.outside)
+        self.fired = [before + now for before, now in zip(self.fired, trial.fired, strict=True)]
+        self.runs = trial.runs | self.runs
+        has_no_start = not progress.generated and not progress.stop
+        if self._is_decided() or has_no_start:
+            self.ending = "decided"
+        elif progress.stop == S_TIME:
+            self.ending = self.ending or "time"
+        elif self.visits - self._last_new >= max(LEAST_STALE, STALE_PER_STATE * self.distinct):
+            self.ending = self.ending or "stale"
+
+    def _is_decided(self) -> bool:
+        """Whether the findings end the search. Goals alone do not, unless only they were asked for."""
+        made = self.compiled.made
+        kinds = [prop.kind for prop in (*made.properties, made.deadlock) if prop is not None]
+        if len(made.properties) + 1 in self.runs:  # an evaluation error
+            return True
+        is_violated = any(kinds[number] != "reachable" for number in self.runs)
+        if is_violated and not self.asked.keep_going:
+            return True
+        ends_when_decided = is_violated or (self.asked.only is not None and not self.asked.whole)
+        return ends_when_decided and len(self.runs) == len(kinds)
+
+
+def _replay_runs(walks: Walks, swarm: Swarm) -> None:
+    """Has the interpreter confirm each finding. Raises EngineDisagreement if it does not."""
+    made = swarm.compiled.made
+    properties = (*made.properties, made.deadlock, None)
+    known: Known = {}
+    for number, run in sorted(swarm.runs.items()):
+        states = [walks.machine.state(decode_state(made.em, made.layout, words, known)) for words in run]
+        walks.confirm(properties[number], replay(walks.machine, states))
+
+
+def _confirm(instance: Instance, swarm: Swarm) -> CheckResult:
+    compiled = swarm.compiled
+    walks = Walks(Machine(instance), random.Random(0), depth=swarm.depth, limited=swarm.limited)
+    walks.fired = dict(zip(compiled.made.actions, swarm.fired, strict=True))
+    fails_at_start = [] in swarm.runs.values()
+    try:
+        if swarm.runs:
+            walks.machine.initial()
+    except EvaluationError as problem:  # a trial may stop before it gets to this initial state
+        walks.error = problem
+        walks.error_trace = Trace(instance=instance)
+    else:
+        if fails_at_start:
+            raise EngineDisagreement("only native code hits an evaluation error in the initial states")
+        _replay_runs(walks, swarm)
+    budget = None if swarm.ending == "decided" else swarm.ending
+    result = result_of(instance, walks, swarm.visits, swarm.asked.seed, budget, 0.0)
+    ended_early = budget is None and result.verdict == "violated"
+    properties = tuple(_qualify(prop, ended_early) for prop in result.properties)
+    note = f"guided search with seed {swarm.asked.seed}: {plural(swarm.trials, 'trial')}"
+    is_interrupted = swarm.ending == "interrupt"
+    return replace(
+        result,
+        engine="native",
+        verdict="violated" if result.verdict == "violated" else overall(["unknown"], False, is_interrupted),
+        distinct=swarm.distinct,
+        generated=swarm.visits,
+        compile_seconds=compiled.seconds,
+        properties=properties,
+        stopped_by="interrupt" if is_interrupted else None,  # any other budget is how this search usually ends
+        threads=swarm.threads,
+        peak_bytes=peak_memory(),
+        cached=compiled.library.cached,
+        notes=(f"{note}; {ENDINGS[budget]}" if budget in ENDINGS else note,),
+        guided=True,
+    )
+
+
+def _qualify(prop: PropertyResult, ended_early: bool) -> PropertyResult:
+    """A property that a violation of another left open is `incomplete`, so that a further search may take it up."""
+    if prop.verdict != "unknown" or prop.kind == "law":
+        return prop
+    if prop.kind in LIVENESS:
+        return replace(prop, evidence="a guided search does not check liveness")
+    return replace(prop, verdict="incomplete", evidence="bounded") if ended_early else replace(prop, evidence="sampled")

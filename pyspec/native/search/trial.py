@@ -1,0 +1,80 @@
+"""Runs one trial of the guided search in generated code (runtime/guided.h)."""
+
+from __future__ import annotations
+
+import ctypes as c
+import mmap
+from contextlib import ExitStack
+from dataclasses import dataclass
+
+from pyspec.native.search.library import U64, P, Progress, Search
+
+MOST_ROOTS = 256  # as in runtime/guided.h
+NO_STATE = (1 << 32) - 1
+USUAL_BYTES = 64 << 20  #: of one trial, unless memory is short
+#: A slot of the table of features takes 16 bytes, its distance 4, and its place in the list of the used half 2.
+FEATURE_BYTES = 22
+
+
+class _Trial(c.Structure):
+    """As in runtime/guided.h."""
+
+    _fields_ = (
+        ("seed", U64), ("budget", U64), ("kept", P), ("kept_words", U64), ("features", P), ("used", P),
+        ("distances", P), ("features_log2", U64), ("visited", P), ("ends", P), ("knob", U64 * 16),
+    )  # fmt: skip
+
+
+@dataclass(frozen=True)
+class TrialResult:
+    """What a trial did."""
+
+    progress: Progress
+    fired: list[int]
+    visited: bytes  # four for each visit, a hash of the state
+    runs: dict[int, list[list[int]]]  # by the number of a property: the packed states that decide it
+    knob: tuple = ()
+
+
+def run_trial(search: Search, seed: int, budget: int, room: int) -> TrialResult:
+    """Visits at most `budget` states, in about `room` bytes. `search` must be new; stopping it ends the trial."""
+    # Features are several times as many as visits at first, and then far fewer.
+    features_log2 = max(min(budget.bit_length() + 2, (room // 2 // FEATURE_BYTES).bit_length() - 1), 10)
+    slots = 1 << features_log2
+    kept_words = max(room // 2 // 8, 4 * MOST_ROOTS * (search.most + 2))
+    numbers = range(len(search.made.properties) + 2)
+    ends = (c.c_uint32 * len(numbers))()
+    with ExitStack() as stack:
+
+        def allocate(size: int) -> int:
+            """The address of zeroed memory, of which only the pages that are touched cost anything."""
+            pages = stack.enter_context(mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE))
+            return c.addressof(c.c_char.from_buffer(pages))
+
+        trial = _Trial(
+            seed=seed,
+            budget=budget,
+            kept=allocate(8 * kept_words),
+            kept_words=kept_words,
+            features=allocate(16 * slots),
+            used=allocate(2 * slots),
+            distances=allocate(4 * slots),
+            features_log2=features_log2,
+            visited=allocate(4 * budget),
+            ends=c.addressof(ends),
+        )
+        if not search.lib.guided_trial(search.handle, c.byref(trial)):
+            raise MemoryError("no memory for the search")
+        progress = search.progress()
+        runs = {number: _read_run(trial.kept, ends[number]) for number in numbers if search.finding(number)}
+        return TrialResult(progress, search.counters()[0], c.string_at(trial.visited, 4 * progress.generated), runs, tuple(trial.knob))
+
+
+def _read_run(kept: int, at: int) -> list[list[int]]:
+    """The packed states from an initial one to the one at a position."""
+    states = []
+    while at != NO_STATE:
+        parent, _, words, _ = (c.c_uint32 * 4).from_address(kept + 8 * at)
+        states.append(list((U64 * words).from_address(kept + 8 * at + 16)))
+        at = parent
+    return states[::-1]

@@ -1,0 +1,158 @@
+"""`check --guided`: what it finds, what it claims, and what it refuses."""
+
+from __future__ import annotations
+
+import pytest
+
+from pyspec import run
+from pyspec.native.search.guided import LARGEST, plan_trials
+
+pytestmark = pytest.mark.compiler
+
+#: Breadth-first search would pass a million states before the violation, and a random walk stays near the start.
+FAR = """protocol far
+var x: 0..200 = 0
+var y: 0..200 = 0
+var z: 0..200 = 0
+action move(dx in -1..1, dy in -1..1, dz in -1..1):
+    when x + dx in 0..200 and y + dy in 0..200 and z + dz in 0..200
+    x += dx
+    y += dy
+    z += dz
+action reset:
+    x = 0
+    y = 0
+    z = 0
+invariant away: not (x == 120 and y >= 110 and 100 < z)
+"""
+
+#: Each kind of claim fails once; `safe` and `settles` hold, and `never` is out of reach.
+KINDS = """protocol kinds
+var n: 0..9 in {0, 1}
+fair action up:
+    when n < 6
+    n += 1
+action idle:
+    when n == 2
+invariant small: n < 5
+invariant safe: n <= 6
+step moves: n' != n
+reachable three: n == 3
+reachable never: n == 8
+liveness settles: eventually n == 6
+deadlock free
+"""
+
+
+def check(folder, text, **options):
+    path = folder / "spec.pspec"
+    path.write_text(text)
+    return run.check(path, **{"guided": True, "threads": 1, "max_states": 3000, **options})
+
+
+def verdicts(result):
+    return {prop["name"]: prop["verdict"] for prop in result.to_json()["properties"]}
+
+
+def test_a_distant_violation_is_found_the_same_way_on_any_threads(tmp_path):
+    results = [check(tmp_path, FAR, threads=threads, max_states=3_000_000, seed=1) for threads in (1, 3)]
+    assert [result.exit_code for result in results] == [1, 1]
+    one, many = (result.to_json() for result in results)
+    assert one["properties"][0]["trace"]["length"] >= 120
+    for key in ("properties", "distinct", "generated", "depth", "notes", "seed"):
+        assert one[key] == many[key]
+    assert not many["cached"]
+
+
+def test_the_seed_changes_the_search(tmp_path):
+    first, second = (check(tmp_path, FAR, max_states=500, seed=seed).to_json() for seed in (1, 2))
+    assert first["generated"] == second["generated"] == 500
+    assert (first["distinct"], first["actions"]) != (second["distinct"], second["actions"])
+
+
+def test_each_kind_of_claim_is_refuted_or_left_unknown(tmp_path):
+    result = check(tmp_path, KINDS, keep_going=True)
+    assert result.exit_code == 1
+    assert verdicts(result) == {
+        **dict.fromkeys(("small", "moves", "deadlock_free"), "violated"),
+        **dict.fromkeys(("safe", "never", "settles"), "unknown"),
+        "three": "holds",
+    }
+    assert result.to_json()["distinct"] == 7
+
+
+def test_it_never_passes_and_leaves_nothing_in_the_cache(tmp_path):
+    text = "protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 3\n    n += 1\nreachable top: n == 3\n"
+    result = check(tmp_path, text, max_states=None)
+    assert (result.exit_code, result.to_json()["verdict"]) == (3, "unknown")
+    assert "no longer met new states" in result.text
+    assert {claim.evidence for claim in result.scope.checked} == {"sampled"}
+    exhaustive = check(tmp_path, text, guided=False, engine="python").to_json()
+    assert (exhaustive["verdict"], exhaustive["cached"]) == ("holds", False)
+
+
+def test_an_expected_violation_is_no_pass(tmp_path):
+    text = "protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 3\n    n += 1\ninvariant low: n < 2\n"
+    result = check(tmp_path, text + "model ci:\n    expect violated low\n")
+    assert (result.exit_code, verdicts(result)) == (3, {"low": "violated"})
+
+
+def test_states_beyond_a_limit_are_checked_and_not_expanded(tmp_path):
+    text = "protocol p\nvar n: 0..9 = 0\naction up:\n    n += 1\ninvariant edge: n != 3\ninvariant beyond: n != 4\n"
+    result = check(tmp_path, text + "model ci:\n    limit n <= 2\n", keep_going=True)
+    assert verdicts(result) == {"edge": "violated", "beyond": "unknown"}
+
+
+@pytest.mark.parametrize(
+    ("body", "code"),
+    [
+        ("var n: 0..3 = 0\naction up:\n    n += 1\n", "E0601"),
+        ("var n: 0..3 in {0, 1}\ninit where n > 2\naction stay:\n    n = n\n", "E0715"),
+    ],
+)
+def test_errors_are_those_of_the_exhaustive_search(tmp_path, body, code):
+    for options in ({}, {"guided": False, "engine": "python"}):
+        result = check(tmp_path, f"protocol p\n{body}", **options)
+        assert (result.exit_code, [error["code"] for error in result.to_json()["errors"]]) == (1, [code])
+
+
+def test_a_guessed_bound_of_a_tla_module_widens(tmp_path):
+    (tmp_path / "Grow.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Short\n")
+    (tmp_path / "Grow.tla").write_text(
+        "---- MODULE Grow ----\nEXTENDS Naturals, Sequences\nVARIABLE q\nInit == q = <<>>\n"
+        "Next == \\E v \\in {1, 2, 3} : q' = Append(q, v)\nShort == Len(q) < 20\n====\n"
+    )
+    result = run.check(tmp_path / "Grow.tla", guided=True, threads=1, max_states=3000)
+    assert (result.exit_code, verdicts(result)) == (1, {"Short": "violated"})
+    assert result.to_json()["properties"][0]["trace"]["length"] == 20
+
+
+@pytest.mark.parametrize(
+    "options", [{"bitstate": True}, {"partial_order": True}, {"checkpoint": "saved"}, {"only": "settles"}]
+)
+def test_other_kinds_of_search_are_refused(tmp_path, monkeypatch, options):
+    monkeypatch.chdir(tmp_path)
+    result = check(tmp_path, KINDS, **options)
+    assert (result.exit_code, result.to_json()["errors"][0]["code"]) == (2, "E0911")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"engine": "python"},
+        {"with_flaws": True},
+        {"budgets": {"safe": 1.0}},
+        {"snapshot": "counts"},
+        {"guided": False, "seed": 1},
+    ],
+)
+def test_options_that_need_all_states_are_refused(tmp_path, options):
+    with pytest.raises(run.UsageError, match="--guided"):
+        check(tmp_path, KINDS, **options)
+
+
+@pytest.mark.parametrize("most", [1, 32_768, 32_769, 50_000_000])
+def test_the_trials_share_the_budget(most):
+    budgets = list(plan_trials(most))
+    assert sum(budgets) == most
+    assert all(0 < budget <= LARGEST for budget in budgets)
