@@ -7,7 +7,7 @@ taken its steps. The budgets therefore affect only how short the result is.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 
@@ -17,6 +17,9 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import violates
 from pyspec.model.traces.trace import Step, Trace
 
+#: Whether the step between two states shows the failure.
+IsEnd = Callable[[State, State], bool]
+
 MOST_STEPS = 10_000  #: the total number of steps to try; not a time limit, so that a seed always gives the same result
 MOST_STATES = 8  #: the outcomes to follow when an action is nondeterministic
 
@@ -24,7 +27,34 @@ MOST_STATES = 8  #: the outcomes to follow when an action is nondeterministic
 def shortened(machine: Machine, trace: Trace) -> Trace:
     """Remove unneeded steps from a trace so that it still violates the same property. The result may not be minimal."""
     assert trace.failing is not None
-    steps = trace.steps
+    name = trace.failing.name
+    return replace(trace, steps=_shorten(machine, trace.steps, lambda *states: violates(machine, name, states)))
+
+
+def shorten_to_error(machine: Machine, error: EvaluationError, trace: Trace) -> tuple[EvaluationError, Trace]:
+    """Like `shortened`, for a trace whose last step fails. Returns the same kind of error at the same place, with the
+    values of the shorter run. The trace of an error in a property is returned as it is."""
+    if not trace.steps or trace.steps[-1].state is not None:
+        return error, trace
+    failing = trace.steps[-1]
+    runner = next(candidate for candidate in machine.runners if candidate.name == failing.action)
+
+    def find_error(state: State | None) -> EvaluationError | None:
+        assert state is not None
+        if not machine.within_limits(state):
+            return None
+        try:
+            for args in machine.arguments(runner, state):
+                list(machine.runs(runner, state, args))
+        except EvaluationError as problem:
+            return problem if (problem.kind, problem.span) == (error.kind, error.span) else None
+        return None
+
+    steps = _shorten(machine, trace.steps[:-1], lambda _, after: find_error(after) is not None)
+    return find_error(steps[-1].state) or error, replace(trace, steps=(*steps, failing))
+
+
+def _shorten(machine: Machine, steps: tuple[Step, ...], is_end: IsEnd) -> tuple[Step, ...]:
     left = MOST_STEPS
     size = max(1, len(steps) // 2)
     while left > len(steps):
@@ -32,16 +62,16 @@ def shortened(machine: Machine, trace: Trace) -> Trace:
         before = len(steps)
         while at < len(steps) and left > 0:
             left -= len(steps) - at
-            shorter = _replay_to_violation(machine, trace.failing.name, steps[:at], steps[at + size :])
+            shorter = _replay_to_violation(machine, is_end, steps[:at], steps[at + size :])
             steps, at = (shorter, at) if shorter else (steps, at + size)
         if size == 1 and len(steps) == before:
             break
         size = max(1, size // 2)
-    return replace(trace, steps=steps)
+    return steps
 
 
 def _replay_to_violation(
-    machine: Machine, name: str, start: tuple[Step, ...], rest: Sequence[Step]
+    machine: Machine, is_end: IsEnd, start: tuple[Step, ...], rest: Sequence[Step]
 ) -> tuple[Step, ...]:
     """Continue `start` with those steps of `rest` that are still enabled. Returns the run up to a violation, or ()."""
     runs = {start[-1].state: start}
@@ -52,7 +82,7 @@ def _replay_to_violation(
                 assert state is not None
                 for after in _successors(machine, state, step):
                     reached[after] = (*run, replace(step, state=after))
-                    if violates(machine, name, [state, after]):
+                    if is_end(state, after):
                         return reached[after]
             # A step that is no longer enabled is left out as well.
             runs = reached or runs

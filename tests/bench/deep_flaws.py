@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.model.traces.result import CheckResult
-from pyspec.native.search import engine, walks
+from pyspec.native.search import engine, guided, walks
 from pyspec.native.search.library import S_TIME, Search
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import bounds, load
@@ -46,23 +46,24 @@ class DeepFlaw:
         return replace(instance, limits=(), view=None, spec=replace(instance.spec, properties=named))
 
 
+ROOMY = {"capacity network": "200"}  # the default overflows without the limit
 CASES = (
     DeepFlaw("raft", "counts_old_terms", {}),
-    DeepFlaw("raft", "length_only", {"Server": "5", "LENGTH": "2"}),
-    DeepFlaw("replica_set", "learns_up_to_applied", {"ALL_RUNS": "true"}),
+    DeepFlaw("raft", "length_only", {"Server": "5", "LENGTH": "2", **ROOMY}),
+    DeepFlaw("replica_set", "learns_up_to_applied", {"Node": "7", "ALL_RUNS": "true"}),
     DeepFlaw("replica_set", "commits_old_terms", {"Node": "{a, b, c, d, e}"}),
     DeepFlaw("zab", "ignores_epoch", {"Server": "{a, b, c, d, e}"}),
-    DeepFlaw("multi_paxos", "counts_across_ballots", {"Acceptor": "5"}),
+    DeepFlaw("multi_paxos", "counts_across_ballots", {"Acceptor": "5", **ROOMY}),
     DeepFlaw("raft_membership", "skips_own_commit", {"Server": "5"}),
     DeepFlaw("tendermint", "unlocks_for_older", {}),
     DeepFlaw("raft_snapshots", "counts_old_terms", {}, set_aside=True),
-    DeepFlaw("raft_reads", "counts_old_confirmations", {"Server": "5"}, set_aside=True),
+    DeepFlaw("raft_reads", "counts_old_confirmations", {"Server": "5", **ROOMY}, set_aside=True),
     DeepFlaw("galera_membership", "counts_an_older_view", {"Node": "6"}, set_aside=True),
-    DeepFlaw("pbft_messages", "forgets_prepared", {}, set_aside=True),
+    DeepFlaw("pbft_messages", "forgets_prepared", ROOMY, set_aside=True),
 )
 
 METHODS: dict[str, Callable[[Instance, int], CheckResult]] = {
-    "guided": lambda instance, seed: engine.check(instance, guided=True, seed=seed, threads=1, draft=False, max_seconds=3600),
+    "guided": lambda instance, seed: engine.check(instance, guided=True, seed=seed, threads=1, draft=False),
     "simulate": lambda instance, seed: walks.simulate(instance, runs=10**9, steps=100, seed=seed, threads=1),
     "bitstate": lambda instance, _: engine.check(instance, bitstate=True, threads=1, draft=False, memory=1 << 28),
 }  # fmt: skip
@@ -103,7 +104,11 @@ def capped(seconds: float) -> Iterator[list[float]]:
                         search.stop(S_TIME, at_once=True)
 
     watcher = threading.Thread(target=watch)
-    with patch.object(Search, "__enter__", enter), patch.object(Search, "__exit__", leave):
+    with (
+        patch.object(Search, "__enter__", enter),
+        patch.object(Search, "__exit__", leave),
+        patch.object(guided.Swarm, "_watch", lambda *_: "time" if taken else None),  # it has a search for each trial
+    ):
         watcher.start()
         try:
             yield taken

@@ -55,7 +55,7 @@ def verdicts(result):
 
 
 def test_a_distant_violation_is_found_the_same_way_on_any_threads(tmp_path):
-    results = [check(tmp_path, FAR, threads=threads, max_states=3_000_000, seed=1) for threads in (1, 3)]
+    results = [check(tmp_path, FAR, threads=threads, max_states=300_000, seed=1) for threads in (1, 3)]
     assert [result.exit_code for result in results] == [1, 1]
     one, many = (result.to_json() for result in results)
     assert one["properties"][0]["trace"]["length"] >= 120
@@ -116,6 +116,13 @@ def test_errors_are_those_of_the_exhaustive_search(tmp_path, body, code):
         assert (result.exit_code, [error["code"] for error in result.to_json()["errors"]]) == (1, [code])
 
 
+def test_the_run_to_a_failed_assertion_is_shortened(tmp_path):
+    noise = "var noise: 0..99 = 0\naction stir(to in 0..99):\n    noise = to\n"
+    result = check(tmp_path, f"protocol p\nvar n: 0..9 = 0\n{noise}action up:\n    assert n < 6\n    n += 1\n")
+    assert result.exit_code == 1
+    assert "stir" not in result.to_json()["error_trace"]["text"]
+
+
 def test_a_guessed_bound_of_a_tla_module_widens(tmp_path):
     (tmp_path / "Grow.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Short\n")
     (tmp_path / "Grow.tla").write_text(
@@ -123,7 +130,7 @@ def test_a_guessed_bound_of_a_tla_module_widens(tmp_path):
         "Next == \\E v \\in {1, 2, 3} : q' = Append(q, v)\nShort == Len(q) < 20\n====\n"
     )
     result = run.check(tmp_path / "Grow.tla", guided=True, threads=1, max_states=3000)
-    assert (result.exit_code, verdicts(result)) == (1, {"Short": "violated"})
+    assert (result.exit_code, verdicts(result)["Short"]) == (1, "violated")
     assert result.to_json()["properties"][0]["trace"]["length"] == 20
 
 

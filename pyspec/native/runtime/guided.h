@@ -12,9 +12,9 @@
 
 #define MOST_ROOTS 256   /* the initial states that one trial samples */
 #define LONGEST_WALK 256 /* ends a walk on which every step is new, as with a counter */
+#define CLIMBS 16        /* the short walks that start at a state that is closer than any before */
+#define CLIMB_STEPS 4
 #define NO_STATE UINT32_MAX
-U KNOB[16] API;
-#define TUNE(i, usual) (t->knob[i] = KNOB[i] ? KNOB[i] - 1 : (usual))
 
 typedef struct { uint32_t parent, depth, n, unused; U w[]; } Kept; /* at a position in Trial.kept */
 #define KEPT_WORDS (2 + W_MAX)                                      /* at most */
@@ -24,13 +24,13 @@ typedef struct { uint32_t key, state, depth, hits; } Feature;
 /* As in search/trial.py. The arrays are the caller's, and `features` is zeroed. */
 typedef struct {
     U seed, budget; /* budget: the most states to visit */
+    U aims;         /* whether it measures the distance to a violation */
     U *kept, kept_words;
     Feature *features;
     uint32_t *used, *distances; /* for each feature in the order of discovery: its slot; by slot: its state's distance */
     U features_log2;
     uint32_t *visited; /* a hash of each visited state */
     uint32_t *ends;    /* for each property with a finding: the position of the last state of its run */
-    U knob[16];
 } Trial;
 
 typedef struct {
@@ -40,14 +40,20 @@ typedef struct {
     /* the habits of this trial */
     Lens lens;
     int target; /* the property whose distance counts, or -1 */
-    U patience, rivals, spread, idleness, pairs_minor, prefers_rare, counts_whole;
+    U patience;     /* a walk ends after so many steps without a new feature */
+    U rivals;       /* the features among which a start is chosen */
+    U spread;       /* the weights of actions differ by a factor of up to 2^spread */
+    U idleness;     /* up to so many of eight nodes are idle, on average */
+    U prefers_rare; /* whether an action weighs less the more often it was taken */
+    U pairs_minor;  /* whether a fresh major fact is paired with the minor ones */
+    U counts_whole; /* whether all major facts together are a feature */
     /* the habits of this walk */
     U weight[AT_LEAST_1(N_ACTIONS)], idle[AT_LEAST_1(FIXED_WORDS)];
     int stutters;
     /* what is kept */
     uint32_t root[MOST_ROOTS], closest;
     U roots, top, needed; /* top: the end of the kept states; needed: of those that something refers to */
-    U n_features, least_distance;
+    U n_features, least_distance, climbs; /* climbs: the walks that are still owed to `closest` */
     Facts facts;
     /* the choice of a successor */
     U offers, passed_over;
@@ -91,7 +97,6 @@ FN int note_feature(Guide *k, U hash, uint32_t at, uint32_t depth, U distance) {
     if (f->key) {
         f->hits += f->hits < INT32_MAX;
         if (depth >= f->depth) return 0;
-        if (t->knob[8]) f->hits = 1;
     } else {
         if (k->n_features > mask / 2) return 0;
         t->used[k->n_features++] = (uint32_t)i;
@@ -138,6 +143,7 @@ static int note_features(Guide *k, uint32_t at, U distance) {
     if (!novel) return 0;
     k->needed = k->top;
     if (k->target >= 0 && distance <= k->least_distance) {
+        if (distance < k->least_distance) k->climbs = CLIMBS;
         k->least_distance = distance;
         k->closest = at;
     }
@@ -156,8 +162,6 @@ static uint32_t choose_start(Guide *k) {
         uint32_t slot = t->used[below(k, k->n_features)];
         Feature *f = t->features + slot;
         U cost = f->hits;
-        if (t->knob[9] == 1) cost = cost * (f->depth + 1) * (f->depth + 1);
-        if (t->knob[9] == 2) cost = cost * 65536 / (f->depth + 1);
         if (by_distance) cost += (U)t->distances[slot] << 32;
         if (cost >= least) continue;
         least = cost;
@@ -270,13 +274,13 @@ static void draw_walk(const Search *g, Guide *k) {
     k->stutters = N_STEPS && !below(k, 32);
 }
 
-static void walk(Cx *cx, Guide *k, uint32_t at) {
+static void walk(Cx *cx, Guide *k, uint32_t at, U longest) {
     Search *g = cx->g;
     if (!visit(cx, k, at)) return;
     U distance = list_facts(cx, k, 0);
     if (!kept_at(k, at)->depth) note_features(k, at, distance);
     draw_walk(g, k);
-    for (U steps = 0, dull = 0; steps < LONGEST_WALK && dull < k->patience && may_go_on(g, k); steps++) {
+    for (U steps = 0, dull = 0; steps < longest && dull < k->patience && may_go_on(g, k); steps++) {
         uint32_t next = take_step(cx, k, at);
         if (next == NO_STATE) break;
         dull++;
@@ -290,23 +294,20 @@ static void walk(Cx *cx, Guide *k, uint32_t at) {
     k->top = k->needed;
 }
 
-static void draw_trial(const Search *g, Guide *k) {
-    Trial *t = k->t;
-    U seen = 3 + TUNE(0, below(k, 6)); /* of eight parts, on average */
-    U fine = TUNE(10, below(k, 3)) + 2;
+/* On the flaws of tests/bench/deep_flaws.py no value of any habit was best for all, so each is drawn from a wide range. */
+static void draw_trial(Guide *k) {
+    U seen = 4 + below(k, 5); /* of eight parts, on average */
+    U fine = 2 + below(k, 3); /* of four that are seen */
     for (int i = 0; i < N_PARTS; i++) k->lens.detail[i] = below(k, 8) >= seen ? IGNORED : below(k, 4) < fine ? FINE : COARSE;
-    k->lens.named = TUNE(1, !below(k, 4));
-    int target = N_TARGETS && TUNE(2, !below(k, 3)) ? TARGET[below(k, N_TARGETS)] : -1;
-    k->target = target;
-    k->patience = 4 << TUNE(3, below(k, 4));
-    k->rivals = 2 << 2 * TUNE(4, below(k, 3));
-    k->spread = 4 * TUNE(5, below(k, 4));
-    k->idleness = 3 * TUNE(6, below(k, 3));
-    k->prefers_rare = TUNE(7, below(k, 2));
-    TUNE(8, below(k, 2));
-    TUNE(9, below(k, 3));
-    k->pairs_minor = TUNE(11, below(k, 2));
-    k->counts_whole = TUNE(12, below(k, 2));
+    k->lens.named = !below(k, 4);
+    k->target = N_TARGETS && k->t->aims ? TARGET[below(k, N_TARGETS)] : -1;
+    k->patience = (U)4 << below(k, 4);
+    k->rivals = (U)2 << 2 * below(k, 3);
+    k->spread = 4 * below(k, 4);
+    k->idleness = 3 * below(k, 3);
+    k->prefers_rare = below(k, 2);
+    k->pairs_minor = below(k, 2);
+    k->counts_whole = below(k, 2);
 }
 
 /* Reservoir sampling among the initial states, for no longer than the rest of the trial would take. */
@@ -348,10 +349,16 @@ API int guided_trial(Search *g, Trial *t) {
     k->closest = NO_STATE;
     k->least_distance = FAR;
     k->facts.stamp = 1; /* empty slots have stamp 0 */
-    draw_trial(g, k);
+    draw_trial(k);
     sample_roots(g->cx, k);
-    while (k->roots && may_go_on(g, k)) walk(g->cx, k, choose_start(k));
-    t->knob[15] = k->n_features;
+    while (k->roots && may_go_on(g, k)) {
+        if (k->climbs) {
+            k->climbs--;
+            walk(g->cx, k, k->closest, CLIMB_STEPS);
+        } else {
+            walk(g->cx, k, choose_start(k), LONGEST_WALK);
+        }
+    }
     free(k);
     return 1;
 }

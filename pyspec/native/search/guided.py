@@ -23,6 +23,7 @@ from pyspec.base.resources import memory_limit, peak_memory, processors, residen
 from pyspec.base.words import plural
 from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
+from pyspec.check.shorten import shorten_to_error
 from pyspec.check.simulate import Walks, result_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
@@ -35,7 +36,7 @@ from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.code import code_of
 from pyspec.native.search.compiled import Compiled, c_options, raise_failure
-from pyspec.native.search.library import S_INTERRUPT, S_TIME, U64, Search
+from pyspec.native.search.library import S_INTERRUPT, U64, Search
 from pyspec.native.search.trial import USUAL_BYTES, TrialResult, run_trial
 
 USUAL_SECONDS = 60.0  #: the time limit if there is no other budget
@@ -44,6 +45,7 @@ LEAST_BYTES = 2 << 20  #: of one trial, whatever the memory budget
 COUNTED_LOG2 = 27  #: the bits of the table that counts distinct states
 #: The search gives up after this many visits without a new state: so many for each known state, and at least so many.
 STALE_PER_STATE, LEAST_STALE = 200, 1 << 18
+AIMING = 3  #: one of so many trials follows a distance, which decides on numbers and adds little on protocols
 POLL = 0.02  #: seconds
 ENDINGS = {
     "time": "the time budget (--max-seconds) ran out",
@@ -56,7 +58,9 @@ ENDINGS = {
 def check_guided(instance: Instance, asked: SearchOptions) -> CheckResult:
     """Looks for violations until a budget ends. Raises CannotEmit, CannotBuild and OSError."""
     began = time.perf_counter()
-    wanted = tuple(p for p in instance.spec.properties if asked.only is None or p.name in asked.only or p.kind == "terminal")
+    wanted = tuple(
+        p for p in instance.spec.properties if asked.only is None or p.name in asked.only or p.kind == "terminal"
+    )
     # A view only says which states count as one, and this search has its own notion of that.
     instance = replace(instance, spec=replace(instance.spec, properties=wanted), view=None)
     swarm = Swarm(_compile(instance, asked.draft), asked)
@@ -189,7 +193,7 @@ class Swarm:
                     return None
                 self._running.add(search)
             try:
-                return run_trial(search, seed, budget, self._room)
+                return run_trial(search, seed, budget, self._room, aims=number % AIMING == 0)
             finally:
                 with self._lock:
                     self._running.remove(search)
@@ -213,8 +217,6 @@ class Swarm:
         has_no_start = not progress.generated and not progress.stop
         if self._is_decided() or has_no_start:
             self.ending = "decided"
-        elif progress.stop == S_TIME:
-            self.ending = self.ending or "time"
         elif self.visits - self._last_new >= max(LEAST_STALE, STALE_PER_STATE * self.distinct):
             self.ending = self.ending or "stale"
 
@@ -256,6 +258,8 @@ def _confirm(instance: Instance, swarm: Swarm) -> CheckResult:
         if fails_at_start:
             raise EngineDisagreement("only native code hits an evaluation error in the initial states")
         _replay_runs(walks, swarm)
+        if walks.error is not None and walks.error_trace is not None:
+            walks.error, walks.error_trace = shorten_to_error(walks.machine, walks.error, walks.error_trace)
     budget = None if swarm.ending == "decided" else swarm.ending
     result = result_of(instance, walks, swarm.visits, swarm.asked.seed, budget, 0.0)
     ended_early = budget is None and result.verdict == "violated"

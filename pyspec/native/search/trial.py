@@ -20,8 +20,8 @@ class _Trial(c.Structure):
     """As in runtime/guided.h."""
 
     _fields_ = (
-        ("seed", U64), ("budget", U64), ("kept", P), ("kept_words", U64), ("features", P), ("used", P),
-        ("distances", P), ("features_log2", U64), ("visited", P), ("ends", P), ("knob", U64 * 16),
+        ("seed", U64), ("budget", U64), ("aims", U64), ("kept", P), ("kept_words", U64), ("features", P),
+        ("used", P), ("distances", P), ("features_log2", U64), ("visited", P), ("ends", P),
     )  # fmt: skip
 
 
@@ -33,11 +33,13 @@ class TrialResult:
     fired: list[int]
     visited: bytes  # four for each visit, a hash of the state
     runs: dict[int, list[list[int]]]  # by the number of a property: the packed states that decide it
-    knob: tuple = ()
 
 
-def run_trial(search: Search, seed: int, budget: int, room: int) -> TrialResult:
-    """Visits at most `budget` states, in about `room` bytes. `search` must be new; stopping it ends the trial."""
+def run_trial(search: Search, seed: int, budget: int, room: int, *, aims: bool) -> TrialResult:
+    """Visits at most `budget` states, in about `room` bytes. `search` must be new; stopping it ends the trial.
+
+    A trial that `aims` also follows the distance to the violation of one property.
+    """
     # Features are several times as many as visits at first, and then far fewer.
     features_log2 = max(min(budget.bit_length() + 2, (room // 2 // FEATURE_BYTES).bit_length() - 1), 10)
     slots = 1 << features_log2
@@ -54,6 +56,7 @@ def run_trial(search: Search, seed: int, budget: int, room: int) -> TrialResult:
         trial = _Trial(
             seed=seed,
             budget=budget,
+            aims=aims,
             kept=allocate(8 * kept_words),
             kept_words=kept_words,
             features=allocate(16 * slots),
@@ -67,7 +70,7 @@ def run_trial(search: Search, seed: int, budget: int, room: int) -> TrialResult:
             raise MemoryError("no memory for the search")
         progress = search.progress()
         runs = {number: _read_run(trial.kept, ends[number]) for number in numbers if search.finding(number)}
-        return TrialResult(progress, search.counters()[0], c.string_at(trial.visited, 4 * progress.generated), runs, tuple(trial.knob))
+        return TrialResult(progress, search.counters()[0], c.string_at(trial.visited, 4 * progress.generated), runs)
 
 
 def _read_run(kept: int, at: int) -> list[list[int]]:
