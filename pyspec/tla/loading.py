@@ -13,11 +13,13 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.origin import Translated
 from pyspec.base.source import Span
 from pyspec.lang import core, load
+from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.tla import bounds as guessing
-from pyspec.tla import stored
-from pyspec.tla.constants import apply_constants
+from pyspec.tla import stored, values
+from pyspec.tla.config import Config
+from pyspec.tla.constants import apply_constants, replace_constants
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
 from pyspec.tla.sampling import Sample
@@ -33,6 +35,33 @@ LONG_TEXT = 40_000
 #: Overrides for an instance that only the interpreter runs, where room costs nothing.
 NO_CAPACITIES = {"capacity set": 1 << 16, "capacity seq": 1 << 16}
 _UNBOUNDED = ("open", "proof")
+CANNOT_HOLD = "E0030"
+#: Besides evaluation errors, the codes of what a translation cannot express or an instance cannot hold.
+_LIMITS = frozenset({NOT_TRANSLATED, "E0028", CANNOT_HOLD, "E0705", "E0706", "E0707", "E0712", "E0713", "E0714"})
+#: Division by zero and Assert.
+_UNMISTAKABLE = ("E0603", "E0611")
+_BEYOND = {
+    "E0601": "an integer is outside the widest range that a variable can have",
+    "E0608": f"a set or sequence has more than {guessing.MOST_CAPACITY:,} elements",
+    "E0612": f"a recursion is more than {MOST_DEPTH:,} calls deep",
+}
+
+
+def is_limit(problem: Diagnostic) -> bool:
+    """Whether an error in translating or searching a model may be due to the translation, and not to the module."""
+    return problem.code in _LIMITS or problem.code.startswith("E06")
+
+
+def read_config(files: ModelFiles) -> Config:
+    """The configuration with the constants that a command gives, even without a translation. Raises SpecError."""
+    if not files.constants:
+        return files.read_config()
+    try:
+        return imported(files).config
+    except SpecError as refusal:
+        if not is_limit(refusal.diagnostics[0]):
+            raise
+    return replace_constants(files.read_config(), dict(files.constants))
 
 
 def imported(files: ModelFiles) -> Imported:
@@ -91,6 +120,10 @@ class Imported:
             raise self.files.untranslated_algorithm() or wrong from None
         except RecursionError:
             raise error(NOT_TRANSLATED, "definitions are nested too deeply", Span(str(self.files))) from None
+        except (AssertionError, AttributeError, LookupError, StopIteration, TypeError, ValueError) as bug:
+            # A module can be anything, and there is another way to check it.
+            message = f"this is not translated correctly ({bug!r} in the translator)"
+            raise error(NOT_TRANSLATED, message, Span(str(self.files)), "please report this") from bug
 
     def translation(self, bounds: Bounds) -> Translation:
         """The translation with these bounds."""
@@ -153,6 +186,53 @@ class Imported:
             self._keep(wider)
         return wider is not None
 
+    def confirm(self, problem: Diagnostic, trace: Trace | None, translation: Translation) -> Diagnostic:
+        """The module's own error where a search of a translation had one. Raises SpecError if it has none there.
+
+        A translation also fails where a value does not fit its type or its bounds, and no message tells which it was.
+        """
+        from pyspec.tla.general.checking import find_error
+
+        forms = translation.variables.items()
+        states = trace.states() if trace else []
+        run = [
+            {translation.names[name].name: values.read(state.values()[name], form) for name, form in forms}
+            for state in states[-2:]
+        ]
+        if problem.code == "E0608" and len(states) > guessing.MOST_CAPACITY // 2:
+            # It grows with each step. Without types that would only go on until the memory is full.
+            name = max(run[-1], key=lambda variable: len(values.text(run[-1][variable])))
+            span = next(origin.span for origin in translation.names.values() if origin.name == name)
+            message = f"the variable {name} grows beyond {guessing.MOST_CAPACITY:,} elements, which is the limit"
+            raise error("E0031", message, span, "if the state grows without end, add a CONSTRAINT")
+        try:
+            if genuine := find_error(self.files, self.config, run, len(states)):
+                return genuine
+        except SpecError:
+            if problem.code in _UNMISTAKABLE:
+                return problem
+        raise self._explain_limit(problem, trace, translation)
+
+    def _explain_limit(self, problem: Diagnostic, trace: Trace | None, translation: Translation) -> SpecError:
+        """Names the action that failed. The error's own position may be a helper's, which stands for no line."""
+        last = trace.steps[-1] if trace and trace.steps else None
+        action = translation.names.get(last.action or "") if last and last.state is None else None
+        if problem.code in _BEYOND:
+            reason = _BEYOND[problem.code]
+        elif translation.nested:
+            reason = f"a value of {' or '.join(translation.nested)} may be nested more deeply than its type allows"
+        else:
+            reason = "the translation cannot evaluate an ENABLED, an argument or a value"
+        span = action.span if action else Span(str(self.files))
+        message = f"in {action.name}, {reason}" if action else reason
+        return error(CANNOT_HOLD, message, span, "`pyspec check` can go on without types")
+
+    def find_doubt(self) -> Diagnostic | None:
+        """A place where TLC may stop with an error that a search of the translation does not notice."""
+        translation = self.translation(self.bounds("tight"))
+        places = [*translation.mismatches.items(), *translation.doubts.items()]
+        return Diagnostic("W0720", places[0][1], places[0][0], severity="warning") if places else None
+
     def _guess(self) -> Bounds:
         if not guessing.needs_bounds(self.translation(Bounds())):
             return Bounds()
@@ -202,6 +282,9 @@ class ModelOrigin(Notation):
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
                 return replace(result, error=None, error_trace=None, verdict=_without_error(result))
             result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
+        if self._model and result.error and result.error.code.startswith("E06"):
+            translation = self._model.translation(self._model.bounds(self._fit))
+            result = replace(result, error=self._model.confirm(result.error, result.error_trace, translation))
         times = "once" if rounds == 1 else f"{rounds} times"
         again = f"a guess of the translation was wrong: the search was repeated {times}"
         return replace(result, notes=(*result.notes, again)) if rounds else result

@@ -8,15 +8,20 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.scope import VerdictScope
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_search, scope_of_walks
+from pyspec.check.options import SearchOptions
 from pyspec.check.statemodel import Choice, Engine, StateModel
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import Assessment, CheckResult
+from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.search import tla
+from pyspec.run.search.tla_general import MISMATCH, explain_refusal, write_note
 from pyspec.tla.loading import NO_CAPACITIES, ModelOrigin
 
 
@@ -51,14 +56,33 @@ class TlaStateModel(StateModel):
 
     def check(self, *, engine: str = "auto", **options: Any) -> CheckResult:
         """Searches all reachable states, with the options of `StateModel.check`."""
+        try:
+            result = self._check_translation(engine, dict(options))
+        except SpecError as refusal:
+            if engine == "native":
+                raise
+            return self._check_generally(options, explain_refusal(refusal))
+        doubt = self._imported.find_doubt() if result.verdict == "holds" else None
+        if doubt is None:
+            return result
+        second = self._check_generally(options, write_note(to_json(doubt)))
+        if second.verdict != "holds":
+            return second
+        return replace(result, warnings=tuple(warning for warning in result.warnings if warning.code != MISMATCH))
+
+    def _check_generally(self, options: Mapping[str, Any], note: str) -> CheckResult:
+        from pyspec.tla.general.checking import check
+
+        _, result, scope = check(self._imported.files, self._imported.config, SearchOptions(**options), [note])
+        return _assessed(result, scope)
+
+    def _check_translation(self, engine: str, options: dict[str, Any]) -> CheckResult:
         origin = _origin(self.instance.spec)
         if only := options.get("only"):
             options["only"] = origin.generated(only, [one.name for one in self.instance.spec.properties])
         result = self._searched(lambda instance: StateModel(instance, self._native).check(engine=engine, **options))
         result = origin.in_original_terms(result, with_omissions=not only)
-        scope = scope_of_search(self.instance, result)
-        passed = result.verdict == "holds" and all(omission.excused for omission in scope.skipped)
-        return replace(result, assess=partial(Assessment, passed, (), scope))
+        return _assessed(result, scope_of_search(self.instance, result))
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks. The result is `ok` if none finds a violation, and everything was translated."""
@@ -70,6 +94,11 @@ class TlaStateModel(StateModel):
     def _searched(self, search: Callable[[Instance], CheckResult]) -> CheckResult:
         spec = self._imported.spec("tight")
         return _origin(spec).searched(instantiate(spec, None, self._overrides), self._overrides, search)
+
+
+def _assessed(result: CheckResult, scope: VerdictScope) -> CheckResult:
+    passed = result.verdict == "holds" and all(omission.excused for omission in scope.skipped)
+    return replace(result, assess=partial(Assessment, passed, (), scope))
 
 
 def _origin(spec: core.Spec) -> ModelOrigin:

@@ -5,8 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pyspec
+from pyspec.check.options import SearchOptions
 from pyspec.model.traces.result import CheckResult
 from pyspec.tla.config import parse_config
+from pyspec.tla.general import checking
+from pyspec.tla.model import TlaModel
 from pyspec.tla.translate.result import Bounds, Translation
 from pyspec.tla.translate.translator import Translator
 
@@ -35,6 +38,12 @@ def translate(path: Path) -> Translation:
 def check(translation: Translation) -> CheckResult:
     """Searches all states of a translation with the interpreter."""
     return pyspec.load(text=translation.text).check(engine="python", keep_going=True)
+
+
+def check_without_types(path: Path) -> CheckResult:
+    """Searches all states of a module in the general representation."""
+    files = TlaModel(path)
+    return checking.check(files, files.read_config(), SearchOptions(keep_going=True), ())[1]
 
 
 def violated(result: CheckResult) -> list[str]:
