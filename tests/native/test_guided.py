@@ -117,7 +117,7 @@ def test_errors_are_those_of_the_exhaustive_search(tmp_path, body, code):
 
 
 def test_the_run_to_a_failed_assertion_is_shortened(tmp_path):
-    noise = "var noise: 0..99 = 0\naction stir(to in 0..99):\n    noise = to\n"
+    noise = "var noise: 0..99 = 0\naction stir(any_value in 0..99):\n    noise = any_value\n"
     result = check(tmp_path, f"protocol p\nvar n: 0..9 = 0\n{noise}action up:\n    assert n < 6\n    n += 1\n")
     assert result.exit_code == 1
     assert "stir" not in result.to_json()["error_trace"]["text"]
@@ -132,6 +132,16 @@ def test_a_guessed_bound_of_a_tla_module_widens(tmp_path):
     result = run.check(tmp_path / "Grow.tla", guided=True, threads=1, max_states=3000)
     assert (result.exit_code, verdicts(result)["Short"]) == (1, "violated")
     assert result.to_json()["properties"][0]["trace"]["length"] == 20
+
+
+def test_a_module_without_types_is_refused(tmp_path):
+    (tmp_path / "Tree.cfg").write_text("INIT Init\nNEXT Next\n")
+    (tmp_path / "Tree.tla").write_text(
+        "---- MODULE Tree ----\nVARIABLE t\nInit == t = [kids |-> <<>>]\nNext == t' = [kids |-> <<t, t>>]\n====\n"
+    )
+    result = run.check(tmp_path / "Tree.tla", guided=True, max_states=5)
+    assert result.exit_code == 2
+    assert "--guided needs types" in result.to_json()["errors"][0]["hint"]
 
 
 @pytest.mark.parametrize(

@@ -53,7 +53,7 @@ def _emit_operator(em: Em, cond: core.Op, wanted: bool, calls: int) -> str | Non
         size = set_size(args_of(em, cond)[0])
         half = (d.of_type(members.item).card or 0) // 2
         return f"excess({half}, {size}, 1)" if wanted else f"excess({size}, {half}, 0)"
-    if cond.op not in (*ORDERS, "eq", "ne") or not all(isinstance(side.type, t.Int) for side in cond.args):
+    if cond.op not in (*ORDERS, "eq", "ne") or not all(isinstance(side.type, t.Int | t.Range) for side in cond.args):
         return None
     left, right = (side.text for side in args_of(em, cond))
     if cond.op in ORDERS:

@@ -76,7 +76,7 @@ class FactWriter:
 
     @contextmanager
     def _if_seen(self) -> Iterator[str]:
-        """Begins a new part, and a block that runs unless it is ignored. Yields the condition that it is seen finely."""
+        """Begins a new part, and a block that runs unless it is ignored. Yields the test of whether it is FINE."""
         detail = f"lens->detail[{self.parts}]"
         self.parts += 1
         self.em.line(f"if ({detail} != IGNORED) {{")
@@ -85,7 +85,7 @@ class FactWriter:
 
     def _start_hash(self, salt: int = 0) -> str:
         name = self.em.fresh("h")
-        self.em.line(f"U {name} = {salt};")
+        self.em.line(f"U {name} = {salt}ULL << 40;")  # above the small values that `stir` adds
         return name
 
     def _write_nodes(self, key: d.Dom, maps: list[V]) -> None:

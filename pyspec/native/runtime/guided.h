@@ -140,10 +140,11 @@ static int note_features(Guide *k, uint32_t at, U distance) {
         else if (k->pairs_minor)
             for (unsigned j = 0; j < f->minors; j++) novel |= note_feature(k, f->fresh[i] + f->minor[j], at, depth, distance);
     }
-    if (!novel) return 0;
+    int is_closer = k->target >= 0 && distance < k->least_distance; /* also counts if the table of features is full */
+    if (!novel && !is_closer) return 0;
     k->needed = k->top;
     if (k->target >= 0 && distance <= k->least_distance) {
-        if (distance < k->least_distance) k->climbs = CLIMBS;
+        if (is_closer) k->climbs = CLIMBS;
         k->least_distance = distance;
         k->closest = at;
     }

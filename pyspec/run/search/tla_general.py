@@ -86,12 +86,15 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: P
         return typed()
     request = replace(request, progress=progress)
     needs_native = bool(request.engine == "native" or request.checkpoint or request.resume or request.ranks)
+    needs_native = needs_native or request.guided
     try:
         report = typed()
     except SpecError as refusal:
         note = explain_refusal(refusal)
         if needs_native:
             hint = "it may be checked without types, but not with --engine native, --checkpoint, --resume or --mpi"
+            if request.guided:
+                hint = "--guided needs types; `pyspec simulate`, or `check` without it, may do without them"
             raise SpecError([replace(refusal.diagnostics[0], hint=hint)]) from None
         return _search(request, note)
     if report["verdict"] == "violated" or report["stopped_by"]:
