@@ -1,6 +1,6 @@
 """Compares `check --guided` with `simulate` and `check --bitstate` on deep flaws of the library.
 
-    python -m tests.bench.deep_flaws [--seconds 5] [--seeds 1] [--methods guided,simulate,bitstate] [CASE ...]
+    python -m tests.bench.deep_flaws [--seconds 3] [--seeds 1] [--methods guided,simulate,bitstate] [CASE ...]
 
 Each case is a flaw in its own model, without the `limit` that steers the search to it, and with larger constants. Only
 the property that the flaw names is checked. A run has one thread and optimized code. Its figure is the CPU time of this
@@ -130,7 +130,7 @@ def measure(instance: Instance, method: str, seed: int, seconds: float) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", default=[case.name for case in CASES])
-    parser.add_argument("--seconds", type=float, default=5.0)
+    parser.add_argument("--seconds", type=float, default=3.0)
     parser.add_argument("--seeds", type=int, default=1)
     parser.add_argument("--methods", default=",".join(METHODS))
     given = parser.parse_args()

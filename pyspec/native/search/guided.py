@@ -41,6 +41,7 @@ from pyspec.native.search.trial import USUAL_BYTES, TrialResult, run_trial
 
 USUAL_SECONDS = 60.0  #: the time limit if there is no other budget
 SMALLEST, LARGEST = 1 << 15, 1 << 20  #: the states that a trial visits
+SHORT = 300_000  #: up to this many visits, optimizing the code does not pay
 LEAST_BYTES = 2 << 20  #: of one trial, whatever the memory budget
 COUNTED_LOG2 = 27  #: the bits of the table that counts distinct states
 #: The search gives up after this many visits without a new state: so many for each known state, and at least so many.
@@ -63,7 +64,8 @@ def check_guided(instance: Instance, asked: SearchOptions) -> CheckResult:
     )
     # A view only says which states count as one, and this search has its own notion of that.
     instance = replace(instance, spec=replace(instance.spec, properties=wanted), view=None)
-    swarm = Swarm(_compile(instance, asked.draft), asked)
+    is_short = asked.max_states is not None and asked.max_states <= SHORT
+    swarm = Swarm(_compile(instance, is_short if asked.draft is None else asked.draft), asked)
     with uninterrupted():  # the threads must end, and a counterexample that was found in time is worth its replay
         swarm.run(began)
         result = _confirm(instance, swarm)
@@ -71,7 +73,7 @@ def check_guided(instance: Instance, asked: SearchOptions) -> CheckResult:
 
 
 @phase("translating the model to C")
-def _compile(instance: Instance, draft: bool | None) -> Compiled:
+def _compile(instance: Instance, draft: bool) -> Compiled:
     began = time.perf_counter()
     safety = tuple(prop for prop in instance.spec.properties if prop.kind not in LIVENESS)
     try:
@@ -136,7 +138,6 @@ class Swarm:
         """Runs trials until the search is decided or a budget ends. `began` is when its time began to count."""
         plan = enumerate(plan_trials(self.asked.max_states))
         ahead: deque[Future[TrialResult | None]] = deque()
-        self.compiled.code.begin()
         with ThreadPoolExecutor(self.threads) as pool:
             try:
                 while self.ending is None:
@@ -162,7 +163,7 @@ class Swarm:
         return unfinished < 2 * self.threads and len(ahead) < self.threads * LARGEST // SMALLEST
 
     def _watch(self, seconds: float) -> str | None:
-        """Reports progress and optimizes the code once that pays. Returns the ending, if the time is up."""
+        """Reports progress. Returns the ending, if the time is up."""
         asked = self.asked
         if asked.max_seconds is not None and seconds > asked.max_seconds:
             return "time"
@@ -170,8 +171,6 @@ class Swarm:
             return "usual"
         if asked.progress:
             asked.progress(self.distinct, self.visits, self.depth, 0)
-        if self.compiled.code.lasts():
-            self.compiled.code.optimize()
         return None
 
     def _stop_trials(self) -> None:

@@ -100,7 +100,7 @@ def check(
     base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
     if seed is not None and not guided:
         raise UsageError("--seed needs --guided")
-    base = replace(base, guided=guided, seed=seed or 0)
+    base = replace(base, guided=guided, seed=seed or 0, symmetry=symmetry and not guided)
     names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
     plan = _Plan(
         base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
