@@ -193,6 +193,11 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         raise Disagreement("a property that is true by construction is violated")
     if changed.verdicts.get("absurd") == "holds":
         raise Disagreement("a property that is false of every behaviour holds")
+    if question.options.get("guided"):
+        if plain.viewed:
+            raise NotCompared("a guided search also visits the states that a view hides")
+        if changed.errors and not plain.errors and {"violated", "reached"} & {*plain.verdicts.values()}:
+            raise NotCompared("a guided search may evaluate a property beyond the level that decides it")
     if plain.errors or changed.errors:
         _require_same_errors(plain, changed, question)
         return

@@ -47,6 +47,11 @@ class GuidedModel(Model):
         self._write_table("const U NODE_BITS[]", (f"{mask}ULL" for words in self._node_bits for mask in words))
         self._write_table("const int TARGET[]", map(str, self._targets))
 
+    def _accept(self, conditions: tuple[core.Expr, ...]) -> None:
+        # A trial taps the initial states, and must stop on request even while `init where` rejects them all.
+        self.em.line("if (UNLIKELY(cx->g->stop)) return;")
+        super()._accept(conditions)
+
     def _write_table(self, head: str, entries: Iterable[str]) -> None:
         self.functions.append(f"static {head} = {{{', '.join(entries) or 0}}};")
 
