@@ -39,10 +39,10 @@ class SearchOptions:
     resume: bool | str | None = None  # resume from `checkpoint`, or from this folder
     checkpoint_seconds: float = 60.0
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
-    partial_order: bool = False  # partial-order reduction
-    bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
     guided: bool = False  # only look for violations, in a model that is too large to exhaust
     seed: int = 0  # of a guided search
+    partial_order: bool = False  # partial-order reduction
+    bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
 

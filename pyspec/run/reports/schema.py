@@ -147,10 +147,10 @@ class ContextFields(TypedDict):
     # Only of a search:
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
+    guided: NotRequired[bool]  # then there is a seed, too
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]
-    guided: NotRequired[bool]
-    # Only of random walks, and the seed also of a guided search:
+    # Only of random walks:
     seed: NotRequired[int]
     runs: NotRequired[int]
 

@@ -213,14 +213,14 @@ def search(
         "files": list(spec.files),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
-    if request.guided:
-        context["seed"] = request.seed
-        context["guided"] = True
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
+    if request.guided:
+        context["seed"] = request.seed
+        context["guided"] = True
     warnings = [*map(to_json, lints), *compared["warnings"]]
     return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
