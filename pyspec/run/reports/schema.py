@@ -178,6 +178,7 @@ class ContextFields(TypedDict):
     # Only of a search:
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
+    guided: NotRequired[bool]  # then there is a seed, too
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]
     growth: NotRequired[GrowthReport]  # if it did not finish
