@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import errno
 import re
+import sys
 import traceback
 
 from pyspec.codecheck.tracing import SourceLine, is_program
-from pyspec.sim import Step
+from pyspec.sim import ProgramError, Step
 
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
@@ -47,6 +48,18 @@ def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ())
     if isinstance(problem, BaseExceptionGroup):
         return any(is_bug(member, ignore) for member in problem.exceptions)
     return isinstance(problem, BUGS) and not isinstance(problem, ignore)
+
+
+def is_standard(problem: BaseException) -> bool:
+    """Returns whether the class of an exception is one of Python's."""
+    return type(problem).__module__.partition(".")[0] in sys.stdlib_module_names
+
+
+def is_bug_of_job(raised: ProgramError, ignore: tuple[type[BaseException], ...]) -> bool:
+    """Returns whether the unread exception of a job is a mistake. A program may rely on a pool to swallow others."""
+    # A `KeyError` can be an answer, but not if no code could ever read it.
+    is_lookup = raised.origin == "discarded job" and isinstance(raised.exception, KeyError)
+    return is_lookup or is_bug(raised.exception, ignore)
 
 
 def breaks_connection(step: Step) -> bool:

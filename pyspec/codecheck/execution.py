@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import re
-import sys
 import warnings
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
@@ -25,7 +24,9 @@ from pyspec.codecheck.exceptions import (
     find_frames,
     format_frames,
     is_bug,
+    is_bug_of_job,
     is_expected,
+    is_standard,
     refuses_connection,
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
@@ -40,6 +41,8 @@ IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on ste
 STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
 SETTLING = 20  # the fault-free period before `finish`, in time scales
 LOGGED = "was caught and logged"  # ends the text of a tolerated exception
+STUCK = "a thread waits without end for a lock whose holder"  # begins the text of a warning
+LONG_WAIT = 5  # in time scales
 UNAWAITED = re.compile(r"coroutine .* was never awaited")
 
 
@@ -60,6 +63,7 @@ class Failure:
     reason: tuple[str, ...]
     differing: tuple[str, ...] = ()  # the variables that the checker could not explain
     in_finish: bool = False  # no step is to blame; `index` is the last one
+    is_late: bool = False  # it showed only later that the program would not handle the step's exception
 
 
 class Run:
@@ -78,6 +82,8 @@ class Run:
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.outcome: Outcome | None = None
         self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
+        self.waits_for_tasks = True  # whether such a period follows if the program holds a task that failed
+        self._unread_until = -1.0  # what failed up to this time has stayed unread throughout that period
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
         conditions = replace(conditions, stall=STALL * schedule.timescale)
@@ -123,6 +129,7 @@ class Run:
                     attach()
                 self._advance(self.schedule.until)
                 self._finish()
+                self._note_long_waits()
         except SimulationError as wrong:
             place = Span(wrong.file, wrong.line or 0, 1) if wrong.file else self.adapter.place
             raise error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place) from None
@@ -152,7 +159,7 @@ class Run:
         """Returns the schedule up to the failure."""
         end = self.failing_step(failure).time + INSTANT * self.schedule.timescale / 2
         in_finish = self.settles and failure.index == len(self.steps) - 1
-        return self.schedule if in_finish or end > self.schedule.until else self.schedule.up_to(end)
+        return self.schedule if in_finish or failure.is_late or end > self.schedule.until else self.schedule.up_to(end)
 
     def add(self, delay: float, action: str, *arguments: Any) -> None:
         """Adds an event to the running schedule."""
@@ -181,7 +188,7 @@ class Run:
             yield
 
     def _advance(self, until: float) -> None:
-        self.sim.run(until)
+        self.sim.run(until, report_held=self._is_released_form)
         self._read_errors()
 
     def _enqueue(self, event: Event) -> None:
@@ -206,10 +213,25 @@ class Run:
             getattr(sim, action)(*arguments)
 
     def _finish(self) -> None:
-        """Ends all faults, lets the program settle, and calls `finish`."""
         self._ended, self.on_step = True, None
-        if self.failure is not None or not self.settles:
-            return
+        is_open = any(is_standard(one) and not is_expected(one, self.adapter.ignore) for one in self.sim.held_errors)
+        if self.failure is None and (self.settles or (is_open and self.waits_for_tasks)):
+            self._settle()
+        self._read_held_errors()
+
+    def _read_held_errors(self) -> None:
+        self.sim.report_held_errors()
+        self._read_errors()
+
+    def _note_long_waits(self) -> None:
+        limit = self.sim.now - LONG_WAIT * self.schedule.timescale
+        waits = [wait for wait in self.sim.long_waits if wait.since < limit]
+        self.tolerated.update(
+            list(dict.fromkeys((f"{STUCK} {one.reason}", Span(one.file, one.line, 1)) for one in waits))
+        )
+
+    def _settle(self) -> None:
+        """Ends all faults, lets the program settle, and calls `finish`."""
         for action, arguments in dict.fromkeys(filter(None, (event.ending() for _, event in self.applied))):
             getattr(self.sim, action)(*arguments)
         if not self._is_released_form:
@@ -218,12 +240,16 @@ class Run:
             for node in dict.fromkeys(event.arguments[0] for _, event in self.applied if event.action == "drift"):
                 self.sim.drift(node, 1.0)
         self.sim.conditions = Conditions(_latencies(self.schedule.latency), stall=0.0)
-        settled = self.sim.now + SETTLING * self.schedule.timescale
+        began = self.sim.now
+        settled = began + SETTLING * self.schedule.timescale
         # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
         for factor in (10, 100):
             self._step_limit += factor * self.adapter.steps
             self._advance(settled)
-            if self.failure is not None:
+            if self.failure is None and self.sim.now >= settled:
+                self._unread_until = began
+                self._read_held_errors()
+            if self.failure is not None or not self.settles:
                 return
             self._assert("finish", self._instance.finish)
             if self.failure is None or self.sim.now >= settled or self._is_released_form:
@@ -399,7 +425,11 @@ class Run:
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
                 kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
-                self.failure = Failure(kind, raised.step, describe(raised.exception, raised.traceback))
+                reason = describe(raised.exception, raised.traceback)
+                if raised.origin is not None:
+                    reason += ("a job of a thread pool raised this exception, and nothing read its result",)
+                is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
+                self.failure = Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion")
 
     def _is_failure(self, raised: ProgramError) -> bool:
         """Returns whether an unhandled exception fails the run. Raises SpecError if the adapter is to blame."""
@@ -421,11 +451,17 @@ class Run:
         if is_broken or (self._is_released_form and step.kind == "network"):
             self._tolerate("a broken connection left unhandled", problem, raised.traceback)
             return False
-        if raised.time < self.sim.now and type(problem).__module__.partition(".")[0] not in sys.stdlib_module_names:
-            # The program holds the failed task, and might have awaited it after the end of the run.
-            self._tolerate("a task that was not awaited raised", problem, raised.traceback)
+        if self._may_be_read_later(raised) or (raised.origin and not is_bug_of_job(raised, self.adapter.ignore)):
+            what = "a job whose result was not read" if raised.origin else "a task that was not awaited"
+            self._tolerate(f"{what} raised", problem, raised.traceback)
             return False
         return True
+
+    def _may_be_read_later(self, raised: ProgramError) -> bool:
+        """Returns whether only a crash or the end of the run may have kept the program from handling an exception."""
+        if self._is_released_form:
+            return raised.time < self.sim.now and not is_standard(raised.exception)
+        return raised.is_held and (raised.time > self._unread_until or not is_standard(raised.exception))
 
     def _tolerate(self, what: str, problem: BaseException, text: str) -> None:
         frames = find_frames(text)

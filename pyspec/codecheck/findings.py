@@ -13,7 +13,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
 from pyspec.codecheck.claims import DISK_FAULTS, find_scope, name_files
 from pyspec.codecheck.crashes import lost_writes, torn_step
-from pyspec.codecheck.execution import LOGGED, Failure, Run
+from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import SourceLine
@@ -116,7 +116,7 @@ def findings(
     checker = adapter.checker
     warnings = [
         Diagnostic(
-            "W0877" if what.endswith(LOGGED) else "W0872",
+            "W0877" if what.endswith(LOGGED) else "W0878" if what.startswith(STUCK) else "W0872",
             f"{what} ({times:,} times)" if times > 1 else what,
             place,
             severity="warning",
@@ -126,6 +126,9 @@ def findings(
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
+        hint = "write `restart action` for one that stands for a crash"
+        warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))
     scope = find_scope(adapter, totals, is_replay=is_replay)
     checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
     counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}

@@ -28,6 +28,7 @@ class Probe:
     def __init__(self, adapter: Adapter) -> None:
         self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST))
         self.run.settles = False
+        self.run.waits_for_tasks = False
         self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout
         self.run.execute(lambda: self.run.sim.at(SHORTEST, self._without_faults))
 

@@ -49,6 +49,12 @@ def close_coroutine(coroutine: Any) -> None:
             sys.settrace(tracer)
 
 
+def drop_frames(problem: BaseException | None) -> None:
+    """Keep a recorded exception from holding the program's objects."""
+    while problem is not None and problem.__traceback__ is not None:
+        problem.__traceback__, problem = None, problem.__cause__ or problem.__context__
+
+
 class _Tripwire:
     """A frame's trace function that raises Halt before every line.
 

@@ -21,6 +21,7 @@ from itertools import count
 from operator import attrgetter
 from random import Random
 from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary
 
 from greenlet import getcurrent, greenlet
 
@@ -31,6 +32,8 @@ from pyspec.sim.program_files import calling_line
 
 if TYPE_CHECKING:
     from threading import Thread
+
+    from pyspec.sim.jobs import Job
 
 #: Each incarnation draws one of these as the probability of a change point: for steps of few points, and of many.
 _CHANGE_RATES = (0.25, 0.06, 0.015, 0.004)
@@ -60,7 +63,9 @@ class Fiber:
         self.slice = _SHORTEST_SLICE
         self.rounds: Counter[tuple[str, int]] = Counter()  #: how often each line has polled since the last slice
         self.lock_count = 0
-        self.awaited: object = None  #: the lock or fiber that it waits for without a timeout
+        self.awaited: object = None  #: the lock, fiber or job that it waits for without a timeout
+        self.awaited_since = 0.0  #: if that is a lock
+        self.needs_notice = False  #: it waits for a condition without a timeout
         self.host: Fiber | None = None  #: stands still until this fiber ends or waits
         self.origin: list[tuple[str, int]] = []  #: the line that started it, or submitted its job
         self.locals: dict[int, tuple[object, dict[str, Any]]] = {}
@@ -102,6 +107,7 @@ class Threads:
         self.stalled: list[Fiber] = []
         self.watchers: dict[Fiber, Callable[[], object]] = {}  #: wait for something that cannot wake them
         self.pools: dict[object, Any] = {}  #: an executor from outside the node -> the node's own copy
+        self.failed_jobs: WeakKeyDictionary[Job, None] = WeakKeyDictionary()
         self.before_resuming: Callable[[Fiber], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
         self._runnable: list[Fiber] = []

@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from types import CodeType
 from typing import Any
 
-from pyspec.sim.cleanup import close_coroutine, muted
+from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
 from pyspec.sim.fibers import Stalls, Threads
 from pyspec.sim.files import close_all
 from pyspec.sim.host import Host, Node, Unopened
@@ -24,7 +24,7 @@ from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network
 from pyspec.sim.preemption import SPINNING, Preemptor
 from pyspec.sim.process import CURRENT, Halt, Machine, outside
-from pyspec.sim.records import Kind, ProgramError, Step
+from pyspec.sim.records import Kind, Origin, ProgramError, Step
 from pyspec.sim.threads import call_in_own_thread
 
 _BLOCKING_SECONDS = 0.001  #: a step that took longer keeps the node's next events back
@@ -78,7 +78,7 @@ class Incarnation(Node):
             if inspect.isawaitable(program):
                 program = await program
         except Exception as problem:  # noqa: BLE001 - reported in `errors`
-            self._record(problem, in_start=True)
+            self.record_error(problem, in_start=True)
         else:
             if not self.dead:
                 self.program, self.started, self._just_started = program, True, True
@@ -136,7 +136,7 @@ class Incarnation(Node):
             threads.run_until_idle()
         except SystemExit as problem:
             if problem.code:
-                self._record(problem, in_start=not self.started)
+                self.record_error(problem, in_start=not self.started)
             self.die()
         except Halt:
             pass
@@ -199,17 +199,21 @@ class Incarnation(Node):
 
     def _report(self, context: dict[str, Any]) -> None:
         problem = context.get("exception") or RuntimeError(context.get("message"))
-        self._record(problem)
+        self.record_error(problem)
 
-    def record_error(self, problem: BaseException) -> None:
-        self._record(problem)
-
-    def _record(self, problem: BaseException, in_start: bool = False, at: tuple[int, float] | None = None) -> None:
+    def record_error(
+        self,
+        problem: BaseException,
+        in_start: bool = False,
+        at: tuple[int, float] | None = None,
+        origin: Origin | None = None,
+        is_held: bool = False,
+    ) -> None:
         if not self.dead:
             with outside():
                 text = "".join(traceback.format_exception(problem))
             step, time = at or (self.step_index, self.machine.scheduler.now)
-            self._run.errors.append(ProgramError(step, time, self.name, problem, text, in_start))
+            self._run.errors.append(ProgramError(step, time, self.name, problem, text, in_start, origin, is_held))
             self._recorded.append(problem)
 
     def _watch_failed_tasks(self) -> None:
@@ -219,12 +223,20 @@ class Incarnation(Node):
                 self._unawaited[task] = (self.step_index, self.machine.scheduler.now)
         self.loop.failed.clear()
 
+    def list_held_errors(self) -> list[BaseException]:
+        """Return what `report_failed_tasks` would record."""
+        of_tasks = [task._exception for task in self._unawaited if task._log_traceback]
+        return [problem for problem in (*of_tasks, *(job.problem for job in self.threads.failed_jobs)) if problem]
+
     def report_failed_tasks(self) -> None:
-        """Record the exceptions of tasks that the program holds but has not looked at."""
+        """Record the exceptions of tasks and jobs that the program holds but has not looked at."""
         for task, at in list(self._unawaited.items()):
             if task._log_traceback and (problem := task.exception()) is not None:
-                self._record(problem, at=at)
+                self.record_error(problem, at=at, is_held=True)
         self._unawaited.clear()
+        for job in list(self.threads.failed_jobs):
+            job.report(is_held=True)
+        self.threads.failed_jobs.clear()
 
     def die(self) -> None:
         if self.dead:
@@ -302,7 +314,7 @@ class Incarnation(Node):
                 task._log_destroy_pending = False  # type: ignore[attr-defined]
                 close_coroutine(task.get_coro())
         for problem in self._recorded:
-            _drop_frames(problem)
+            drop_frames(problem)
         self.program = self.host.on_message = self.host.on_link = None
         self.loop.forget()
         self.packages.forget()
@@ -324,9 +336,3 @@ def closing_async_generators() -> Iterator[None]:
         yield
     finally:
         sys.set_asyncgen_hooks(*hooks)
-
-
-def _drop_frames(problem: BaseException | None) -> None:
-    """Keep a recorded exception from holding the program's objects."""
-    while problem is not None and problem.__traceback__ is not None:
-        problem.__traceback__, problem = None, problem.__cause__ or problem.__context__

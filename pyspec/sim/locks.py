@@ -84,6 +84,7 @@ def _take(threads: Threads, lock: Any, seconds: float | None, is_scoped: bool) -
 def _wait_until_free(threads: Threads, lock: Any, seconds: float | None, wanted: Hold) -> bool:
     machine = threads.process.machine
     end = None if seconds is None else machine.time + seconds / machine.rate
+    wanted.owner.awaited_since = machine.time
     while lock in threads.held:
         threads.end_stalls()  # or this thread might be left waiting for one, with a change half done
         if end is None:
@@ -160,7 +161,9 @@ def _wait(threads: Threads, condition: Any, timeout: float | None = None) -> boo
         return False
     saved = _free(threads, condition._lock) if is_builtin else condition._release_save()
     if timeout is None or timeout > 0:
+        threads.me.needs_notice = timeout is None
         is_notified = threads.wait_for(condition, timeout)
+        threads.me.needs_notice = False
     else:
         is_notified = False
         threads.sleep(0)

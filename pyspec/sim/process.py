@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
-from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, SimulationError, Unsupported
+from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, Origin, SimulationError, Unsupported
 from pyspec.sim.scheduler import Gate, Scheduler
 
 if TYPE_CHECKING:
@@ -136,8 +136,15 @@ class Process:
         """Run the process until it is idle."""
         raise NotImplementedError
 
-    def record_error(self, problem: BaseException) -> None:
-        """Note an exception that the program left unhandled."""
+    def record_error(
+        self,
+        problem: BaseException,
+        in_start: bool = False,
+        at: tuple[int, float] | None = None,
+        origin: Origin | None = None,
+        is_held: bool = False,
+    ) -> None:
+        """Note an exception that the program left unhandled, now or `at` an earlier step and time."""
         raise NotImplementedError
 
     def die(self) -> None:

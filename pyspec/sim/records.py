@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 Kind = Literal["start", "timer", "message", "client", "network", "crash"]
+#: Where an unhandled exception arose, if in a job of a thread pool. The future of a discarded job was never kept.
+Origin = Literal["job", "discarded job"]
 #: How the simulator behaves. A change that alters existing runs needs a new version, so that saved schedules replay.
 #: In version 1 all monotonic clocks have one origin, a power loss resets connections, files carry the real time, and
 #: SQLite is out of reach. An executor job ends within its step, and a wait with a timeout blocks the whole node.
@@ -63,6 +65,8 @@ class ProgramError(NamedTuple):
     exception: BaseException
     traceback: str
     in_start: bool  #: `start` itself raised it, so the node has no program
+    origin: Origin | None = None
+    is_held: bool = False  #: the program still held the task or future, and might have asked for its result later
 
 
 class Deadlock(Exception):

@@ -33,6 +33,7 @@ from pyspec.sim import (
 )
 from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
+from pyspec.sim.deadlocks import LongWait, find_long_waits
 from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
@@ -207,12 +208,29 @@ class Simulation:
     def conditions(self, conditions: Conditions) -> None:
         self._network.conditions = conditions
 
-    def run(self, until: float) -> None:
-        """Advance virtual time to `until`, or until `stop` is called."""
+    @property
+    def held_errors(self) -> list[BaseException]:
+        """The exceptions of tasks and jobs that a program still holds, and that are not in `errors` yet."""
+        return [problem for process in self._processes() for problem in process.list_held_errors()]
+
+    @property
+    def long_waits(self) -> list[LongWait]:
+        """The threads that wait for a lock whose holder has ended, or waits for a condition."""
+        return [wait for process in self._processes() for wait in find_long_waits(process.threads)]
+
+    def report_held_errors(self) -> None:
+        """Move `held_errors` to `errors`."""
+        for process in self._processes():
+            process.report_failed_tasks()
+
+    def run(self, until: float, *, report_held: bool = True) -> None:
+        """Advance virtual time to `until`, or until `stop` is called; then report the held errors, if asked to."""
         if self._busy:
             raise RuntimeError("run() cannot be called from an observer or a callback")
         self._stopping = False
         self._request(partial(self._advance, until))
+        if report_held:
+            self.report_held_errors()
 
     def stop(self) -> None:
         """Make `run` return after the current step."""
@@ -303,6 +321,9 @@ class Simulation:
     def _process(machine: Machine) -> Incarnation | None:
         return machine.process if isinstance(machine.process, Incarnation) else None
 
+    def _processes(self) -> list[Incarnation]:
+        return [process for machine in self._machines.values() if (process := self._process(machine))]
+
     def _request(self, action: Callable[[], object]) -> None:
         if self._resources is None:
             raise RuntimeError("use the simulation inside a `with` statement")
@@ -343,9 +364,6 @@ class Simulation:
                 self._do_chores()
         if not self._stopping and scheduler.now < until < math.inf:
             scheduler.now = until
-        for machine in self._machines.values():
-            if (process := self._process(machine)) is not None:
-                process.report_failed_tasks()
 
     def _do_chores(self) -> None:
         """Collect garbage, and detect steps that follow each other without end."""
@@ -450,7 +468,7 @@ class Simulation:
             machine.process.power_loss, machine.process.writes_left = False, None
 
     def _end_all(self) -> None:
-        processes = [process for machine in self._machines.values() if (process := self._process(machine))]
+        processes = self._processes()
         for process in processes:
             process.is_last = True
             process.die()

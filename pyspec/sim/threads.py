@@ -17,6 +17,7 @@ from typing import Any
 
 from pyspec.sim.deadlocks import report_deadlock
 from pyspec.sim.fibers import Fiber, Threads, running_threads
+from pyspec.sim.jobs import Job
 from pyspec.sim.locks import in_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.preemption import synchronize
@@ -164,30 +165,63 @@ def _own_pool(threads: Threads, pool: Any) -> Any:
 
 
 def _submit(threads: Threads, pool: Any, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> Any:
-    job = partial(function, *args, **kwargs)
+    call = partial(function, *args, **kwargs)
+    future: Future[object]
     if not threads.inline_jobs:
         if threads.is_used:
             synchronize(threads, sys._getframe(2))
-        return _real_submit(_own_pool(threads, pool), _run_job, threads, job, calling_line())
-    future: Future[object] = Future()
+        pool = _own_pool(threads, pool)
+        job = Job(threads.process, pool, sys._getframe(2))
+        future = _real_submit(pool, _run_job, threads, job, call, calling_line())
+        vars(future)["_sim_job"] = job
+        return future
+    future = Future()
     try:
-        future.set_result(job())
+        future.set_result(call())
     except Exception as problem:  # noqa: BLE001 - the caller gets it from the future
         future.set_exception(problem)
     return future
 
 
-def _run_job(threads: Threads, job: Callable[[], object], origin: list[tuple[str, int]]) -> object:
+def _run_job(threads: Threads, job: Job, call: Callable[[], object], origin: list[tuple[str, int]]) -> object:
     """A job takes time, before or after it has its effect, so that messages and timers can overtake it."""
     threads.me.origin = origin
+    job.fiber = threads.me
     seconds = threads.network.conditions.stall * threads.random()
     choice = threads.random()
     if seconds and choice < 0.4:
         threads.wait(seconds)
-    result = job()
+    try:
+        result = call()
+    except Exception as problem:
+        job.fail(problem)
+        threads.failed_jobs[job] = None
+        del job  # the traceback would keep it alive
+        raise
     if seconds and choice > 0.6:
         threads.wait(seconds)
     return result
+
+
+def _reading(name: str) -> Patch:
+    """Patch a method with which the program waits for a future and gets its exception."""
+    real = getattr(Future, name)
+
+    def read(self: Future[object], timeout: float | None = None) -> object:
+        threads = running_threads()
+        if threads is not None and threads.is_used:
+            synchronize(threads, sys._getframe(1))
+        if (job := vars(self).get("_sim_job")) is not None:
+            job.mark_read()
+            if threads is not None and timeout is None and self._state in (_base.PENDING, _base.RUNNING):
+                threads.me.awaited = job
+                report_deadlock(threads, None)
+        try:
+            return real(self, timeout)
+        finally:
+            del self  # the traceback would tie it to its own exception
+
+    return Patch(Future, name, read)
 
 
 def _order_futures(threads: Threads, locking: Any, futures: Any) -> None:
@@ -222,6 +256,7 @@ def patches() -> Iterator[Patch]:
     yield Patch(threading.Thread, "is_alive", _is_alive)
     for kind in (threading.Thread, Future, ThreadPoolExecutor):
         yield from _numbering(kind)
+    yield from map(_reading, ("result", "exception"))
     yield in_threads(_base._AcquireFutures, "__init__", _order_futures)
     yield in_threads(ThreadPoolExecutor, "submit", _submit)
     yield in_threads(ThreadPoolExecutor, "shutdown", _shut_down)
