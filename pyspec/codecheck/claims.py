@@ -63,7 +63,11 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> I
     elif not totals.changes:
         yield from (SkippedClaim(name, "no view ever changed, so no step was compared", is_replay) for name in names)
     else:
-        yield from (CheckedClaim(name, "sampled", _describe_runs(totals)) for name in names)
+        extent = f"{plural(totals.runs, 'run')}, {plural(totals.steps - totals.reach.uncompared, 'step')}"
+        yield from (CheckedClaim(name, "sampled", extent) for name in names)
+        if totals.reach.has_threads:
+            claim = "refinement when a thread stalls after it has sent or changed the view"
+            yield SkippedClaim(claim, "such runs are judged by exceptions, deadlocks and assertions", excused=True)
         unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
         yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
     yield from (SkippedClaim(name, reason, excused=True) for name, reason in checker.unevaluated.items())

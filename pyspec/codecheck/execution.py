@@ -109,6 +109,7 @@ class Run:
         self._view = self._check = None
         # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
         self._stalls_hide_views = adapter.checker is None
+        self._compared: int | None = None  # the number of steps that the checker gets, if not all
         if not self._stalls_hide_views:
             self.sim.stall_only_while(self._is_unchanged)
 
@@ -139,10 +140,15 @@ class Run:
         self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
         return self
 
+    @property
+    def compared(self) -> list[Observation]:
+        """The observations that are compared with the specification."""
+        return self.observations[: self._compared]
+
     def check(self, **limits: Any) -> Run:
         """Checks the run against the specification. `limits` go to the checker. The earliest failure counts."""
         if self.adapter.checker is not None:
-            self.outcome = outcome = self.adapter.checker.check(self.observations, **limits)
+            self.outcome = outcome = self.adapter.checker.check(self.compared, **limits)
             if outcome.verdict != "accepted":
                 index = len(self.steps) - 1 if outcome.index is None else outcome.index
                 if self.failure is None or (outcome.verdict != "unknown" and index < self.failure.index):
@@ -207,10 +213,20 @@ class Run:
             sim.kill(arguments[0], power_loss=action == "power_loss", after_writes=arguments[1])
         elif action == "latency":
             sim.conditions = replace(sim.conditions, delay=_latencies(arguments[0]))
+        elif action == "late_stall":
+            sim.conditions = replace(sim.conditions, stall=arguments[0])
+            self._allow_late_stalls()
         elif hasattr(sim.conditions, action):
             sim.conditions = replace(sim.conditions, **{action: arguments[0]})
         else:
             getattr(sim, action)(*arguments)
+
+    def _allow_late_stalls(self) -> None:
+        """A view may now show half of an action, so only exceptions, deadlocks and assertions are judged."""
+        if not self._stalls_hide_views:
+            self._stalls_hide_views = True
+            self._compared = len(self.steps)
+            self.sim.stall_only_while(None)
 
     def _finish(self) -> None:
         self._ended, self.on_step = True, None

@@ -89,8 +89,8 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         original_events=original_events,
         code=() if failure.in_finish else _code(run.lines[step.index]),
         chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
-        flaws=tuple(checker.explaining_flaws(run.observations, failure.index)) if checker and rejected else (),
-        settings=tuple(checker.explaining_settings(run.observations, failure.index)) if checker and rejected else (),
+        flaws=tuple(checker.explaining_flaws(run.compared, failure.index)) if checker and rejected else (),
+        settings=tuple(checker.explaining_settings(run.compared, failure.index)) if checker and rejected else (),
         in_finish=failure.in_finish,
     )
 
@@ -173,7 +173,7 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
         return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
     if adapter.checker is None or totals.liveliest is None or totals.runs == 1:
         return None
-    observations = Run(adapter, totals.liveliest.schedule).execute().observations
+    observations = Run(adapter, totals.liveliest.schedule).execute().compared
     for corrupted in _corrupted(observations):
         if adapter.checker.check(corrupted, effort=0, goals=False).verdict != "accepted":
             return None

@@ -15,12 +15,13 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.execution import STALL, Run, Signature
 from pyspec.codecheck.schedule import ENDED_BY
 from pyspec.codecheck.views import label
 from pyspec.sim import Step
 
 MOST_EVENTS = 600
+LATE_STALLS = 0.3  # of the runs with preemption: they find races anywhere, but are not compared with a specification
 Ending = tuple[str, tuple[str, ...]]  # the action and arguments that end a fault
 
 
@@ -128,6 +129,8 @@ class Nemesis:
             # A long stall lets more messages meet, but it is also a pause, which the program may not have to survive.
             if "pause" in self.faults and random.random() < 0.6:
                 self._add(0, "stall", self.scale * random.choice((0.2, 0.5, 1)))
+            if self.run.adapter.checker is not None and random.random() < LATE_STALLS:
+                self._add(0, "late_stall", self.scale * (random.choice((0.2, 1)) if "pause" in self.faults else STALL))
 
     def _repeat(self, gap: float, action: Callable[[], None]) -> None:
         def again() -> None:

@@ -18,13 +18,15 @@ class Reach:
     out_of_reach: dict[str, str] = field(default_factory=dict)  # file -> why
     default_commits: set[str] = field(default_factory=set)  # SQLite's databases with its default settings
     has_threads: bool = False
+    uncompared: int = 0  # steps that followed a late stall
 
     @classmethod
     def of(cls, run: Run) -> Reach:
         """Reads a run that has ended."""
         sim = run.sim
         viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
-        return cls(sim.effects, run.judged, viewed, sim.out_of_reach, sim.default_commits, sim.has_threads)
+        uncompared = len(run.steps) - len(run.compared)
+        return cls(sim.effects, run.judged, viewed, sim.out_of_reach, sim.default_commits, sim.has_threads, uncompared)
 
     def add(self, other: Reach) -> None:
         """Counts another run."""
@@ -34,3 +36,4 @@ class Reach:
         self.out_of_reach |= other.out_of_reach
         self.default_commits |= other.default_commits
         self.has_threads |= other.has_threads
+        self.uncompared += other.uncompared

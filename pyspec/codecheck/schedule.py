@@ -38,6 +38,10 @@ ACTIONS = MappingProxyType(
         "coalescing": (("probability",), "{0:.0%} of writes to streams arrive with the next"),
         "preemption": (("probability",), "threads are switched before {0:.0%} of the lines"),
         "stall": (("positive",), "a thread stalls for up to {0:.3g} s"),
+        "late_stall": (
+            ("positive",),
+            "a thread stalls for up to {0:.3g} s, also after it has sent or changed the view",
+        ),
     }
 )
 #: The action that ends each lasting fault.

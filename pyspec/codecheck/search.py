@@ -62,7 +62,7 @@ class Trial:
             schedule=run.schedule,
             failure=run.failure,
             steps=len(run.steps),
-            changes=sum(bool(signature and signature.changes) for signature in run.signatures),
+            changes=sum(bool(signature and signature.changes) for signature in run.signatures[: len(run.compared)]),
             features=features(run),
             lines=covered_lines(run),
             actions=frozenset(action for _, action in actions_taken(run)),

@@ -245,7 +245,7 @@ class Simulation:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
 
-    def stall_only_while(self, is_unchanged: Callable[[str], bool]) -> None:
+    def stall_only_while(self, is_unchanged: Callable[[str], bool] | None) -> None:
         """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""
         self._run.stalls.is_unchanged = is_unchanged
 

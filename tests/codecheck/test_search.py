@@ -36,7 +36,7 @@ def test_every_kind_of_event_replays_from_a_file(tmp_path):
         again = Run(first.adapter, read_schedule(str(tmp_path / "s.json"), first.adapter.nodes)).execute()
         assert (again.steps, again.changes) == (first.steps, first.changes)
         actions |= {event.action for event in first.schedule.events}
-    assert actions == set(ACTIONS) - {"preemption", "stall"}  # these need threads: see test_threads.py
+    assert actions == set(ACTIONS) - {"preemption", "stall", "late_stall"}  # these need threads: see test_threads.py
 
 
 def test_faults_that_are_not_allowed_are_not_injected():

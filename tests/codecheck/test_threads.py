@@ -3,6 +3,7 @@
 import threading
 import time
 from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 
@@ -13,6 +14,7 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
 from tests.codecheck.conftest import checked
+from tests.codecheck.latch import adapter as latch
 from tests.codecheck.planted import EXAMPLE
 from tests.codecheck.programs import threaded_election, threaded_replica
 
@@ -92,6 +94,44 @@ def test_the_events_for_threads_replay_from_a_file(tmp_path):
     saved = read_schedule(str(tmp_path / "saved.json"), adapter.nodes)
     first, second = (Run(adapter, one).execute() for one in (schedule, saved))
     assert first.steps == second.steps and first.sim.effects["preemption"] > 0
+
+
+def asker(is_correct):
+    """It notes a request before or after sending it, and changes the view in two parts that no action allows."""
+
+    def start(self, me):
+        node = SimpleNamespace(done=False, lamp=False, me=me, asked=set())
+        me.on_message = lambda peer, m: me.send(peer, -m) if m > 0 else node.asked.remove(-m)
+        return node
+
+    def ask(node, number):
+        if is_correct:
+            node.asked.add(number)
+        node.done = True
+        node.me.send(node.me.peers[0], number)
+        node.done = False
+        node.done = True
+        if not is_correct:
+            node.asked.add(number)
+
+    def client(self, node, random):
+        threading.Thread(target=ask, args=(node, random.randint(1, 2**60))).start()
+
+    return latch(members={"start": start, "client": client}, nodes=2, timescale=1, faults=["preemption", "pause"])
+
+
+@pytest.mark.parametrize("is_correct", [True, False])
+def test_a_stall_after_a_send_finds_a_race_and_is_not_compared_with_the_specification(is_correct):
+    calls = (Event(float(time), "client", ("n1", time)) for time in range(1, 9))
+    events = (Event(0.1, "preemption", (1.0,)), Event(0.2, "late_stall", (0.5,)), *calls)
+    result = campaign.replay(prepared(asker(is_correct)), Schedule(0, 1.0, 10.0, events))
+    assert result.verdict == ("passed" if is_correct else "failed")
+    assert is_correct or "KeyError" in result.counterexample.reason[0]
+
+
+def test_the_search_makes_such_stalls():
+    found = checked(asker(False), runs=100).counterexample
+    assert found.kind == "exception" and "late_stall" in [event.action for event in found.schedule.events]
 
 
 def test_a_change_under_a_lock_is_never_seen_half_done():
