@@ -23,6 +23,10 @@ CLIENT_ERRORS = frozenset(
 )
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+#: Nor with a `RuntimeError` in which Python reports a race, or the misuse of a lock.
+MISUSE = re.compile(
+    r" (changed( size)?|mutated) during iteration$|^release unlocked lock$|^cannot \w+ (on )?un-acquired "
+)
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 BREAKS = ("connection reset", "connection timed out", "link down")
 REFUSALS = ("connection refused", "port unreachable")
@@ -47,7 +51,9 @@ def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ())
     """Returns whether an exception, or a member of a group, is a plain mistake such as a `TypeError`."""
     if isinstance(problem, BaseExceptionGroup):
         return any(is_bug(member, ignore) for member in problem.exceptions)
-    return isinstance(problem, BUGS) and not isinstance(problem, ignore)
+    is_misuse = type(problem) is RuntimeError and MISUSE.search(str(problem)) is not None
+    is_misuse = is_misuse or (type(problem).__module__, type(problem).__name__) == ("sqlite3", "ProgrammingError")
+    return (is_misuse or isinstance(problem, BUGS)) and not isinstance(problem, ignore)
 
 
 def is_standard(problem: BaseException) -> bool:

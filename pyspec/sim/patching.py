@@ -7,7 +7,7 @@ import gc
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from operator import is_
 from random import Random
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType
@@ -206,10 +206,22 @@ def _assign(owner: Any, name: str, value: object) -> None:
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
 
 
+def _read_words(kind: type) -> ctypes.Array[ctypes.c_ulong]:
+    return (ctypes.c_ulong * _WORDS_OF_CLASS).from_address(id(kind))
+
+
+@cache
+def _find_flags() -> int:
+    """Return the word that holds a class's flags. In one class another word, such as a count, could equal them."""
+    kinds = (int, dict, tuple, type)
+    (position,) = (at for at in range(_WORDS_OF_CLASS) if all(_read_words(one)[at] == one.__flags__ for one in kinds))
+    return position
+
+
 def _assign_slot(owner: type, name: str, value: object) -> None:
     """Assign a special method of a class that is written in C. Only `setattr` updates its table of functions."""
-    words = (ctypes.c_ulong * _WORDS_OF_CLASS).from_address(id(owner))
-    position = list(words).index(owner.__flags__)
+    words = _read_words(owner)
+    position = _find_flags()
     words[position] &= ~_IMMUTABLE
     try:
         setattr(owner, name, value)

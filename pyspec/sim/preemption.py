@@ -97,7 +97,9 @@ class Preemptor:
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Trace | None:
         outer = None if self._outer is None else self._outer(frame, event, argument)
-        if not is_program_file(frame.f_code.co_filename):
+        # Reading `f_code` runs the audit hooks, so other modules are told by their globals.
+        module_file = frame.f_globals.get("__file__")
+        if type(module_file) is str and not is_program_file(module_file):
             return outer
         lines = self._lines_of(frame.f_code)
         return self._tracer(lines, outer) if lines or _spins(frame) else outer

@@ -92,6 +92,8 @@ class _Shim:
                 disk.elsewhere.read_back.add(path)
             return api.OK
         disk.has_databases = True
+        if flags & api.OPEN_WAL:  # the switch to WAL was itself a commit under the defaults
+            disk.default_commits.discard(path.removesuffix("-wal"))
         if not existed:
             disk.name("create", path, File())
         slot = ctypes.c_void_p.from_address(handle)  # a `sqlite3_file` begins with the address of its methods

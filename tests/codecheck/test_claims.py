@@ -7,6 +7,7 @@ import logging
 import mmap
 import sqlite3
 import sys
+import threading
 import traceback
 from contextlib import closing
 from dataclasses import dataclass, replace
@@ -141,6 +142,7 @@ def test_a_promise_in_sqlite(cls, verdict):
 def test_what_sqlite_does_not_promise_by_default_is_named():
     assert skipped(checked(promiser("")))["sqlite_rollback"]
     assert "sqlite_rollback" not in skipped(checked(promiser("pragma synchronous = extra")))
+    assert "sqlite_rollback" not in skipped(checked(promiser("pragma journal_mode = wal")))
 
 
 def reader_of_streams(at_end, **options):
@@ -209,6 +211,10 @@ def served(report, problem, **options):
         ("log.log(40, 'failed', exc_info=problem)", TypeError, "failed", 1),
         ("traceback.format_exc()", NameError, "failed", 1),
         ("log.exception('failed')", ValueError, "passed", 1),
+        ("log.exception('failed')", lambda: [table.pop(key) for table in [{1: 1, 2: 2}] for key in table], "failed", 1),
+        ("log.exception('failed')", lambda: threading.Lock().release(), "failed", 1),
+        ("log.exception('failed')", lambda: sqlite3.connect(":memory:").execute("select ?"), "failed", 1),
+        ("log.exception('failed')", RuntimeError, "passed", 1),
         ("own()", TypeError, "passed", 1),
         ("log.exception('failed')", ConnectionResetError, "passed", 0),
         ("log.error('failed')", TypeError, "passed", 0),
