@@ -124,8 +124,9 @@ class Nemesis:
             self._add(0, "latency", self.scale * self._between(0.03, 0.6))
 
     def _draw_preemption(self, random: Random) -> None:
-        if random.random() < 0.6:
-            self._add(0, "preemption", random.choice((0.03, 0.1, 0.3)))
+        if random.random() < 0.75:
+            # A large share favours the lines that run seldom, since a line's chance falls with each switch.
+            self._add(0, "preemption", random.choice((0.1, 0.3, 0.8)))
             # A long stall lets more messages meet, but it is also a pause, which the program may not have to survive.
             if "pause" in self.faults and random.random() < 0.6:
                 self._add(0, "stall", self.scale * random.choice((0.2, 0.5, 1)))
