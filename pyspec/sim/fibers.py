@@ -33,7 +33,6 @@ from pyspec.sim.program_files import calling_line
 if TYPE_CHECKING:
     from threading import Thread
 
-    from pyspec.sim.jobs import Job
 
 #: Each incarnation draws one of these as the probability of a change point: for steps of few points, and of many.
 _CHANGE_RATES = (0.25, 0.06, 0.015, 0.004)
@@ -107,7 +106,7 @@ class Threads:
         self.stalled: list[Fiber] = []
         self.watchers: dict[Fiber, Callable[[], object]] = {}  #: wait for something that cannot wake them
         self.pools: dict[object, Any] = {}  #: an executor from outside the node -> the node's own copy
-        self.failed_jobs: WeakKeyDictionary[Job, None] = WeakKeyDictionary()
+        self.failed_jobs: WeakKeyDictionary[Any, None] = WeakKeyDictionary()  #: of thread pools
         self.before_resuming: Callable[[Fiber], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
         self._runnable: list[Fiber] = []

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import pyspec
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.codecheck import campaign
 from pyspec.codecheck.findings import Findings
@@ -23,6 +24,13 @@ def checked(cls: type, runs: int = 5, seed: int = 0) -> Findings:
     timescales = campaign.timescales_of(adapter)
     totals = search(adapter, lambda plan: partial(attempt, cls, plan), seed, timescales, lambda t: t.runs < runs)
     return campaign.conclude(adapter, totals, timescales)
+
+
+def plain(members, **options):
+    """An adapter without a specification."""
+    members = {"start": lambda self, me: me, "check": lambda self, nodes: None, **members}
+    options = {"nodes": 1, "timescale": 1, "faults": [], **options}
+    return pyspec.implements(**options)(type("Plain", (), members))
 
 
 def error_of(cls: type) -> Diagnostic:

@@ -16,22 +16,14 @@ from types import SimpleNamespace
 
 import pytest
 
-import pyspec
 from pyspec import run
 from pyspec.codecheck import campaign
 from pyspec.codecheck.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
-from tests.codecheck.conftest import LATCH, checked, error_of
+from tests.codecheck.conftest import LATCH, checked, error_of, plain
 from tests.codecheck.latch import adapter
-
-
-def plain(members, **options):
-    """An adapter without a specification."""
-    members = {"start": lambda self, me: me, "check": lambda self, nodes: None, **members}
-    options = {"nodes": 1, "timescale": 1, "faults": [], **options}
-    return pyspec.implements(**options)(type("Plain", (), members))
 
 
 def exit_code(findings):

@@ -13,9 +13,8 @@ import pytest
 from pyspec.codecheck import campaign
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.search import prepared
-from tests.codecheck.conftest import LATCH, checked
+from tests.codecheck.conftest import LATCH, checked, plain
 from tests.codecheck.latch import adapter
-from tests.codecheck.test_claims import plain
 
 CALL = Event(0.5, "client", ("n1", 0))
 
