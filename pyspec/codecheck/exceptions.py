@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import errno
 import re
+import sys
 import traceback
 
 from pyspec.codecheck.tracing import SourceLine, is_program
-from pyspec.sim import Step
+from pyspec.sim import ProgramError, Step
 
 NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.IncompleteReadError, asyncio.CancelledError)
 NETWORK_ERRNOS = frozenset({errno.EHOSTUNREACH, errno.ENETUNREACH, errno.ENOTCONN, errno.EHOSTDOWN, errno.ENETDOWN})
@@ -22,6 +23,10 @@ CLIENT_ERRORS = frozenset(
 )
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
+#: Nor with a `RuntimeError` in which Python reports a race, or the misuse of a lock.
+MISUSE = re.compile(
+    r" (changed( size)?|mutated) during iteration$|^release unlocked lock$|^cannot \w+ (on )?un-acquired "
+)
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 BREAKS = ("connection reset", "connection timed out", "link down")
 REFUSALS = ("connection refused", "port unreachable")
@@ -46,7 +51,21 @@ def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ())
     """Returns whether an exception, or a member of a group, is a plain mistake such as a `TypeError`."""
     if isinstance(problem, BaseExceptionGroup):
         return any(is_bug(member, ignore) for member in problem.exceptions)
-    return isinstance(problem, BUGS) and not isinstance(problem, ignore)
+    is_misuse = type(problem) is RuntimeError and MISUSE.search(str(problem)) is not None
+    is_misuse = is_misuse or (type(problem).__module__, type(problem).__name__) == ("sqlite3", "ProgrammingError")
+    return (is_misuse or isinstance(problem, BUGS)) and not isinstance(problem, ignore)
+
+
+def is_standard(problem: BaseException) -> bool:
+    """Returns whether the class of an exception is one of Python's."""
+    return type(problem).__module__.partition(".")[0] in sys.stdlib_module_names
+
+
+def is_bug_of_job(raised: ProgramError, ignore: tuple[type[BaseException], ...]) -> bool:
+    """Returns whether the unread exception of a job is a mistake. A program may rely on a pool to swallow others."""
+    # A `KeyError` can be an answer, but not if no code could ever read it.
+    is_lookup = raised.origin == "discarded job" and isinstance(raised.exception, KeyError)
+    return is_lookup or is_bug(raised.exception, ignore)
 
 
 def breaks_connection(step: Step) -> bool:
