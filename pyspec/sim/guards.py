@@ -21,6 +21,9 @@ from pyspec.sim.files import note_database, note_memory_map
 from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt, Process
+from pyspec.sim.socket_handles import SocketHandle
+from pyspec.sim.sockets import Socket
+from pyspec.sim.trio_support import adapt_trio
 
 _THREAD = "starts a real thread, which cannot be simulated; use threading.Thread"
 _SIGNAL = "sends a signal, which cannot be simulated"
@@ -30,6 +33,7 @@ _NETWORK = (
     "uses a real socket; only TCP and UDP sockets that a node creates with asyncio or socket.socket are simulated"
 )
 _SOCKET_EVENTS = ("__new__", "bind", "connect", "sendto", "sendmsg")
+_SOCKET_METHODS = "accept bind connect recv recv_into recvfrom recvfrom_into send sendall sendmsg sendto"
 _NAME_EVENTS = ("getaddrinfo", "gethostbyname", "gethostbyaddr", "getnameinfo")
 _PROCESS_EVENTS = ("subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.exec", "os.posix_spawn", "os.spawn")
 #: audit event -> what the program does
@@ -80,7 +84,21 @@ def install_audit_hook() -> None:
 
 
 def _refuse(message: str, real: Callable[..., object], process: Process, /, *args: object, **kwargs: object) -> object:
-    return real(*args, **kwargs) if process.quiet and message is not _NETWORK else process.refuse(message)
+    return real(*args, **kwargs) if process.quiet else process.refuse(message)
+
+
+def _socket_method(name: str) -> Patch:
+    """Refuse a real socket. A simulated one gets here by a call through the class, as in `socket.socket.recv(it)`."""
+    real = getattr(socket.socket, name)
+
+    def method(self: object, /, *args: object, **kwargs: object) -> object:
+        if isinstance(self, Socket | SocketHandle) and (own := getattr(type(self), name)) is not method:
+            return own(self, *args, **kwargs)
+        process = CURRENT.process
+        return real(self, *args, **kwargs) if process is None else process.refuse(_NETWORK)
+
+    method.bound = method  # type: ignore[attr-defined]  # so it replaces references that modules hold too
+    return Patch(socket.socket, name, method)
 
 
 def _add_handler(real: Callable[..., None], process: Process, logger: logging.Logger, hdlr: logging.Handler) -> None:
@@ -103,6 +121,7 @@ def _import(process: Process, name: str, importer: object) -> object:
             return _find_and_load(name, importer)
         finally:
             process.threads.imports -= 1
+            adapt_trio()
     if dead or name.partition(".")[0] in sys.stdlib_module_names:
         CURRENT.process = None
     process.quiet = True
@@ -111,13 +130,13 @@ def _import(process: Process, name: str, importer: object) -> object:
     finally:
         process.quiet, CURRENT.process = quiet, process
         guard_loaded_libraries()
+        adapt_trio()
 
 
 def patches() -> Iterator[Patch]:
     """Yield the patches for what the audit hook does not see, or sees too late."""
     yield substitute(BaseProcess, "start", partial(_refuse, f"{_PROCESS} (multiprocessing)", BaseProcess.start))
-    for name in ("send", "sendall", "recv", "recv_into", "recvfrom", "accept"):
-        yield substitute(socket.socket, name, partial(_refuse, _NETWORK, getattr(socket.socket, name)))
+    yield from map(_socket_method, _SOCKET_METHODS.split())
     yield substitute(ssl.SSLContext, "wrap_socket", partial(_refuse, _TLS, ssl.SSLContext.wrap_socket))
     for name in ("alarm", "setitimer", "raise_signal"):
         yield substitute(signal, name, partial(_refuse, _SIGNAL, getattr(signal, name)))

@@ -7,11 +7,10 @@ import gc
 import inspect
 import posix
 import shutil
-import sys
 import traceback
 import weakref
 from asyncio import _get_running_loop, _set_running_loop
-from collections.abc import AsyncGenerator, Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from types import CodeType
 from typing import Any
@@ -306,24 +305,6 @@ class Incarnation(Node):
         self.program = self.host.on_message = self.host.on_link = None
         self.loop.forget()
         self.packages.forget()
-
-
-@contextmanager
-def closing_async_generators() -> Iterator[None]:
-    """Close an abandoned asynchronous generator in a task of its node, as asyncio does."""
-    hooks = sys.get_asyncgen_hooks()
-
-    def finalize(generator: AsyncGenerator[Any, Any]) -> None:
-        process = CURRENT.process
-        if isinstance(process, Incarnation) and not process.dead:
-            loop = _get_running_loop() or process.loop
-            loop.create_task(generator.aclose())
-
-    sys.set_asyncgen_hooks(firstiter=None, finalizer=finalize)
-    try:
-        yield
-    finally:
-        sys.set_asyncgen_hooks(*hooks)
 
 
 def _drop_frames(problem: BaseException | None) -> None:

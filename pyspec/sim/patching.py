@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import partial
 from operator import is_
 from random import Random
-from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType
+from types import BuiltinFunctionType, CellType, FunctionType, MethodDescriptorType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
 from pyspec.sim.process import CURRENT
@@ -62,7 +62,9 @@ class Patcher:
         self._replacements = {
             getattr(owner, name): getattr(value, "bound", value)
             for owner, name, value in self._patches
-            if isinstance(getattr(owner, name, None), BuiltinFunctionType | MethodType | FunctionType)
+            if isinstance(
+                getattr(owner, name, None), BuiltinFunctionType | MethodType | FunctionType | MethodDescriptorType
+            )
             and (isinstance(owner, ModuleType) or hasattr(value, "bound"))
         }
         self._searched: dict[str, tuple[object, list[_Site], list[Random]]] = {}
@@ -110,7 +112,7 @@ class Patcher:
         if kind is tuple:
             new = tuple(map(self._replaced, value))
             return value if all(a is b for a, b in zip(new, value)) else new
-        if kind is BuiltinFunctionType or kind is FunctionType:
+        if kind is BuiltinFunctionType or kind is FunctionType or kind is MethodDescriptorType:
             return self._replacements.get(value, value)
         if kind is MethodType and type(value.__self__) is Random:
             return self._replacements.get(value, value)

@@ -137,17 +137,22 @@ class _Epoll(_Poll):
     def __init__(self, process: Process, sizehint: int = -1, flags: int = 0) -> None:
         super().__init__(process)
         self._number = FIRST_DESCRIPTOR + next(process.numbers)
+        self._once: dict[int, bool] = {}  #: whether a descriptor is reported only once
         self.closed = False
 
     def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        if eventmask & (select.EPOLLET | select.EPOLLONESHOT):
-            self._process.refuse("uses epoll with EPOLLET or EPOLLONESHOT, which are not simulated")
+        if eventmask & select.EPOLLET:
+            self._process.refuse("uses epoll with EPOLLET, which is not simulated")
+        self._once[_number(fd)] = bool(eventmask & select.EPOLLONESHOT)
         super().register(fd, eventmask)
         for fiber, wanted in self._process.interests.items():
             if wanted is self._wanted and self._process.threads is not None:
                 self._process.threads.wake(fiber)
 
-    modify = register
+    def modify(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
+        if _number(fd) not in self._wanted:
+            raise OSError(errno.ENOENT, os.strerror(errno.ENOENT))
+        self.register(fd, eventmask)
 
     def unregister(self, fd: Any) -> None:
         if self._wanted.pop(_number(fd), None) is None:
@@ -155,7 +160,10 @@ class _Epoll(_Poll):
 
     def poll(self, timeout: float | None = None, maxevents: int = -1) -> list[tuple[int, int]]:
         ready = self._wait(None if timeout is None or timeout < 0 else timeout)
-        return ready[:maxevents] if maxevents > 0 else ready
+        if maxevents > 0:
+            del ready[maxevents:]
+        self._wanted.update((number, 0) for number, _ in ready if self._once[number])
+        return ready
 
     def fileno(self) -> int:
         return self._number

@@ -14,9 +14,9 @@ from pyspec.sim.process import stack
 _FRAMEWORKS = frozenset(
     """_pytest aiohttp annotated_types anyio attr blinker bottle certifi charset_normalizer cheroot click coverage
     cryptography fastapi flask google h11 h2 httpcore httpcore2 httpx httpx2 idna itsdangerous jinja2 loguru markupsafe
-    msgpack multidict numpy opentelemetry pluggy propcache pydantic pydantic_core requests rich six.py sniffio
-    sqlalchemy starlette structlog tornado typing_extensions.py typing_inspection urllib3 uvicorn waitress werkzeug yaml
-    yarl""".split()  # noqa: SIM905 - a list would take a line for each
+    msgpack multidict numpy opentelemetry outcome pluggy propcache pydantic pydantic_core requests rich six.py sniffio
+    sqlalchemy starlette structlog tornado trio typing_extensions.py typing_inspection urllib3 uvicorn waitress werkzeug
+    yaml yarl""".split()  # noqa: SIM905 - a list would take a line for each
 )
 _STANDARD_LIBRARY = os.path.join(sysconfig.get_path("stdlib"), "")
 _OWN = os.path.join(PACKAGE, "")

@@ -21,6 +21,7 @@ from typing import Any, Self
 from pyspec.sim import (
     clocks,
     files,
+    generator_hooks,
     guards,
     locks,
     polling,
@@ -34,14 +35,16 @@ from pyspec.sim import (
 from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
 from pyspec.sim.disk import Disk, Elsewhere
+from pyspec.sim.generator_hooks import closing_async_generators
 from pyspec.sim.host import Host
-from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
+from pyspec.sim.incarnation import Incarnation, Run
 from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.network import Link, Network
 from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
 from pyspec.sim.records import MODEL_VERSION, Conditions, EndlessStep, ProgramError, SimulationError, Step
 from pyspec.sim.scheduler import Scheduler
+from pyspec.sim.trio_support import adapt_trio
 from pyspec.sim.watchdog import watchdog
 
 _CHORE_STEPS = 5000  #: steps between garbage collections
@@ -52,7 +55,7 @@ _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
 @cache
 def _patcher() -> Patcher:
     guards.install_audit_hook()
-    threading = (polling, locks, threads, thread_locals, thread_loop)
+    threading = (polling, locks, threads, thread_locals, thread_loop, generator_hooks)
     modules = (clocks, randomness, files, timestamps, socket_module, *threading, guards)
     return Patcher(patch for module in modules for patch in module.patches())
 
@@ -131,6 +134,7 @@ class Simulation:
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
             guard_loaded_libraries()
+            adapt_trio()
             generators = _patcher().apply(self._start)
             resources.callback(_patcher().undo)
             for generator in generators:  # they were seeded before the simulation, perhaps by the operating system

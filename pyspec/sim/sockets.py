@@ -122,6 +122,8 @@ class Socket(socket.socket):
         if (level, option) == (socket.SOL_SOCKET, socket.SO_ERROR):
             code, self.error = self.error, 0
             return code
+        if (level, option) == (socket.SOL_SOCKET, socket.SO_TYPE):
+            return int(self.kind)
         return self._options.get((level, option), 0 if length is None else bytes(length))
 
     def getsockname(self) -> Any:

@@ -18,6 +18,7 @@ from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
 
 _COALESCING_SECONDS = 0.001
+_IS_LISTENING = (socket.SOL_SOCKET, socket.SO_ACCEPTCONN)
 
 
 class StreamSocket(Socket):
@@ -60,6 +61,7 @@ class StreamSocket(Socket):
             self.bind(("", 0))
         if self._backlog is None:
             self._backlog = deque()
+            self._options[_IS_LISTENING] = 1
 
     def accept(self) -> tuple[socket.socket, Any]:
         self._check_usable()
@@ -273,7 +275,7 @@ class StreamSocket(Socket):
         other = StreamSocket.open(process, self.network, listener.family)
         other.local, other.remote, other._peer = self.remote, self.local, self
         if link.target.version > 1:
-            other._options = dict(listener._options)
+            other._options = listener._options | {_IS_LISTENING: 0}
         other._attach(back)
         other._send_control(partial(self._established, other))
         listener._backlog.append(other)

@@ -9,22 +9,36 @@ from typing import Any
 
 from pyspec.sim.fibers import running_threads
 from pyspec.sim.patching import Patch
+from pyspec.sim.process import CURRENT
 
 _real_get = threading.local.__getattribute__
 _MISSING = object()
 
 
 def _simulated_attributes(local: Any) -> dict[str, Any] | None:
-    """Return the attributes of the running thread; None for the main thread and for real ones."""
+    """Return the attributes of the running thread; None for a real one."""
     threads = running_threads()
     if threads is None or threads.me.thread is None:
-        return None
+        return _main_attributes(local)
     known = threads.me.locals
     if id(local) not in known:
         known[id(local)] = local, {}
         if type(local).__init__ is not object.__init__:
             args, kwargs = _arguments(local)
             type(local).__init__(local, *args, **kwargs)
+    return known[id(local)][1]
+
+
+def _main_attributes(local: Any) -> dict[str, Any] | None:
+    """A node's main thread begins with what the real one has, which imported the modules. Observers see its values."""
+    process = CURRENT.process
+    if process is None or process.threads is None or process.machine.version == 1:
+        return None
+    known = process.threads.main.locals
+    if id(local) not in known:
+        if running_threads() is None:
+            return None
+        known[id(local)] = local, dict(_real_get(local, "__dict__"))
     return known[id(local)][1]
 
 

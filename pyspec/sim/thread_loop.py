@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import selectors
-import sys
 from collections.abc import Iterator
 from typing import Any
 
@@ -66,7 +65,7 @@ class ThreadLoop(BaseLoop):
         with self._threads.outside_loop():
             self._check_closed()  # type: ignore[attr-defined]  # private to asyncio
             self._check_running()  # type: ignore[attr-defined]  # private to asyncio
-            # Unlike asyncio's, this leaves the hooks for asynchronous generators alone: all threads share them.
+            # Unlike asyncio's, this sets no hooks for asynchronous generators: the simulator's close them.
             self._thread_id: int | None = id(self._threads.me)
             asyncio._set_running_loop(self)
             try:
@@ -110,11 +109,7 @@ def _initialize(threads: Threads, loop: Any, selector: Any = None) -> None:
 def _run_other_loop(threads: Threads, loop: Any) -> None:
     if not any(key.fd in threads.process.sockets for key in loop._selector.get_map().values()):
         threads.process.refuse("runs an event loop that was made outside the node; import its module with me.load")
-    hooks = sys.get_asyncgen_hooks()
-    try:
-        _real_run(loop)
-    finally:
-        sys.set_asyncgen_hooks(*hooks)
+    _real_run(loop)
 
 
 def patches() -> Iterator[Patch]:

@@ -209,7 +209,7 @@ def call_in_own_thread(function: Callable[[], object]) -> None:
     threads = CURRENT.process.threads if CURRENT.process is not None else None
     assert threads is not None
     thread = None
-    if threads.is_used:
+    if threads.is_used or len(threads.fibers) > 1:  # an earlier call still waits, as the main thread
         thread = threading.Thread(name=f"client-{next(threads.numbers)}", daemon=True)
         mark_started(threads, thread)
     threads.call_as_guest(function, thread)
