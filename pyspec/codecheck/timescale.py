@@ -80,11 +80,14 @@ class Probe:
         last: dict[str, float] = defaultdict(float)
         waits: dict[tuple[str, bool], list[float]] = defaultdict(list)
         held = next((index for index, event in self.run.applied if event.action == "hold"), len(self.run.steps))
+        calls = {step.index for step in self.run.steps if step.kind == "client"}
         for step, signature in zip(self.run.steps, self.run.signatures):
             acted = signature is not None and bool(signature.changes if changing else step.sent_to)
             if acted and step.kind == "timer" and step.time >= since:
                 waits[step.node, step.index >= held].append(step.time - last[step.node])
-            if acted or step.kind == "message":
+            # The probe's own calls come all the time, and seldom put a timeout off.
+            is_request = step.sender == step.node or not calls.isdisjoint(step.causes)
+            if acted or (step.kind == "message" and not is_request):
                 last[step.node] = step.time
         longest: dict[str, float] = defaultdict(float)
         for (node, _), found in waits.items():

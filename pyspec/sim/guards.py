@@ -105,6 +105,9 @@ def _add_handler(real: Callable[..., None], process: Process, logger: logging.Lo
     real(logger, hdlr)
     if not process.quiet:  # loggers are global, and would otherwise collect the handlers of all runs
         process.on_kill.append(partial(logger.removeHandler, hdlr))
+        file = os.path.abspath(getattr(hdlr, "baseFilename", os.sep))
+        if file.startswith(process.disk.root + os.sep) and process.machine.version > 1:
+            hdlr.addFilter(lambda record: CURRENT.process is process)  # no node writes to the disk of another
 
 
 def _exit(process: Process, status: int) -> NoReturn:

@@ -94,6 +94,18 @@ class BaseLoop(BaseSelectorEventLoop):
             executor = None
         return super().run_in_executor(executor, func, *args)
 
+    async def _accept_connection2(self, factory: Callable[[], Any], /, *args: Any, **kwargs: Any) -> None:
+        """Report an exception from a server's protocol factory, which asyncio drops unless it is in debug mode."""
+
+        def make_protocol() -> Any:
+            try:
+                return factory()
+            except Exception as problem:
+                self._report({"exception": problem})
+                raise
+
+        await super()._accept_connection2(make_protocol, *args, **kwargs)  # type: ignore[misc]  # private to asyncio
+
     def time(self) -> float:
         return self._process.read_clock()
 

@@ -143,6 +143,20 @@ def test_the_time_scale_is_the_timeout_and_not_the_heartbeat(timeout):
     assert Probe(prepare(cls)).timescales() == pytest.approx((timeout,), rel=0.25)
 
 
+def test_requests_that_change_nothing_do_not_shorten_the_time_scale():
+    def start(self, me):
+        node = SimpleNamespace(me=me, term=0)
+        me.on_message = lambda sender, message: None
+        me.every(3, lambda: setattr(node, "term", node.term + 1))
+        return node
+
+    def client(self, node, random):
+        node.me.send(node.me.name, "request")
+
+    cls = gossip({"start": start, "client": client, "view": lambda self, node: {"term": node.term}})
+    assert Probe(prepare(cls)).timescale() == 3
+
+
 def test_a_slow_timer_that_only_sends_gets_a_time_scale_of_its_own():
     def client(self, node, random):
         asyncio.get_running_loop().call_later(0.01, setattr, node, "value", node.value + 1)

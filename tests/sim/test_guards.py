@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import multiprocessing
 import os
 import pickle
@@ -16,6 +17,7 @@ import time
 import types
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -191,3 +193,19 @@ def test_a_program_that_exits_has_crashed(leave: Callable[[], None]) -> None:
     with Simulation(["a"], lambda me: me.every(1, leave) or me, 0, steps.append) as sim:
         sim.run(5)
         assert [step.kind for step in steps] == ["start", "crash"] and not sim.is_up("a")
+
+
+def test_a_log_file_gets_only_the_records_of_its_node() -> None:
+    logger = logging.getLogger("shared by the nodes")
+
+    async def start(me: Host) -> str:
+        path = Path(me.folder, "log")
+        logger.addHandler(logging.FileHandler(path))
+        await asyncio.sleep(1)
+        logger.error(me.name)
+        await asyncio.sleep(1)
+        return path.read_text()
+
+    with Simulation(["a", "b"], start) as sim:
+        sim.run(3)
+        assert [sim.program(node) for node in "ab"] == ["a\n", "b\n"]

@@ -260,3 +260,13 @@ def test_bad_arguments_are_named(sim: Simulation) -> None:
     ]:
         with pytest.raises(ValueError, match=text):
             wrong()
+
+
+def test_an_exception_from_a_protocol_factory_is_an_error() -> None:
+    async def start(me: Host) -> None:
+        await asyncio.get_running_loop().create_server(lambda: {}["protocol"], *me.addresses["a"])
+        await asyncio.open_connection(*me.addresses["a"])
+
+    with Simulation(["a"], start) as sim:
+        sim.run(1)
+        assert [type(error.exception) for error in sim.errors] == [KeyError]
