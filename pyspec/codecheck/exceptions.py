@@ -18,6 +18,7 @@ CLIENT_ERRORS = frozenset(
         *("httpx.NetworkError", "httpx.TimeoutException", "httpx.RemoteProtocolError"),
         *("aiohttp.ClientConnectionError", "aiohttp.ClientPayloadError", "http.IncompleteRead"),
         *("urllib3.TimeoutError", "urllib3.ProtocolError", "urllib3.MaxRetryError"),
+        *("trio.BrokenResourceError", "trio.TooSlowError"),
     }
 )
 #: No program refuses a client's request with one of these.

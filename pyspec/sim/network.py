@@ -14,6 +14,7 @@ from pyspec.sim.records import Conditions
 from pyspec.sim.scheduler import Event, Scheduler
 
 _REORDERING = 10  #: a reordered or duplicated datagram is late by up to so many times the greatest latency
+_INNER_DELAY = (2e-5, 1e-4)
 
 
 class Link:
@@ -31,10 +32,11 @@ class Link:
 class Channel:
     """Packets that arrive in the order in which they were sent."""
 
-    __slots__ = ("broken_by", "is_broken", "last_arrival", "last_number", "link")
+    __slots__ = ("broken_by", "is_broken", "is_inner", "last_arrival", "last_number", "link")
 
     def __init__(self, link: Link) -> None:
         self.link, self.last_arrival, self.is_broken = link, 0.0, False
+        self.is_inner = False  #: it joins a pair of sockets, and does not touch the network
         self.last_number = 0  #: of the packet that arrived last
         self.broken_by: str | None = None  #: the fault to which a lost packet counts
 
@@ -78,9 +80,9 @@ class Network:
         """Schedule a packet's arrival. One with a `lateness` can be overtaken by later packets of its channel."""
         channel, scheduler = packet.channel, self.scheduler
         link = channel.link
-        least, greatest = self.conditions.delay
+        least, greatest = _INNER_DELAY if channel.is_inner else self.conditions.delay
         time = max(link.source.time, scheduler.now) + least + (greatest - least) * link.random()
-        if greatest > self._usual_latency:
+        if greatest > self._usual_latency and not channel.is_inner:
             link.target.effects["delay"] += 1
         if lateness:
             time += lateness

@@ -47,7 +47,8 @@ class StreamSocket(Socket):
         for end, peer in ((one, other), (other, one)):
             end.local = peer.remote = LOOPBACK, end._free_port()
             end._peer = peer
-            end._attach(network.link(process.machine, process.machine))
+            end._channel = Channel(network.link(process.machine, process.machine))
+            end._channel.is_inner = True
         return one, other
 
     def ready(self) -> int:

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import trio
 
-from pyspec.sim import Host, Simulation, Step
+from pyspec.sim import Conditions, Host, Simulation, Step
 from tests.sim.helpers import outcome, simulated, together
 
 RECEIVE = socket.socket.recv
@@ -129,3 +129,14 @@ def run_trio() -> list[Any]:
 def test_trio_runs_alike_every_time_and_still_works_afterwards() -> None:
     assert run_trio() == run_trio()
     assert trio.run(trio.to_thread.run_sync, b"x".upper) == b"X"
+
+
+def test_a_pair_of_sockets_does_not_have_the_latency_of_the_network() -> None:
+    def start(me: Host) -> float:
+        one, other = socket.socketpair()
+        began = time.monotonic()
+        other.send(b"x")
+        one.recv(1)
+        return time.monotonic() - began
+
+    assert simulated(start, conditions=Conditions(delay=(5, 10))) < 0.001
