@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable
+from types import SimpleNamespace
 from typing import TypeVar
 
 from pyspec.lang.core import types as ty
@@ -148,6 +149,15 @@ def agreed(items: Set) -> Value:
             "choice", f"the choice matters: one element gives {show(first)}, another {show(others[0])}"
         )
     return first
+
+
+class PartialState(SimpleNamespace):
+    """The variables of an initial state that have their values already."""
+
+
+def between(low: int, high: int) -> range:
+    """The integers from low to high, both included, for a test of membership."""
+    return range(low, high + 1)
 
 
 def each(low: int, high: int) -> range:

@@ -22,6 +22,14 @@ from pyspec.tla.translate.terms import (
 
 _LARGE = frozenset({"infinite", "sequences", "functions", "records", "powerset", "product"})
 _PARTS = frozenset({"filter", "difference", "powerset"})
+#: A range of more integers is not built to test membership.
+WIDE = 1024
+
+
+def mark_if_wide(term: Term, low: object, high: object) -> None:
+    """Makes a range a large set, if the values of its ends are known and far apart."""
+    if type(low) is int and type(high) is int and high - low >= WIDE:
+        term.value = "wide"
 
 
 def is_large(term: Term) -> bool:
@@ -37,7 +45,7 @@ def is_large(term: Term) -> bool:
         return inner.kind in ("image", "set") and any(map(is_large, inner.args[-1:] if inner.symbols else inner.args))
     if term.kind in ("let", "filter"):
         return is_large(term.args[term.kind == "let"])
-    return term.kind in _LARGE
+    return term.kind in _LARGE or (term.kind == "range" and term.value == "wide")
 
 
 def is_endless(term: Term) -> bool:
@@ -70,12 +78,21 @@ def _used(use: Term, function: Term) -> Term:
     )
 
 
+def list_fields(term: Term) -> tuple[str, ...] | None:
+    """The fields of a term that is written as a record, or as a choice between records with the same fields."""
+    written = meaning(term)
+    if written.kind != "if":
+        return written.value if written.kind == "record" else None
+    arms = [list_fields(arm) for arm in written.args[1:] if arm.kind != "undefined"]
+    return arms[0] if arms and all(arm and set(arm) == set(arms[0] or ()) for arm in arms) else None
+
+
 def _merged(first: Term, second: Term) -> Term:
     """`first @@ second` for records whose fields are known, so that the result is a record too."""
     symbols = defined("left", first), defined("right", second)
     fields: dict[str, Term] = {}
     for symbol, record in zip(symbols, (first, second)):
-        for index, name in enumerate(meaning(record).value):
+        for index, name in enumerate(list_fields(record) or ()):
             read = operation("apply", name_of(symbol, record.span), literal(name, record.span))
             fields.setdefault(name, record.args[index] if record.kind == "record" else read)
     whole = operation("record", *fields.values(), value=tuple(fields))
@@ -84,10 +101,12 @@ def _merged(first: Term, second: Term) -> Term:
 
 def simplify(term: Term) -> None:
     """Rewrites a term in place if it tests membership in a large set, uses a function on one, or merges records."""
-    if term.kind == "merge" and all(meaning(arg).kind == "record" for arg in term.args):
+    if term.kind == "merge" and all(map(list_fields, term.args)):
         term.become(_merged(*term.args))
     if term.kind in ("apply", "domain") and is_endless(term.args[0]):
         term.become(_used(term, term.args[0]))
+    if term.kind == "size" and is_large(term.args[0]) and meaning(term.args[0]).kind == "range":
+        term.become(_count(term.args[0]))
     if term.kind not in ("in", "subset", "intersection", "difference"):
         return
     left, right = term.args
@@ -103,6 +122,15 @@ def simplify(term: Term) -> None:
         element = Symbol("x")
         test = _member(name_of(element, term.span), right)
         term.become(binder("filter", element, left, operation("not", test) if term.kind == "difference" else test))
+
+
+def _count(of: Term) -> Term:
+    """The number of integers in a wide range."""
+    if of.kind == "call":
+        return _count(unfolded(of))
+    if of.kind == "let":
+        return let(of.symbols[0], of.args[0], _count(of.args[1]))
+    return operation("add", operation("sub", of.args[1], of.args[0]), literal(1, of.span))
 
 
 def _all_in(elements: Term, of: Term) -> Term:
@@ -168,6 +196,7 @@ _RULES: dict[str, Callable[[Term, Term], Term]] = {
     "call": _call,
     "domain": lambda x, of: _member(x, _used(of, of.args[0])),
     "infinite": _infinite,
+    "range": lambda x, of: _is(x, "int", operation("ge", x, of.args[0]), operation("le", x, of.args[1])),
     "functions": _functions,
     "flatten": _flatten,
     "filter": _filter,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -11,11 +12,12 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.tla.config import Assignment, ModelValue, Name, Override
 from pyspec.tla.syntax.modules import BUILT_IN_FILE
-from pyspec.tla.syntax.tree import Bound, Definition, Node, Parameter, Unit
+from pyspec.tla.syntax.tree import Bound, Declaration, Definition, Node, Parameter, Unit
 from pyspec.tla.translate import terms as t
-from pyspec.tla.translate.evaluate import Evaluator
-from pyspec.tla.translate.membership import is_endless, is_large
-from pyspec.tla.translate.primitives import primitive
+from pyspec.tla.translate.evaluate import FEW_STEPS, Evaluator
+from pyspec.tla.translate.folding import as_fold
+from pyspec.tla.translate.membership import is_endless, is_large, mark_if_wide
+from pyspec.tla.translate.primitives import is_about_search, primitive
 from pyspec.tla.translate.scopes import (
     Argument,
     Instantiation,
@@ -33,6 +35,7 @@ from pyspec.tla.translate.terms import Function, Symbol, Term, Unsupported
 from pyspec.tla.translate.values import Value
 
 MOST_TERMS = 1_500_000
+MOST_COPIES = 1500  # of one definition; more show early that layers of definitions multiply
 MOST_CALLS = 150  # open at once
 #: A constant whose definition has one of these is written as its value.
 _COMPUTED = frozenset({"choose", "fold", "merge", "text", "concat", "except"})
@@ -73,8 +76,13 @@ class Resolver:
         self.fairness = fairness  # whether any property needs it
         self.mode = _Mode()
         self.budget = MOST_TERMS
+        self.under_enabled: list[tuple[Term, bool]] = []  # each action, and whether it is that of WF or SF
+        self.patterns: list[tuple[Term, int]] = []  # the sets whose elements must be tuples of these sizes
+        self.copies: Counter[Definition] = Counter()
         self.computed: dict[Operator, Value | None] = {}
         self.shared: dict[Operator, Term] = {}
+        self.level: Variable | None = None  # stands for TLCGet("level"), once that is used
+        self.statistics: dict[str, Value] = {}  # of a search that has ended, by their names in TLCGet
 
     def named(self, name: Name) -> Term:
         """The term for a definition that the configuration names. Raises SpecError."""
@@ -95,6 +103,8 @@ class Resolver:
             found = Term(node.kind, node.span, self._each(node.args, scope), node.names or None)
         if found.unsupported and found.kind in ("if", "implies", "and", "or") and found.value is None:
             found = _without_dead_branch(found, self.evaluator.value(found.args[0]))
+        if found.kind == "range":
+            mark_if_wide(found, *(self.evaluator.value(end, FEW_STEPS) for end in found.args))
         if node.comment:
             found = replace(found, comment=[*node.comment, *found.comment])
         return found
@@ -165,11 +175,13 @@ class Resolver:
             return Term("parameter", node.span, value=self.parameters[unit.name])
         if isinstance(given, Assignment):
             body = t.quoted(value_of(given.value), node.span, self.evaluator.order)
+        elif given.replacement.text in ("TRUE", "FALSE"):  # like a value, it ignores any arguments
+            body = t.literal(given.replacement.text == "TRUE", node.span)
         else:
             other = self.scopes.root.find(given.replacement.text)
-            if other is None or other is setting or self.mode.calls > MOST_CALLS:
-                problem = "is not defined" if other is None else "is defined by what it replaces"
-                raise error("E0027", f"`{given.replacement.text}` {problem}", given.replacement.span)
+            if other is setting or self.mode.calls > MOST_CALLS:
+                problem = f"`{given.replacement.text}` is defined by what it replaces"
+                raise error("E0027", problem, given.replacement.span)
             with self._in_mode(calls=self.mode.calls + 1):
                 body = self._use(other, replace(node, name=given.replacement.text), args)
             if args or body.kind != "call" or body.value.recursive or body.free:
@@ -191,7 +203,7 @@ class Resolver:
         args = [*(Argument(arg, scope) for arg in head.args), *more]
         if not rest:
             return self._use(meaning, head, args)
-        part = _selected(meaning.definition.body, rest) if isinstance(meaning, Operator) else None
+        part = select_part(meaning.definition.body, rest) if isinstance(meaning, Operator) else None
         if part is None or not isinstance(meaning, Operator):
             return _unsupported("this name of a subexpression", node.span)
         names: dict[str, Meaning] = {p.name: arg for p, arg in zip(meaning.definition.parameters, args)}
@@ -229,14 +241,14 @@ class Resolver:
         if plain and operator in self.shared:
             return replace(self.shared[operator], span=span)
         if definition.body.kind == "unbounded choose":
-            self.computed[operator] = ModelValue(definition.name) if _is_outsider(definition.body) else None
+            self.computed[operator] = ModelValue(definition.name) if is_outsider(definition.body) else None
         if self.computed.get(operator) is None:
             found = self._copy(operator, span, [])
             found.value.origin = None if found.free else operator
             if operator not in self.computed and not found.free:
                 hard = any(x.kind in _COMPUTED or (x.kind == "call" and x.value.recursive) for x in t.walk([found]))
                 self.computed[operator] = self.evaluator.value(found) if hard else None
-            if plain and found.free and all(symbol.role == "state" for symbol in found.free):
+            if plain and found.free and not found.unsupported and all(symbol.role == "state" for symbol in found.free):
                 self.shared[operator] = found
             if self.computed.get(operator) is None:
                 return found
@@ -249,8 +261,11 @@ class Resolver:
         """The call of a new copy of an operator, or a recursive call of the copy that is being built."""
         definition = operator.definition
         self.used.add(operator)
+        self.copies[definition] += definition.span.file != BUILT_IN_FILE
+        if self.copies[definition] > MOST_COPIES:
+            raise Unsupported(f"`{definition.name}` needs more than {MOST_COPIES:,} copies, one for each call", span)
         parameters = _parameters(definition)
-        passed = [_operator_behind(arg) if p.arity else None for p, arg in zip(parameters, args)]
+        passed = [find_operator(arg) if p.arity else None for p, arg in zip(parameters, args)]
         values = [None if p.arity else self.term(arg.node, arg.scope) for p, arg in zip(parameters, args)]
         if operator in self.mode.open:
             function, first = self.mode.open[operator]
@@ -274,6 +289,8 @@ class Resolver:
         function = Function(definition.name, place or definition.span, tuple(given), t.literal(True, span))
         function.comment = definition.comment
         self._fill(function, operator, Scope(operator.scope, names), passed, place and span)
+        if function.recursive and (folded := as_fold(function)):
+            function.body, function.recursive = folded, False
         return t.call(function, list(given.values()), span)
 
     def _fill(
@@ -306,7 +323,7 @@ class Resolver:
 
     def _apply(self, node: Node, scope: Scope) -> Term:
         function, key = node.args
-        operator = _operator_behind(Argument(function, scope))
+        operator = find_operator(Argument(function, scope))
         if not isinstance(operator, Operator) or not operator.definition.is_function:
             return Term("apply", node.span, self._each(node.args, scope))
         count = len(operator.definition.body.bounds)
@@ -351,6 +368,7 @@ class Resolver:
         inner, sets = Scope(scope), [self.term(bound.over, scope) for bound in node.bounds]
         symbols = [Symbol("_".join(bound.names)) for bound in node.bounds]
         parts = [pair for bound, symbol in zip(node.bounds, symbols) for pair in self._bind(bound, symbol, inner)]
+        self.patterns += [(over, len(bound.names)) for bound, over in zip(node.bounds, sets) if bound.unpacks]
         body = _lets(parts, self.term(node.args[0], inner))
         if node.kind == "image":
             return Term("image", node.span, (*sets, body), symbols=tuple(symbols))
@@ -387,6 +405,19 @@ class Resolver:
         item = Symbol("item")
         return t.binder("select", item, self.term(items.node, items.scope), self._applied(keep, [item], node.span))
 
+    def _statistic(self, node: Node, key: Argument) -> Term:
+        """`TLCGet(key)`."""
+        asked = self.term(key.node, key.scope)
+        name = t.atom_of(asked)
+        if name in self.statistics:
+            return t.quoted(self.statistics[name], node.span, self.evaluator.order)
+        if name != "level":
+            return primitive(node.name, (asked,), node.span)
+        if self.level is None:
+            now, unit = Symbol("search_level", "state"), Declaration("variable", name='TLCGet("level")', span=node.span)
+            self.level = Variable(unit, now, Symbol(now.name, "next", now))
+        return t.name_of(self.level.next if self.mode.primed else self.level.now, node.span)
+
     # Actions
 
     def _prime(self, node: Node, arg: Argument) -> Term:
@@ -412,6 +443,7 @@ class Resolver:
         targets: dict[Variable | Argument, Symbol] = {}
         with self._in_mode(next=targets, own=arg.scope.replaced):
             action = self.term(arg.node, arg.scope)
+        self.under_enabled.append((action, node.name != "\\enabled"))
         return enabled(action, list(targets.values()))
 
     def _composed(self, node: Node, first: Argument, second: Argument) -> Term:
@@ -431,12 +463,19 @@ class Resolver:
 
 
 def _without_dead_branch(term: Term, first: Value | None) -> Term:
-    """A term without the operands that its constant first operand rules out."""
+    """A term without the operands that its constant first operand rules out, or that only decide what TLC records."""
+    if term.kind in ("if", "implies") and is_about_search(term.args[0]) and all(map(_is_true, term.args[1:])):
+        return t.literal(True, term.span)
     if not isinstance(first, bool):
         return term
     if term.kind == "if":
         return term.args[1 if first else 2]
     return t.literal(term.kind != "and", term.span) if first == (term.kind == "or") else term
+
+
+def _is_true(term: Term) -> bool:
+    written = t.meaning(term)
+    return all(map(_is_true, written.args)) if written.kind == "and" else written.value is True
 
 
 def _parameters(definition: Definition) -> Sequence[Parameter]:
@@ -445,7 +484,7 @@ def _parameters(definition: Definition) -> Sequence[Parameter]:
     return definition.parameters
 
 
-def _operator_behind(argument: Argument) -> Meaning | None:
+def find_operator(argument: Argument) -> Meaning | None:
     """What an argument names, through any number of parameters."""
     while argument.node.kind == "call" and not argument.node.args:
         meaning = argument.scope.find(argument.node.name)
@@ -457,12 +496,13 @@ def _operator_behind(argument: Argument) -> Meaning | None:
     return argument
 
 
-def _is_outsider(choice: Node) -> bool:
+def is_outsider(choice: Node) -> bool:
     """Whether this is `CHOOSE x : x \\notin S`, which TLC's users replace by a model value."""
     return choice.args[0].name == "\\notin" and choice.args[0].args[0].name == choice.name
 
 
-def _selected(node: Node, selectors: Sequence[Node]) -> Node | None:
+def select_part(node: Node, selectors: Sequence[Node]) -> Node | None:
+    """The operand or labelled part that `!1` or `!name` selects, if there is one."""
     for selector in selectors:
         operands = node.args if node.kind in ("and", "or", "call") and (not node.name or len(node.args) < 3) else ()
         labelled = [one for one in (node, *operands) if one.kind == "label" and one.name == selector.name]
@@ -502,6 +542,7 @@ _SPECIAL: dict[str, Callable[..., Term]] = {
     **dict.fromkeys(_FOLDS, Resolver._fold),
     **dict.fromkeys(("\\WF", "\\SF"), Resolver._fair),
     "Select_": Resolver._select,
+    "TLCGet": Resolver._statistic,
     "\\prime": Resolver._prime,
     "\\unchanged": Resolver._unchanged,
     "\\cdot": Resolver._composed,

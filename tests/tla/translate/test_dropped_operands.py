@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tla.translate.helpers import check, translate, violated, write
+from tests.tla.translate.helpers import check, check_without_types, translate, violated, write
 
 #: `r` loses its fields, `q` its item, `f` a key, and `n` becomes 0.
 MODEL = r"""
@@ -150,3 +150,27 @@ Init == s \in UNION {[1..n -> Node] : n \in 0..2}
 Next == UNCHANGED s"""
     text = translate(write(tmp_path, body, "INIT Init NEXT Next CONSTANT Node = {a, b}")).text
     assert " in seq[Node, 2]" in text
+
+
+def fails_without_types(folder: Path, step: str, invariant: str) -> bool:
+    result = check_without_types(write(folder, f"{MODEL}Next == {step}\nInv == {invariant}", CONFIG))
+    assert result.error or result.verdict == "holds"
+    return result.error is not None
+
+
+# TLC refuses to test a number for membership in STRING, so those formulas always fail.
+@pytest.mark.parametrize("formula", [formula for formula in FORMULAS if "notin STRING" not in formula])
+def test_an_invariant_fails_once_its_operand_has_no_value_without_types(tmp_path: Path, formula: str) -> None:
+    assert not fails_without_types(tmp_path, r"n = 2 /\ Lose", formula)
+    assert fails_without_types(tmp_path, "Lose", formula)
+
+
+@pytest.mark.parametrize("action", ACTIONS)
+def test_an_action_fails_once_its_operand_has_no_value_without_types(tmp_path: Path, action: str) -> None:
+    assert not fails_without_types(tmp_path, rf"(n = 2 /\ Lose) \/ ({action})", "TRUE")
+    assert fails_without_types(tmp_path, rf"Lose \/ ({action})", "TRUE")
+
+
+@pytest.mark.parametrize("formula", UNEVALUATED)
+def test_what_tlc_does_not_evaluate_is_no_error_without_types(tmp_path: Path, formula: str) -> None:
+    assert not fails_without_types(tmp_path, "Lose", formula)

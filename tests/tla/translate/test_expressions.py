@@ -13,7 +13,7 @@ import pytest
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
 from tests.tla.tlc import needs_tlc, run_tlc
-from tests.tla.translate.helpers import STANDARD, check, translate, violated, write
+from tests.tla.translate.helpers import STANDARD, check, check_without_types, translate, violated, write
 
 HEAD = r"""
 CONSTANTS Node, Nil, first
@@ -209,3 +209,19 @@ def test_formulas_hold_for_tlc(tmp_path: Path, name: str) -> None:
 @pytest.mark.parametrize("formula", ERRORS)
 def test_an_undefined_value_is_an_error_for_tlc(tmp_path: Path, formula: str) -> None:
     assert run_tlc(model(tmp_path, formula)).verdict == "error"
+
+
+@pytest.mark.parametrize("name", [*HOLDS, "community modules"])
+def test_formulas_hold_and_their_negations_fail_without_types(tmp_path: Path, name: str) -> None:
+    path = group(tmp_path, name)
+    result = check_without_types(path)
+    assert (result.error, result.warnings, violated(result)) == (None, (), [])
+    lines = path.read_text().splitlines()
+    negated = [line.replace(" == ", " == ~(", 1) + ")" if line.startswith("Line") else line for line in lines]
+    path.write_text("\n".join(negated))
+    assert len(violated(check_without_types(path))) == sum(line.startswith("Line") for line in lines)
+
+
+@pytest.mark.parametrize("formula", ERRORS)
+def test_an_undefined_value_is_an_error_without_types(tmp_path: Path, formula: str) -> None:
+    assert check_without_types(model(tmp_path, formula)).error is not None
