@@ -11,7 +11,11 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.tracing import SourceLine, Tracer
 
 TRIES = 4
-HINT = "look for state that outlives a run (in a module, a class or a file), or an order that depends on id()"
+_MARGIN = 1e-3
+HINT = (
+    "look for state that outlives a run (in a module, a class or a file), or an order that depends on id(); "
+    "me.load gives each node its own copy of a package"
+)
 
 
 def require_same(first: Run, second: Run) -> None:
@@ -21,12 +25,21 @@ def require_same(first: Run, second: Run) -> None:
         return
     step = (first if index < len(first.steps) else second).steps[index]
     message = f"the program is not deterministic: two runs of one schedule differ at {step.time:.6f} s on {step.node}"
-    raise _located(first, message)
+    raise _located(first, message, step.time)
 
 
-def _located(run: Run, message: str) -> SpecError:
-    for _ in range(TRIES):
-        one, other = (Run(run.adapter, run.schedule, Tracer(with_values=True)).execute() for _ in range(2))
+def _traced(run: Run, until: float | None) -> Run:
+    """Repeats a run with the values at each line. That is slow, so it can stop early."""
+    again = Run(run.adapter, run.schedule, Tracer(with_values=True))
+    if until is None:
+        return again.execute()
+    again.settles = False
+    return again.execute(lambda: again.sim.at(until + _MARGIN, again.sim.stop))
+
+
+def _located(run: Run, message: str, time: float | None = None) -> SpecError:
+    for until in [time] * (TRIES - 1) + [None]:
+        one, other = (_traced(run, until) for _ in range(2))
         if line := _parting_line(one, other):
             return error("E0875", f"{message}; this line acted differently", Span(line.file, line.line, 1), HINT)
     return error("E0875", message, run.adapter.place, HINT)

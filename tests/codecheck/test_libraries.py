@@ -31,6 +31,12 @@ def need(library):
         ("pysyncobj", "test_pysyncobj.py::TestPastTheFirstFinding", "log: was"),
         ("raftos", "test_raftos.py", "the code made it none"),
         ("aioraft", "test_aioraft.py", "mode: was follower, the code made it leader"),
+        ("vsr", "test_vsr_trio.py", "committed entries differ"),
+        ("pyraft", "test_pyraft.py", "has no attribute 'index'"),
+        ("pyraftlog", "test_pyraftlog.py", "a bytes-like object is required"),
+        ("swimprotocol", "test_swim_protocol.py", "SUSPECT"),
+        ("simpleleader", "test_simpleleader.py", "the leaders are"),
+        ("ring_election", "test_ring_election.py", "waits for a lock that it holds itself"),
     ],
 )
 def test_a_finding_is_found(examples, library, adapter, reason):
@@ -56,6 +62,7 @@ def test_correct_behaviour_is_accepted(examples, library, adapter):
         ("pysyncobj", "harm_pysyncobj_snapshot.py", "acknowledged: lost\nnodes that have it: []\n"),
         ("pysyncobj", "harm_pysyncobj_restart.py", "acknowledged: second\nafter the restart: ['first', 'third']\n"),
         ("aioraft", "harm_aioraft.py", "leaders and their terms: {'a': 2, 'b': 2}\n"),
+        ("pyraftlog", "harm_pyraftlog.py", "the second start fails: a bytes-like object is required, not 'str'\n"),
     ],
 )
 def test_the_harm_shows_without_pyspec(examples, library, script, output):

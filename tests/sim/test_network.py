@@ -265,7 +265,8 @@ def test_bad_arguments_are_named(sim: Simulation) -> None:
 def test_an_exception_from_a_protocol_factory_is_an_error() -> None:
     async def start(me: Host) -> None:
         await asyncio.get_running_loop().create_server(lambda: {}["protocol"], *me.addresses["a"])
-        await asyncio.open_connection(*me.addresses["a"])
+        _, writer = await asyncio.open_connection(*me.addresses["a"])
+        writer.close()
 
     with Simulation(["a"], start) as sim:
         sim.run(1)

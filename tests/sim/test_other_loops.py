@@ -59,7 +59,6 @@ def hook_generators(_: object = None) -> list[Any]:
     return together(abandon_generator, abandon_generator)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="it compares with Linux")
 @pytest.mark.parametrize("program", [poll_once, call_through_the_class, ask_for_options, hook_generators])
 def test_a_program_acts_as_it_does_outside(program: Any) -> None:
     assert simulated(program) == program()
