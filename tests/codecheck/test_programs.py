@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import os
-import threading
+import socket
 from types import SimpleNamespace
 
 import pytest
@@ -115,12 +115,12 @@ def test_nondeterminism_is_reported_with_its_line():
     assert (found.code, line_of(found)) == ("E0875", "step = next(counter)")
 
 
-def test_a_thread_is_reported_with_its_line():
+def test_what_cannot_be_simulated_is_reported_with_its_line():
     def client(self, node, random):
-        threading.Thread(target=len, args=[()]).start()
+        socket.socketpair(type=socket.SOCK_DGRAM)
 
     found = error_of(gossip({"client": client}))
-    assert found.code == "E0876" and "threading.Thread" in line_of(found)
+    assert found.code == "E0876" and "socketpair" in line_of(found)
 
 
 @pytest.mark.parametrize("timeout", [0.05, 5.0])
