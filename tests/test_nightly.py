@@ -62,6 +62,7 @@ PROVIDED_BY = {
     "there is no C compiler": IMAGE,
     "needs git": IMAGE,
     "no /dev/full here": IMAGE,
+    "this Python hides SQLite's functions": IMAGE,
     "the oldest versions have wheels for the oldest Python": IMAGE,
     "the stored addresses {', '.join(taken)} are in use": "container",
     "the search was saved on another architecture": "ubuntu-latest",

@@ -448,5 +448,5 @@ def running_threads() -> Threads | None:
     process = CURRENT.process
     if process is None or process.quiet:
         return None
-    threads = process.threads
+    threads: Threads | None = process.threads
     return None if threads is None or threads.current is None else threads

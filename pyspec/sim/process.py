@@ -13,15 +13,12 @@ from functools import cached_property
 from itertools import count
 from random import Random
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
 from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, Origin, SimulationError, Unsupported
 from pyspec.sim.scheduler import Gate, Scheduler
-
-if TYPE_CHECKING:
-    from pyspec.sim.fibers import Fiber, Threads
 
 EPOCH = 1_700_000_000.0  #: `time.time()` at time 0
 UPTIME = 100_000.0  #: the monotonic clock at time 0, in version 1 of the model
@@ -108,8 +105,8 @@ class Process:
         self.sockets: dict[int, Any] = {}
         self.ports: dict[tuple[int, int], Any] = {}  #: (socket type, port) -> the socket bound to it
         self.woken: dict[int, Any] = {}  #: sockets that may have become ready
-        self.interests: dict[Fiber, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
-        self.threads: Threads | None = None
+        self.interests: dict[object, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
+        self.threads: Any = None  #: its `Threads`, which are built on this module
         self.socket_timeout: float | None = None  #: of new sockets
         self.cwd: str | None = None  #: None until the program changes its working directory
         self.outer_cwd = ""

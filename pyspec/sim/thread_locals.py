@@ -34,7 +34,7 @@ def _main_attributes(local: Any) -> dict[str, Any] | None:
     process = CURRENT.process
     if process is None or process.threads is None or process.machine.version == 1:
         return None
-    known = process.threads.main.locals
+    known: dict[int, tuple[object, dict[str, Any]]] = process.threads.main.locals
     if id(local) not in known:
         if running_threads() is None:
             return None
