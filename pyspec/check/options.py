@@ -39,8 +39,11 @@ class SearchOptions:
     resume: bool | str | None = None  # resume from `checkpoint`, or from this folder
     checkpoint_seconds: float = 60.0
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
+    guided: bool = False  # only look for violations, in a model that is too large to exhaust
+    seed: int = 0  # of a guided search
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
+    explain: bool = False  # take a sample of the states if the search does not finish
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
 
