@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import os
-import threading
+import socket
 from types import SimpleNamespace
 
 import pytest
@@ -115,12 +115,12 @@ def test_nondeterminism_is_reported_with_its_line():
     assert (found.code, line_of(found)) == ("E0875", "step = next(counter)")
 
 
-def test_a_thread_is_reported_with_its_line():
+def test_what_cannot_be_simulated_is_reported_with_its_line():
     def client(self, node, random):
-        threading.Thread(target=len, args=[()]).start()
+        socket.socketpair(type=socket.SOCK_DGRAM)
 
     found = error_of(gossip({"client": client}))
-    assert found.code == "E0876" and "threading.Thread" in line_of(found)
+    assert found.code == "E0876" and "socketpair" in line_of(found)
 
 
 @pytest.mark.parametrize("timeout", [0.05, 5.0])
@@ -141,6 +141,20 @@ def test_the_time_scale_is_the_timeout_and_not_the_heartbeat(timeout):
 
     cls = gossip({"start": start, "client": None, "view": lambda self, node: {"suspicions": node.suspicions}})
     assert Probe(prepare(cls)).timescales() == pytest.approx((timeout,), rel=0.25)
+
+
+def test_requests_that_change_nothing_do_not_shorten_the_time_scale():
+    def start(self, me):
+        node = SimpleNamespace(me=me, term=0)
+        me.on_message = lambda sender, message: None
+        me.every(3, lambda: setattr(node, "term", node.term + 1))
+        return node
+
+    def client(self, node, random):
+        node.me.send(node.me.name, "request")
+
+    cls = gossip({"start": start, "client": client, "view": lambda self, node: {"term": node.term}})
+    assert Probe(prepare(cls)).timescale() == 3
 
 
 def test_a_slow_timer_that_only_sends_gets_a_time_scale_of_its_own():
