@@ -215,12 +215,27 @@ def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[Skippe
     faults = {action.name for action in instance.spec.actions if action.kind == "fault"}
     if not result.distinct or any(action.fired for action in result.actions if action.name not in faults):
         return
+    yield from map(_skip_role, _list_byzantine_roles(instance))
+
+
+def list_stepless_roles(instance: Instance) -> list[SkippedClaim]:
+    """The roles without a correct node, if every action of the protocol is theirs. It needs no search."""
+    roles = list(_list_byzantine_roles(instance))
+    is_idle = all(action.kind == "fault" or action.role in roles for action in instance.spec.actions)
+    return [_skip_role(role) for role in roles if is_idle]
+
+
+def _skip_role(role: str | None) -> SkippedClaim:
+    return SkippedClaim(f"the steps of {role}", "all its nodes are Byzantine, and nothing else happens")
+
+
+def _list_byzantine_roles(instance: Instance) -> Iterator[str | None]:
     for var in instance.spec.vars:
         if var.kind == "byzantine" and isinstance(var.type, ty.Set):
             own = instance.constants.get(f"budget.{var.role}.byzantine", -1)
             number = instance.constants.get("budget.byzantine") if own == -1 else own
             if number and number == cardinality(var.type.item):
-                yield SkippedClaim(f"the steps of {var.role}", "all its nodes are Byzantine, and nothing else happens")
+                yield var.role
 
 
 def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:

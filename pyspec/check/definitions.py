@@ -14,7 +14,6 @@ from typing import Literal
 from pyspec.check.action_forms import ActionReader
 from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import declared_name
 from pyspec.lang.core.temporal import ASSUMING, OR_STUTTER, operands
 from pyspec.lang.core.walk import (
@@ -174,8 +173,7 @@ class Definitions:
         if self.spec.origin is None and self._other.origin is None:
             for const in self.spec.consts:
                 if const.name in common and not const.name.startswith("budget."):
-                    # The form of `int` has the model's range, which is no part of the declaration.
-                    form = "int" if isinstance(const.type, ty.Int) else self.forms.of(const.type)
+                    form = self.forms.of(const.type, Binders(as_declared=True))
                     yield Definition("const", "const", const.name, {"its type": form})
 
     def _fault_modes(self) -> Iterator[Definition]:

@@ -39,6 +39,7 @@ class Binders:
     depth: int = 0
     primed: bool = False
     open_calls: tuple[str, ...] = ()  # the recursive functions whose bodies are being read
+    as_declared: bool = False  # whether types are read without the bounds that the model gives them
 
     def define(self, name: str, form: int) -> Binders:
         """Returns these binders with a name for a normal form."""
@@ -269,7 +270,17 @@ class NormalForms:
 
     def _number_int_type(self, node: ty.Int, binders: Binders) -> int:
         """`int` has the range that the model gives it. That of a translation is no part of the original."""
-        return self.number("int", self.of(self._settings.get(("int", "int")) if self._spec.origin is None else None))
+        return self.number("int", self._number_bound("int", "int", binders))
+
+    def _number_collection_type(self, node: ty.Set | ty.Bag | ty.Seq, binders: Binders) -> int:
+        """A collection without a capacity of its own has the model's, which decides what a quantifier ranges over."""
+        kind = type(node).__name__.lower()
+        common = self._number_bound("capacity", kind, binders) if node.capacity is None else None
+        return self.number(kind, "type", self.of((node.item, node.capacity), binders), common)
+
+    def _number_bound(self, kind: str, name: str, binders: Binders) -> int:
+        applies = self._spec.origin is None and not binders.as_declared
+        return self.of(self._settings.get((kind, name)) if applies else None)
 
     # ------------------------------------------------------------------------------------------------- statements
 
@@ -346,6 +357,9 @@ _RULES: dict[type, Callable[[NormalForms, Any, Binders], int]] = {
     ty.Int: NormalForms._number_int_type,
     ty.Enum: lambda forms, node, binders: forms.number("enum", frozenset(node.members)),
     ty.Sort: lambda forms, node, binders: forms.number("sort", forms._label_sort(node.name)),
+    ty.Set: NormalForms._number_collection_type,
+    ty.Bag: NormalForms._number_collection_type,
+    ty.Seq: NormalForms._number_collection_type,
     ty.Record: lambda forms, node, binders: forms._number_named("record type", node.fields, binders),
     ty.Union: lambda forms, node, binders: forms._number_named(
         "union", ((case.name, case) for case in node.cases), binders

@@ -177,8 +177,10 @@ class Search:
         try:
             for state in self.machine.initial():
                 self.generated += 1
-                self._visit(state, Link(None, None, (), 0), level)
+                start = Link(None, None, (), 0)
+                self._visit(state, start, level)
                 # Also for a state that was known: a view may merge initial states that differ in this.
+                self.links.setdefault(state, start)
                 self._check_initial(state)
         except EvaluationError as problem:
             self.error = Finding(None, error=problem)

@@ -65,8 +65,14 @@ class Confirmation:
         state = self.machine.state(values)
         self._satisfies(values)
         runner = next(r for r in self.machine.runners if r.name == self.target.action)
+        try:
+            possible = self.machine.arguments(runner, state)
+        except EvaluationError as problem:
+            self._note_error(problem)
+            steps = (Step(None, (), state), step_of(runner, (), None))
+            return Trace(steps, None, None, self.machine.instance, SOME_STATE)
         args = tuple(decoder.value(p.type, self.run.locals[p.name]) for p in runner.action.params)
-        if args not in self.machine.arguments(runner, state):
+        if args not in possible:
             raise EngineDisagreement(f"z3 takes {runner.name}{args!r} in {state!r}, which the interpreter does not")
         after = self._wrong_successor(runner, state, args)
         steps = (Step(None, (), state), step_of(runner, args, after))
@@ -132,19 +138,21 @@ class Confirmation:
             return True
         return not true and self.target.kind != "defined"
 
+    def _note_error(self, problem: EvaluationError) -> None:
+        """Ends the counterexample in an error of the action, which may be in a run other than the solver's."""
+        if self.target.label and problem.kind == "capacity":
+            raise Unconfirmed from None
+        self.error = problem
+
     def _wrong_successor(self, runner: Runner, state: State, args: Args) -> State | None:
-        """The successor that violates the conjunct; None if the target is an evaluation error and it occurs."""
+        """The successor that violates the conjunct; None if the action fails to evaluate before it."""
         try:
             for after in self.machine.each_run(runner, state, args):
                 if self.target.label and self._fails(after.values(), state.values()):
                     return after
         except EvaluationError as problem:
-            if not self.target.label:
-                self.error = problem
-                return None
-            if problem.kind == "capacity":  # in a run other than the solver's
-                raise Unconfirmed from None
-            raise
+            self._note_error(problem)
+            return None
         if self.target.kind == "defined":
             raise Unconfirmed  # as in `_confirmed_state`
         what = f"{self.target.label or 'evaluation'} by {runner.name}{args!r} from {state!r}"

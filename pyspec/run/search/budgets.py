@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import refusing_after
-from pyspec.base.scope import VerdictScope
-from pyspec.check.claims import claims_of
+from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.check.claims import BUDGETS, ENDED_EARLY, EVALUATION, claims_of
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import BudgetedPropertyReport, ExpectationReport, PropertyReport, Report
 from pyspec.run.search.runner import Request, load, run, without_checkpoint
@@ -21,7 +21,7 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
     """The report of a request in which some properties have their own limit in seconds.
 
     A property that runs out of time is incomplete, and so is the report; the other verdicts stand. If every property
-    has a budget, the states are counted within the largest one.
+    has a budget, the states are counted and the assertions checked within the largest one.
     """
     with refusing_after(request.max_seconds):
         spec = load(request.path)
@@ -31,22 +31,26 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
         return run(request, progress, spec)
     shared = replace(request, without=apart)
     if len(apart) == len(asked):
-        report = _counts(shared, max(budgets[name] for name in apart), progress, spec)
-    else:
-        report = run(shared, progress, spec)
-    for name in apart:
-        part = run(replace(without_checkpoint(request), only=(name,), max_seconds=budgets[name]), progress, spec)
+        seconds = max(budgets[name] for name in apart)
+        shared = replace(shared, max_seconds=min(seconds, request.max_seconds or seconds))
+    report = run(shared, progress, spec)
+    alone = without_checkpoint(request)
+    parts = [run(replace(alone, only=(name,), max_seconds=budgets[name]), progress, spec) for name in apart]
+    if len(apart) == len(asked) and report["stopped_by"] == "time" and not report["expectations"]:
+        report = _after_timeout(report, parts)
+    for name, part in zip(apart, parts, strict=True):
         report = _with_part(report, part, name)
     return {**report, "properties": _in_order(report, spec)}
 
 
-def _counts(request: Request, seconds: float, progress: ProgressLine | None, spec: core.Spec) -> Report:
-    """The search that only counts states. A timeout matters only if the model pins counts."""
-    limit = min(seconds, request.max_seconds or seconds)
-    report = run(replace(request, max_seconds=limit), progress, spec)
-    if report["stopped_by"] != "time" or report["expectations"]:
-        return report
-    return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
+def _after_timeout(report: Report, parts: Sequence[Report]) -> Report:
+    """The search without properties ran out of time. That is harmless only if another one took every step."""
+    claims = [claim for part in parts if not part["stopped_by"] for claim in VerdictScope.from_json(part).checked]
+    if any(claim.claim == EVALUATION and not claim.extent.startswith(ENDED_EARLY) for claim in claims):
+        return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
+    scope = VerdictScope.from_json(report)
+    unseen = SkippedClaim(f"{EVALUATION} of the other states", BUDGETS["time"])
+    return {**report, **replace(scope, skipped=(*scope.skipped, unseen)).to_json()}
 
 
 def _with_part(report: Report, part: Report, name: str) -> Report:

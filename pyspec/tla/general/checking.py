@@ -10,9 +10,9 @@ from pathlib import Path
 
 from pyspec.base.deadline import phase, seconds_left
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
-from pyspec.check.claims import scope_of_search, scope_of_walks
+from pyspec.check.claims import NOT_NAMED, scope_of_search, scope_of_walks
 from pyspec.check.options import SearchOptions
 from pyspec.lang.text.messages import closest
 from pyspec.model.instances.instance import Instance
@@ -106,7 +106,9 @@ def check(
         if lively and model.assumed:
             places = dict.fromkeys(describe_place(span) for _, span, _ in model.assumed)
             assumed.append(f"for liveness, the conjuncts of the specification at {', '.join(places)}")
-        return presenter.instance, result, replace(scope, assumed=(*scope.assumed, *assumed))
+        unnamed = [SkippedClaim(name.text, NOT_NAMED, excused=True) for name in config.postconditions if options.only]
+        scope = replace(scope, assumed=(*scope.assumed, *assumed), skipped=(*scope.skipped, *unnamed))
+        return presenter.instance, result, scope
 
 
 def _add_liveness(found: Findings, second: Findings) -> None:

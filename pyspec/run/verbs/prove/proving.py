@@ -169,6 +169,7 @@ def _prove(
 
 def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
     """The proof of the properties, and then that it left out no step because of a capacity."""
+    from pyspec.check.claims import list_stepless_roles
     from pyspec.lang.queries.vacuous import list_vacuous
     from pyspec.model.instances.instance import instantiate
     from pyspec.prove.capacities import discharge_capacities
@@ -181,7 +182,8 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
         # The capacities of a translation are guesses for a search: a TLA+ module has none.
         instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws, capped=spec.origin is None)
     result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
-    result = replace(result, skipped=(*result.skipped, *list_vacuous(instance.spec if instance else spec)))
+    vacuous = [*list_vacuous(instance.spec), *list_stepless_roles(instance)] if instance else list_vacuous(spec)
+    result = replace(result, skipped=(*result.skipped, *vacuous))
     return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time()))
 
 
