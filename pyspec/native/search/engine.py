@@ -35,6 +35,7 @@ from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, 
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
+from pyspec.native.search.sampling import take_sample
 from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
 
 __all__ = [
@@ -95,6 +96,13 @@ def check(
 def _check_locally(
     instance: Instance, asked: SearchOptions, fallback: bool, shared: tuple[Compiled, int] | None
 ) -> CheckResult:
+    if asked.guided:
+        from pyspec.native.search.guided import check_guided
+
+        try:
+            return check_guided(instance, asked)
+        except OSError as problem:
+            raise _unwritten(problem) from None
     if asked.partial_order:
         return reduced(instance, asked, lambda watched, how: _check(watched, how, fallback, None))
     own_library = asked.bitstate or asked.checkpoint or asked.resume
@@ -216,6 +224,9 @@ def _search(
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
+            if asked.explain and result.stopped_by and not search.abandoned:
+                with uninterrupted():  # the time limit may be what ended the search
+                    result = replace(result, sample=take_sample(search))
             state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:

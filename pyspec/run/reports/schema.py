@@ -106,6 +106,36 @@ class MistakeReport(TypedDict):
     sentence: str
 
 
+class VariableReport(TypedDict):
+    """A variable of an unfinished search."""
+
+    name: str
+    values: int  # distinct ones in the sample
+    actions: list[str]  # that change it
+
+
+class SuggestionReport(TypedDict):
+    """A line that may let a search finish, and where it goes."""
+
+    kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof"]
+    where: Literal["command", "model", "specification", "remove", "rewrite", "shell"]
+    line: str
+    why: str
+
+
+class GrowthReport(TypedDict):
+    """Why a search did not finish, and what to try."""
+
+    levels: list[int]  # the states in each of the last complete levels
+    factor: float | None  # from one level to the next
+    estimate: int | None  # of all states, by extrapolation
+    at_most: int | None  # the states that the types allow, if that is within sight
+    sampled: int
+    variables: list[VariableReport]
+    unread: list[str]  # the variables with more than two values that no guard reads
+    suggestions: list[SuggestionReport]
+
+
 class EngineReport(TypedDict):
     """What an engine found in one model. `CheckResult` explains the fields."""
 
@@ -137,6 +167,7 @@ class EngineReport(TypedDict):
     cached: bool
     flaws: list[str]  # those that were switched on
     expectations: list[ExpectationReport]
+    widened: NotRequired[dict[str, int]]  # the default capacities that were raised, if any
 
 
 class ContextFields(TypedDict):
@@ -147,8 +178,10 @@ class ContextFields(TypedDict):
     # Only of a search:
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
+    guided: NotRequired[bool]  # then there is a seed, too
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]
+    growth: NotRequired[GrowthReport]  # if it did not finish
     # Only of random walks:
     seed: NotRequired[int]
     runs: NotRequired[int]
