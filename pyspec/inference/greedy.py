@@ -234,7 +234,6 @@ class Greedy:
         # Both are tried briefly first, so that the wrong one does not use up the budget.
         crashes = (True, False) if change.crash else (False,)
         share = self._tries // len(crashes)
-        searches: list[tuple[Callable[[_Path, Change, Target, int], Sequence[Taken] | None], int]]
         searches = [(self._best_first, share), (self._level_by_level, share)]
         if change.crash:
             searches.insert(0, (self._best_first, self._tries // 16))
@@ -245,7 +244,8 @@ class Greedy:
                 return ()
             self.messages.begin(target.numbers(own, self.shared))
             self._candidates = {}
-            if (taken := search(start, change, target, tries)) is not None:
+            taken: Sequence[Taken] | None = search(start, change, target, tries)
+            if taken is not None:
                 return taken
         return None
 

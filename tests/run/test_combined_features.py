@@ -58,7 +58,6 @@ def test_a_budget_for_every_property_does_not_excuse_the_assertions(
 
 
 def test_a_search_without_types_lists_what_was_not_named(tmp_path: Path) -> None:
-    pytest.importorskip("tree_sitter_tlaplus")
     body = "Init == x = 0\nNext == x' = 1 - x\nLow == x < 2\nZero == x = 0\nNever == FALSE"
     (tmp_path / "M.tla").write_text(f"---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n{body}\n====\n")
     (tmp_path / "M.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Low Zero\nPOSTCONDITION Never\n")

@@ -355,8 +355,9 @@ def _choices(
             options = model.domain(action.name, at)(state, *so_far)
     except EvaluationError:
         options = []
-    slots: tuple[tuple[str | None, int], ...] = () if binding is None else (*binding.fields, *binding.again)
+    slots = () if binding is None else (*binding.fields, *binding.again)
     known = [(field, values[slot]) for field, slot in slots if values[slot] is not ABSENT]
+    option: Any  # a record, if a field is bound
     for option in options:
         if all((option if field is None else option[field]) == value for field, value in known):
             yield from _choices(session, form, state, values, (*so_far, option))

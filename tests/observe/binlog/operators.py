@@ -240,10 +240,10 @@ class Operated(History):
         node = self.candidate()
         node.ask("SET sql_log_bin=0; INSERT INTO app.t VALUES (9000, 0, 'local'); SET sql_log_bin=1")
         self.source.ask("INSERT INTO app.t VALUES (9000, 0, 'source')")
-        self.skip(node)
+        self.skip_transaction(node)
         self.put(self.source, 3)
 
-    def skip(self, node: Node) -> None:
+    def skip_transaction(self, node: Node) -> None:
         self.wait_for_error(node)
         node.ask("STOP REPLICA")
         if self.is_mariadb:
@@ -255,7 +255,7 @@ class Operated(History):
     def skip_incident(self) -> None:
         self.cause_incident()
         for node in self.replicas():
-            self.skip(node)
+            self.skip_transaction(node)
         self.put(self.source, 3)
 
     def hide_errant(self) -> None:

@@ -23,7 +23,7 @@ from tests.observe.scenarios import harness, mongodb, mongodb_operators
 def test_the_printed_commands_decide() -> None:
     program = next(iter(harness.installed("mongodb").values()), None)
     if program is None:
-        pytest.skip("mongod is not on PATH or in $PYSPEC_SERVERS")
+        pytest.skip("needs mongod")
     with tempfile.TemporaryDirectory() as name, Cluster(Path(name)) as cluster:
         servers = mongodb.Run(Random(0), program, cluster)
         tool = shutil.which("mongodump", path=servers.tools) or shutil.which("mongodump")
