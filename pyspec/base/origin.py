@@ -88,6 +88,10 @@ class Origin(ABC):
         """For each state of a trace, the lines that the original wants shown instead of its variables, if any."""
 
     @abstractmethod
+    def show_aliases(self, trace: Any) -> list[dict[str, str]] | None:
+        """For each state of a trace, the fields that the original wants shown instead of its variables, if any."""
+
+    @abstractmethod
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments."""
 

@@ -96,9 +96,32 @@ class Notation(Origin):
         """For each state of a trace, the lines for the fields of the ALIAS: all at first, then those that change."""
         if self.config is None or self.config.alias is None:
             return None
-        from pyspec.tla.reporting import show_aliases
+        records = self.evaluate_alias(trace)
+        notes = []
+        if records is None:
+            records = self._read_states(trace)
+            notes = [
+                f"(the ALIAS {self.config.alias.text} cannot be evaluated to a record, so the variables are shown)"
+            ]
+        return values.list_alias_lines(records, notes)
 
-        return show_aliases(self.files[0], self.config, self.translation, trace)
+    def show_aliases(self, trace: TraceData) -> list[dict[str, str]] | None:
+        """For each state of a trace, the fields of the ALIAS, as TLC prints them."""
+        records = self.evaluate_alias(trace)
+        return [{name: values.text(value) for name, value in one.items()} for one in records] if records else None
+
+    def evaluate_alias(self, trace: TraceData) -> list[dict[str, values.TlaValue]] | None:
+        """The ALIAS in each state of a trace. None if there is none, or if it is not a record in each."""
+        if self.config is None or self.config.alias is None:
+            return None
+        from pyspec.tla.reporting import evaluate_alias
+
+        return evaluate_alias(self.files[0], self.config, self._read_states(trace), trace.loop_start)
+
+    def _read_states(self, trace: TraceData) -> list[dict[str, values.TlaValue]]:
+        forms = self.translation.variables.items()
+        states = (state.values() for state in trace.states())
+        return [{self.name(name): values.read(state[name], form) for name, form in forms} for state in states]
 
     def label(self, action: str, arguments: Sequence[object]) -> str:
         """An action with its arguments: `Vote(a1, 2)`."""

@@ -8,19 +8,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import pairwise
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.model.traces.result import CheckResult, PropertyResult, exhaustive
-from pyspec.model.traces.steps import TraceData
 from pyspec.tla import values
 from pyspec.tla.config import Config, ModelValue, Name
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.syntax.modules import Modules
 from pyspec.tla.translate.evaluate import Evaluator
 from pyspec.tla.translate.resolve import Resolver
-from pyspec.tla.translate.result import Translation
 from pyspec.tla.translate.scopes import Scopes, configured_words
 from pyspec.tla.translate.terms import Symbol
 from pyspec.tla.translate.values import Order, Table, Value, is_atom, shown, word_of
@@ -50,25 +47,15 @@ def _decide(files: str, config: Config, counts: dict[str, Value], evidence: str)
                 )
 
 
-def show_aliases(files: str, config: Config, translation: Translation, trace: TraceData) -> list[list[str]] | None:
-    """The lines for each state of a trace. None if there is no ALIAS."""
-    if config.alias is None:
-        return None
-    states = [
-        {
-            translation.names[name].name: values.read(state.values()[name], form)
-            for name, form in translation.variables.items()
-        }
-        for state in trace.states()
-    ]
-    records, notes = [], []
+def evaluate_alias(
+    files: str, config: Config, states: list[dict[str, values.TlaValue]], loop_start: int | None
+) -> list[dict[str, values.TlaValue]] | None:
+    """The fields of the ALIAS in each state of a trace. None unless it is a record in each."""
+    assert config.alias is not None
+    records = []
     with suppress(SpecError, RecursionError):
-        records = list(_evaluate_alias(_make_resolver(files, config), config.alias, states, trace.loop_start))
-    if len(records) != len(states):
-        records = states
-        notes = [f"(the ALIAS {config.alias.text} cannot be evaluated to a record, so the variables are shown)"]
-    first = [f"{name} = {values.text(value)}" for record in records[:1] for name, value in record.items()]
-    return [notes + first, *(values.list_alias_changes(old, new) for old, new in pairwise(records))]
+        records = list(_evaluate_alias(_make_resolver(files, config), config.alias, states, loop_start))
+    return records if len(records) == len(states) else None
 
 
 def _evaluate_alias(

@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import re
 from collections import deque
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any
 
 from pyspec.model.data.values import sort_key
@@ -162,7 +163,13 @@ def changes(path: str, old: TlaValue, new: TlaValue) -> Iterator[str]:
     yield whole
 
 
-def list_alias_changes(old: dict[str, TlaValue], new: dict[str, TlaValue]) -> list[str]:
+def list_alias_lines(records: list[dict[str, TlaValue]], notes: Iterable[str] = ()) -> list[list[str]]:
+    """The lines for the ALIAS in each state of a trace: the notes and all fields at first, then those that change."""
+    first = [f"{name} = {text(value)}" for record in records[:1] for name, value in record.items()]
+    return [[*notes, *first], *(_list_alias_changes(old, new) for old, new in pairwise(records))]
+
+
+def _list_alias_changes(old: dict[str, TlaValue], new: dict[str, TlaValue]) -> list[str]:
     """One line for each part of the fields of an ALIAS that a step changes."""
     absent = "(undefined)"
     lines = [line for name in old | new for line in changes(name, old.get(name, absent), new.get(name, absent))]

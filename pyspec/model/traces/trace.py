@@ -26,6 +26,7 @@ class StepFields(TypedDict):
     state: object
     changes: list[str]
     original: NotRequired[dict[str, str]]  # of a translation: the state in the names and notation of the original
+    alias: NotRequired[dict[str, str]]  # what the original wants shown in its place
 
 
 class TraceFields(TypedDict):
@@ -74,6 +75,9 @@ class Trace(TraceData):
             if self.instance is not None and self.instance.spec.origin is not None and step.state is not None:
                 steps[-1]["original"] = show_original(self.instance, step.state)
             before = step.state or before
+        origin = self.instance.spec.origin if self.instance else None
+        for fields, alias in zip(steps, (origin and origin.show_aliases(self)) or (), strict=False):
+            fields["alias"] = alias
         failing = None if self.failing is None else {"property": self.failing.name, "because": self.explanation()}
         return {"steps": steps, "loop_start": self.loop_start, "failing": failing}
 

@@ -7,7 +7,7 @@ over a place where TLC stops with an error.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -28,6 +28,10 @@ if TYPE_CHECKING:
 MISMATCH = "W0720"
 #: A search of so many states shows whether the general representation can check what the translation left out.
 TRIAL_STATES = 200
+WITHOUT_TYPES = "checked without types"
+#: A step: the number of its source (None before an initial state), its label, the number of its target, and with the
+#: first step to a target the text of its variables.
+Edge = tuple[int | None, str, int, dict[str, str] | None]
 
 
 def write_note(problem: DiagnosticReport) -> str:
@@ -35,9 +39,7 @@ def write_note(problem: DiagnosticReport) -> str:
     place = (
         f" ({Path(problem['file']).name}:{problem['line']})" if problem["file"] and (problem["line"] or 0) > 1 else ""
     )
-    return (
-        f"checked without types, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
-    )
+    return f"{WITHOUT_TYPES}, which is slower: {problem['message'].removeprefix('cannot translate this: ')}{place}"
 
 
 def explain_refusal(refusal: SpecError) -> str:
@@ -116,6 +118,20 @@ def _checks_more(request: Request, omitted: int) -> bool:
     except SpecError:
         return False
     return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
+
+
+def is_without_types(report: Report) -> bool:
+    """Whether the states of a report were counted in the general representation."""
+    return any(note.startswith(WITHOUT_TYPES) for note in report["notes"])
+
+
+def list_steps_generally(path: str, report: Report) -> Iterator[Edge]:
+    """The steps among the states of a search without types. Raises SpecError."""
+    from pyspec.tla.general.checking import list_steps
+    from pyspec.tla.loading import read_config
+
+    files = tla.model(path)
+    return list_steps(files, read_config(files), report["distinct"], is_symmetric=bool(report["symmetry"]))
 
 
 def walk_generally(

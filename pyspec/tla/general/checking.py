@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -20,15 +20,15 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, exh
 from pyspec.tla.config import Config
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.general.judging import Findings, Finished, Judge
-from pyspec.tla.general.model import Claim, Model, describe_place, omit
+from pyspec.tla.general.model import Claim, Model, State, describe_place, omit
 from pyspec.tla.general.presenting import Presenter
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.search import Search
-from pyspec.tla.general.symmetry import generate_group
-from pyspec.tla.general.values import REGISTERS, STRINGS, from_printed, make_function, session
+from pyspec.tla.general.symmetry import Keys, generate_group
+from pyspec.tla.general.values import REGISTERS, STRINGS, from_printed, make_function, session, to_printed
 from pyspec.tla.general.walks import take_walks
 from pyspec.tla.translate.result import Omission
-from pyspec.tla.values import TlaValue
+from pyspec.tla.values import TlaValue, text
 
 #: The outline of the model, the result, and what that checked, assumed and skipped.
 Checked = tuple[Instance, CheckResult, VerdictScope]
@@ -156,6 +156,41 @@ def simulate(
         result = presenter.make_result(claims, ("unknown", f"sampled: {runs} runs, seed {seed}"))
         result = replace(result, seconds=time.monotonic() - began)
         return presenter.instance, result, scope_of_walks(presenter.instance, result, runs, seed)
+
+
+def list_steps(
+    files: ModelFiles, config: Config, count: int, *, is_symmetric: bool
+) -> Iterator[tuple[int | None, str, int, dict[str, str] | None]]:
+    """Each step among the first `count` states: its source, its label, its target, and that state when it is new.
+
+    States are numbered from 1, and merged as in a search. Raises SpecError.
+    """
+    with _compiled(files, config) as model, suppress(Finished, *FAILURES):  # a search has reported the error
+        judge = Judge(model, [], keep_going=True)
+        group = generate_group(model.symmetry, config.symmetry.span) if config.symmetry and is_symmetric else []
+        key = Keys(group, model.view).choose() or (lambda state: state)
+        names = [unit.name for unit in model.variables]
+        numbers: dict[Hashable, int] = {}
+        reached: list[tuple[State, int]] = []  # with their levels
+
+        def list_moves() -> Iterator[tuple[int | None, State | None, str, State, int]]:
+            yield from ((None, None, "", state, 1) for state in judge.list_initial())
+            for source, (state, level) in enumerate(reached, 1):  # the list grows
+                REGISTERS["level"] = level
+                for action, arguments, known in model.successors(state):
+                    inner = ", ".join(text(to_printed(value)) for value in arguments)
+                    label = model.actions[action][0] + (f"({inner})" if inner else "")
+                    yield source, state, label, judge.complete(known, action), level + 1
+
+        for source, before, label, state, level in list_moves():
+            if not judge.is_within_limits(before, state, level):
+                continue
+            if (found := key(state)) in numbers:
+                yield source, label, numbers[found], None
+            elif len(reached) < count:
+                reached.append((state, level))
+                numbers[found] = len(reached)
+                yield source, label, len(reached), dict(zip(names, map(text, map(to_printed, state)), strict=True))
 
 
 def find_error(

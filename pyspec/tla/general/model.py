@@ -20,7 +20,7 @@ from pyspec.tla.general.values import REGISTERS, STRINGS, WORDS, Value, make_fun
 from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.syntax.tree import Assumption, Node
 from pyspec.tla.translate.replacements import ConfiguredLines
-from pyspec.tla.translate.result import Omission
+from pyspec.tla.translate.result import ONLY_FOR_ERRORS, Omission
 from pyspec.tla.translate.scopes import Argument, Operator, Scope, Scopes, Variable, configured_words
 from pyspec.tla.translate.terms import Unsupported
 
@@ -302,4 +302,4 @@ class Model:
         definitions = (operator.definition for operator in self.compiler.names.used)
         names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
         for printer in sorted(names & {"Print", "PrintT"}):
-            self.unapplied.append(Omission(f"what {printer} prints", "it is not evaluated", self.start_span))
+            self.unapplied.append(Omission(f"what {printer} prints", ONLY_FOR_ERRORS, self.start_span))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any, NoReturn
 
 from pyspec.tla.general.lazy import (
@@ -82,6 +83,13 @@ def give_up(message: str) -> NoReturn:
 def fail_assertion(message: Value) -> NoReturn:
     """Raises Undefined for an Assert."""
     raise Undefined(message.text if type(message) is String else describe(message), "E0611")
+
+
+def is_defined(evaluate: Callable[[], Value]) -> bool:
+    """True, unless an operand that is only printed has an error. A limit of ours is none."""
+    with suppress(Beyond):
+        evaluate()
+    return True
 
 
 # Numbers

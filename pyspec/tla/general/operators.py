@@ -159,6 +159,12 @@ def _select(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code
     return Code(c.marked(f"make_sequence(tuple(filter({routine.closure()}, {items})))", span, place), "value")
 
 
+def _is_defined(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
+    with c.program.routine() as routine:
+        routine.lines = [f"return {_emit(c, use.arguments[0], place.inside(), 'lazy')}"]
+    return Code(f"is_defined({routine.closure()})", "test")
+
+
 def _prime(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     if place.primed:
         return c.refuse("a prime inside a prime", span, place, mode)
@@ -189,6 +195,7 @@ _SPECIAL: dict[tuple[str, int], Callable[[Compiler, Use, Span, Place, Mode], Cod
     **dict.fromkeys((("FoldSet_", 3), ("FoldAny_", 3), ("FoldSeq_", 3)), _fold),
     ("\\union", 1): _flatten,
     ("Assert", 2): _assertion,
+    ("Defined_", 1): _is_defined,
     ("TLCGet", 1): _get_register,
     ("Select_", 2): _select,
     ("\\prime", 1): _prime,

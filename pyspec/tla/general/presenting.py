@@ -45,7 +45,7 @@ class Outline(Notation):
         super().__init__(translation, files, notes)
         self.shown: dict[object, printed.TlaValue] = {}
         self.reasons: dict[str, list[str]] = {}
-        self.aliases: dict[tuple[Step, ...], list[list[str]]] = {}
+        self.aliases: dict[tuple[Step, ...], list[dict[str, printed.TlaValue]]] = {}
 
     def show_variable(self, variable: str, value: object) -> str:
         """The value of a variable, as TLC prints it."""
@@ -69,6 +69,11 @@ class Outline(Notation):
 
     def replace_states(self, trace: TraceData) -> list[list[str]] | None:
         """For each state of a trace, the lines for the fields of the ALIAS."""
+        records = self.evaluate_alias(trace)
+        return printed.list_alias_lines(records) if records else None
+
+    def evaluate_alias(self, trace: TraceData) -> list[dict[str, printed.TlaValue]] | None:
+        """The ALIAS in each state of a trace."""
         return self.aliases.get(trace.steps)
 
     def searched(self, instance: Any, overrides: Any, search: Callable[[Any], Any]) -> Any:
@@ -128,13 +133,13 @@ class Presenter:
             )
             for action, arguments, state in run.moves
         )
-        if lines := self._apply_alias(run):
-            self.origin.aliases[steps] = lines
+        if records := self._apply_alias(run):
+            self.origin.aliases[steps] = records
         if claim:
             self.origin.reasons[self.labels[claim]] = list(self._explain(run, claim))
         return Trace(steps, run.loop, Failing(self.labels[claim]) if claim else None, self.instance)
 
-    def _apply_alias(self, run: Run) -> list[list[str]] | None:
+    def _apply_alias(self, run: Run) -> list[dict[str, printed.TlaValue]] | None:
         """As in TLC, a primed variable is that of the next state, and an ALIAS that fails is not applied."""
         if not self.model.alias:
             return None
@@ -147,10 +152,7 @@ class Presenter:
                 record = self.model.alias.evaluate(state, following)
                 if type(record) is Function and record and all(type(name) is String for name in record):
                     records.append({name.text: to_printed(value) for name, value in record.items()})
-        if len(records) < len(states):
-            return None
-        first = [f"{name} = {printed.text(value)}" for name, value in records[0].items()]
-        return [first, *(printed.list_alias_changes(old, new) for old, new in pairwise(records))]
+        return records if len(records) == len(states) else None
 
     def _explain(self, run: Run, claim: Claim) -> Iterator[str]:
         place = describe_place(claim.span)

@@ -8,6 +8,7 @@ primitives of the translator (see translate/resolve.py). The primitives that end
   Max_(S), Min_(S)        of a set of integers
   Select_(Keep, s)        the items of a sequence that satisfy Keep
   IsPrefix_(s, t)         of two sequences
+  Defined_(e)             TRUE, or the error in evaluating e. What pyspec cannot evaluate counts as defined
 
 A definition that uses only primitives can replace the one in a user's copy of its module.
 
@@ -19,9 +20,9 @@ SelectSeq(s, Keep(_)) == Select_(Keep, s)
 ====
 
 ---- MODULE TLC ----
-Print(text, value) == value
-PrintT(text) == TRUE
-TLCSet(register, value) == TRUE
+Print(text, value) == CASE Defined_(text) -> value
+PrintT(text) == Defined_(text)
+TLCSet(register, value) == Defined_(value)
 TLCEval(value) == value
 Permutations(S) == {f \in [S -> S] : Values_(f) = S}
 SortSeq(s, Before(_, _)) ==

@@ -33,7 +33,10 @@ def _integers(apply: Callable[..., Value]) -> Callable[..., Value]:
     def checked(*numbers: Value) -> Value:
         if any(type(number) is not int or abs(number) > 2**31 for number in numbers):
             raise _Unknown
-        return apply(*numbers)
+        result = apply(*numbers)
+        if type(result) is int and not -(2**31) <= result < 2**31:  # an error in TLC
+            raise _Unknown
+        return result
 
     return checked
 
@@ -45,9 +48,15 @@ def _range(low: int, high: int) -> Value:
 
 
 def _power(base: int, exponent: int) -> Value:
-    if not 0 <= exponent < 64:
+    if not 0 <= exponent < 64 or base == exponent == 0:
         raise _Unknown
     return base**exponent
+
+
+def _modulo(left: int, right: int) -> Value:
+    if right <= 0:
+        raise _Unknown
+    return left % right
 
 
 def _subsequence(items: Value, low: int, high: int) -> Value:
@@ -71,10 +80,9 @@ def _is(value: Value, what: Value) -> bool:
 
 
 _STRICT: dict[str, Callable[..., Value]] = {
-    **{
-        kind: _integers(getattr(operator, kind)) for kind in ("add", "sub", "mul", "mod", "neg", "lt", "le", "gt", "ge")
-    },
+    **{kind: _integers(getattr(operator, kind)) for kind in ("add", "sub", "mul", "neg", "lt", "le", "gt", "ge")},
     "div": _integers(operator.floordiv),
+    "mod": _integers(_modulo),
     "pow": _integers(_power),
     "range": _integers(_range),
     "not": operator.not_,

@@ -8,7 +8,7 @@ from pyspec.base.source import Span
 from pyspec.tla.translate.json_text import as_json
 from pyspec.tla.translate.membership import is_large
 from pyspec.tla.translate.randomness import RANDOM_ELEMENT, RANDOM_SUBSET
-from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, literal, may_fail, operation, walk
+from pyspec.tla.translate.terms import Symbol, Term, atom_of, binder, junction, literal, may_fail, operation, walk
 
 #: operator -> the kind of its term, and its number of arguments
 _DIRECT = {
@@ -56,6 +56,8 @@ _DIRECT = {
     "Max_": ("max", 1),
     "Min_": ("min", 1),
 }
+#: What a message is built with.
+_TEXT_PARTS = frozenset({"tuple", "record", "concat", "text"})
 _SYMBOLS = {"\\slash": "/", "\\plus_arrow": "-+->"}
 _ABOUT_SEARCH = "this use of `TLCGet` depends on the order or the speed of TLC's search"
 
@@ -84,6 +86,24 @@ def _is_finite(of: Term) -> Term:
     return finite if is_defined else binder("forall", Symbol("x"), of, finite)  # evaluates it
 
 
+def _is_defined(parameter: Term) -> Term:
+    """Evaluates the parts of an argument that may fail and have a translation."""
+    true = literal(True, parameter.span)
+    parts = [(parameter.kind == "name" and parameter.value.value) or parameter]
+    tests = []
+    for part in parts:  # the list grows
+        if part.kind in _TEXT_PARTS:
+            parts += part.args
+        elif may_fail(part) and not is_large(part) and not _needs_unsupported(part):
+            tests.append(binder("forall", Symbol("x"), operation("set", part), true))
+    return junction("and", tests, parameter.span)
+
+
+def _needs_unsupported(term: Term) -> bool:
+    named = [symbol.value for symbol in term.reads() if symbol.value]
+    return any(part.kind in ("unsupported", "text") for part in walk([term, *named]))
+
+
 def _random_subset(count: Term, of: Term) -> Term:
     return Term("unsupported", count.span, (count, of), RANDOM_SUBSET)
 
@@ -98,6 +118,7 @@ _DERIVED: dict[tuple[str, int], Callable[..., Term]] = {
     ("\\notin", 2): lambda a, b: operation("not", operation("in", a, b)),
     ("\\compose", 2): _merge,
     ("Assert", 2): _assertion,
+    ("Defined_", 1): _is_defined,
     ("IsFiniteSet", 1): _is_finite,
     ("RandomElement", 1): lambda of: operation("unsupported", of, value=RANDOM_ELEMENT),
     ("RandomSubset", 2): _random_subset,

@@ -103,6 +103,8 @@ class Resolver:
             found = Term(node.kind, node.span, self._each(node.args, scope), node.names or None)
         if found.unsupported and found.kind in ("if", "implies", "and", "or") and found.value is None:
             found = _without_dead_branch(found, self.evaluator.value(found.args[0]))
+        if found.kind == "if" and found.args[0].kind == "literal" and self.mode.caller:  # as in Print
+            found = _without_dead_branch(found, found.args[0].value)
         if found.kind == "range":
             mark_if_wide(found, *(self.evaluator.value(end, FEW_STEPS) for end in found.args))
         if node.comment:

@@ -17,6 +17,7 @@ from pyspec.base.source import Span
 from pyspec.tla.config import Config, ModelValue
 from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.translate import function_rules, logic_rules, set_rules
+from pyspec.tla.translate.arithmetic import find_risky_arithmetic
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.comparisons import mismatches
 from pyspec.tla.translate.document import Document
@@ -29,7 +30,7 @@ from pyspec.tla.translate.parameters import coverage, keep_defined_quorums, para
 from pyspec.tla.translate.represent import Representer
 from pyspec.tla.translate.reps import INT, set_of
 from pyspec.tla.translate.resolve import Resolver
-from pyspec.tla.translate.result import Bounds, Omission, Origin, Translation
+from pyspec.tla.translate.result import ONLY_FOR_ERRORS, Bounds, Omission, Origin, Translation
 from pyspec.tla.translate.scopes import Scopes, configured_words
 from pyspec.tla.translate.specification import Specification
 from pyspec.tla.translate.terms import Parameter, Term, Unsupported, meaning, walk
@@ -77,6 +78,7 @@ class Translator:
             writer = _writer(self.behaviour, types, for_proofs)
             self.specification = Specification(writer, self.behaviour)
             self.specification.declare()
+            self.forms = {symbol: self.specification.forms[name] for symbol, name in writer.variables.items()}
             settings = list(self.specification.settings)
             if self.behaviour.view or not config.symmetry:
                 settings.append(f"symmetry {'on' if config.symmetry else 'off'}")
@@ -97,17 +99,18 @@ class Translator:
         return group(Comment(about), f"protocol {identifier(root.name)}")
 
     def _list_printing(self) -> list[Omission]:
-        """The uses of Print, PrintT and TLCSet. TLC evaluates their operands, which may fail; we drop them."""
+        """The uses of Print, PrintT and TLCSet. Of their operands, we evaluate only the parts that may fail."""
         definitions = (operator.definition for operator in self.behaviour.resolver.used)
         names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
         printers = sorted(names & {"Print", "PrintT"})
         effects = [f"what {name} prints" for name in printers] + ["what TLCSet sets"] * ("TLCSet" in names)
-        return [Omission(effect, "it is not evaluated", self.span) for effect in effects]
+        return [Omission(effect, ONLY_FOR_ERRORS, self.span) for effect in effects]
 
     def write(self, bounds: Bounds) -> Translation:
         """The specification with these ranges and capacities."""
         with _deep_recursion(self.span):
             text, lines = self.document.render(bounds)
+            doubts = self.doubts | ({} if self.coverage else find_risky_arithmetic(self.behaviour, self.forms, bounds))
         names = {one.name: Origin(one.original, one.span) for one in self.document.declarations if one.original}
         made = self.specification
         omissions = tuple(dict.fromkeys(self.behaviour.omissions))
@@ -118,7 +121,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, doubts=self.doubts, nested=self.nested)
+        return replace(written, stale=self.stale, doubts=doubts, nested=self.nested)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

@@ -214,9 +214,9 @@ def test_versions_are_compared_for_a_given_constant(command: Command) -> None:
 
 
 @pytest.mark.parametrize("printing", ["PrintT(1 \\div v)", "Print(1 \\div v, TRUE)"])
-def test_what_is_printed_is_listed_as_not_evaluated(command: Command, printing: str) -> None:
+def test_what_is_printed_is_listed_as_skipped(command: Command, printing: str) -> None:
     write(
-        "M", f"EXTENDS Naturals, TLC\nVARIABLE v\nInit == v = 0\nNext == v' = v /\\ {printing}", "INIT Init NEXT Next"
+        "M", f"EXTENDS Naturals, TLC\nVARIABLE v\nInit == v = 1\nNext == v' = v /\\ {printing}", "INIT Init NEXT Next"
     )
     result = pyspec.run.check("M.tla", engine="python")
     assert result.ok and f"what {printing.partition('(')[0]} prints" in [item.claim for item in result.skipped]

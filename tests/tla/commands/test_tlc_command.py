@@ -126,6 +126,29 @@ def test_the_states_are_dumped_once_for_each_orbit():
     assert all(edge in Path("graph.dot").read_text() for edge in ("1 -> 2", "2 -> 2", "2 -> 3", "3 -> 3"))
 
 
+def test_the_states_of_a_module_without_types_are_dumped():
+    body = 'EXTENDS Naturals, Sequences\nVARIABLE s\nInit == s = ""\nAdd(c) == s\' = s \\o c\n'
+    body += 'Next == IF Len(s) < 2 THEN Add("a") ELSE s\' = ""\nShort == Len(s) < 1'
+    write("S", body, "INIT Init NEXT Next")
+    assert run.tlc(["-dump", "states", "S"]).ok and run.tlc(["-dump", "dot", "graph", "S"]).ok
+    assert Path("states.dump").read_text() == 'State 1:\ns = ""\n\nState 2:\ns = "a"\n\nState 3:\ns = "aa"\n\n'
+    assert all(edge in Path("graph.dot").read_text() for edge in ("1 -> 2", "2 -> 3", "3 -> 1"))
+    write("S", body, "INIT Init NEXT Next INVARIANT Short")
+    assert run.tlc(["-dump", "states", "S"]).exit_code == 12
+    assert Path("states.dump").read_text().count("State") == 2
+
+
+@pytest.mark.parametrize("growth", ["s", 's \\o "a"'], ids=["with types", "without types"])
+def test_a_counterexample_shows_the_alias(growth):
+    body = 'EXTENDS Naturals, Sequences\nVARIABLES x, s\nInit == x = 0 /\\ s = ""\n'
+    body += f"Next == x' = x + 1 /\\ s' = {growth}\nInv == x < 1\nShown == [tens |-> x * 10, next |-> x']"
+    write("S", body, "INIT Init NEXT Next INVARIANT Inv ALIAS Shown")
+    text = run.tlc(["-dumpTrace", "json", "trace.json", "S"]).text
+    assert "/\\ tens = 10\n" in text and "x = " not in text
+    states = json.loads(Path("trace.json").read_text())["counterexample"]["state"]
+    assert states == [[1, {"tens": 0, "next": 1}], [2, {"tens": 10, "next": 1}]]
+
+
 def test_what_was_not_checked_is_no_success():
     write_model("SPECIFICATION Spec CONSTANT N = 2 Misspelt = 3")
     result = run.tlc(["M"])

@@ -111,6 +111,27 @@ CASES = {
     "a value under ENABLED": undefined("ENABLED (x' = Cardinality(At))"),
     "the operand of IsFiniteSet": undefined("x < 2 \\/ IsFiniteSet(<<{1}>>[2])"),
     "a tuple pattern": undefined("\\A <<a, b>> \\in {<<x, x, x>>} : x < 3"),
+    "what PrintT prints": undefined('PrintT(<<"at", At>>)'),
+    "what Print prints": undefined('Print("at " \\o ToString(At), TRUE)'),
+    "what TLCSet sets": undefined("TLCSet(1, At)"),
+    "what is printed without types": Case(TREE + "Inv == PrintT(tree.kids[n])", PLAIN, "error"),
+    "a printed statistic": Case(TREE + 'Inv == PrintT(<<TLCGet("duration"), <<n>>[1]>>)', PLAIN, "holds", 4),
+    "a product beyond 32 bits": undefined("(x * 40000 * 40000) % 7 < 7"),
+    "a sum beyond 32 bits": undefined("x + 2147483646 > 0"),
+    "a difference beyond 32 bits": undefined("\\A r \\in {[low |-> -2147483647]} : r.low - x < 0"),
+    "a power beyond 32 bits": undefined("2 ^ (x * 16) > 0"),
+    "a constant beyond 32 bits": undefined("(CHOOSE n \\in {65536 * 65536} : TRUE) > x"),
+    "a recursion beyond 32 bits": undefined("LET F[n \\in 0..20] == IF n = 0 THEN x ELSE n * F[n - 1] IN F[13] >= 0"),
+    "an argument beyond 32 bits": undefined(
+        "LET RECURSIVE F(_, _)\n F(n, a) == IF n = 0 THEN a ELSE F(n - 1, a + a) IN F(30, x) >= 0"
+    ),
+    "a new value beyond 32 bits": Case(
+        "VARIABLE x\nInit == x = 1\nNext == x' = x * 50000 /\\ x' * x' < 5\nInv == TRUE", PLAIN, "error"
+    ),
+    "a product within 32 bits": Case(COUNT + "Inv == x * 1073741823 >= 0", PLAIN, "holds", 3),
+    "a negative modulus": undefined("5 % (3 - 2 * x) < 3"),
+    "a constant negative modulus": undefined("x % (-3) < 3"),
+    "zero to the power of zero": undefined("x ^ x > 0"),
 }
 
 
@@ -158,6 +179,20 @@ Either == IF r.v = 0 THEN [k |-> r.k, v |-> 1] ELSE [v |-> 0, k |-> "a"]
 Inv == r.k = "a" /\\ {shape}"""
     code, report, text = check(write(tmp_path, body, PLAIN))
     assert (code, report["distinct"], "without types" in text) == (0, 2, False), text
+
+
+@pytest.mark.parametrize(
+    "formula",
+    [
+        "(x * x + 1) % (Len(<<x>>) + x) < 2 ^ x + 9",
+        "LET F[n \\in 0..9] == IF n = 0 THEN 0 ELSE n + F[n - 1] IN F[x] < 2147483647",
+        "LET RECURSIVE F(_, _)\n F(n, a) == IF n > 2 THEN a ELSE F(n + 1, a + <<x, 5>>[n]) IN F(1, 0) < 9",
+        'PrintT(<<"next", <<1, 2, 3>>[x + 1]>>)',
+    ],
+)
+def test_ordinary_arithmetic_needs_no_second_search(tmp_path: Path, formula: str) -> None:
+    code, _, text = check(write(tmp_path, f"{COUNT}Inv == {formula}", PLAIN))
+    assert (code, "without types" in text) == (0, False), text
 
 
 def test_an_error_has_its_own_line(tmp_path: Path) -> None:

@@ -183,7 +183,7 @@ def _write_files(options: TlcOptions, path: str, findings: TlcFindings) -> None:
             for kind, file in options.trace_files:
                 dumps.write_trace(file, kind, trace, findings.report)
         if options.dump:
-            dumps.write_states(options.dump, options.dot, tla.fitted(path, "tight"), findings.report["distinct"])
+            dumps.write_states(options.dump, options.dot, tla.fitted(path, "tight"), findings.report)
     except OSError as wrong:
         raise error("E0000", f"cannot write the file: {wrong.strerror}", Span(str(wrong.filename))) from None
 

@@ -17,7 +17,8 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.trace import StepFields, show_original
 from pyspec.run.reports.schema import Report, TraceReport
 from pyspec.run.search.runner import load
-from pyspec.run.verbs.tlc.findings import describe_state, find_action
+from pyspec.run.search.tla_general import Edge, is_without_types, list_steps_generally
+from pyspec.run.verbs.tlc.findings import describe_state, find_action, get_shown
 from pyspec.tla import values
 
 _COLOURS = 12  # of Graphviz's scheme "paired12"
@@ -26,7 +27,7 @@ _COLOURS = 12  # of Graphviz's scheme "paired12"
 def write_trace(path: str, kind: str, trace: TraceReport, report: Report) -> None:
     """Writes TLC's record `CounterExample`, as JSON or as a module."""
     steps = [step for step in trace["steps"] if step["state"] is not None]
-    states = [f"<<{step['number'] + 1}, {_write_record(step['original'])}>>" for step in steps]
+    states = [f"<<{step['number'] + 1}, {_write_record(get_shown(step))}>>" for step in steps]
     loop_start = trace["loop_start"]
     if loop_start is not None and loop_start < trace["length"]:
         states[-1] = states[loop_start]
@@ -34,7 +35,7 @@ def write_trace(path: str, kind: str, trace: TraceReport, report: Report) -> Non
     actions = [f"<<{before}, {_describe_action(step, report)}, {after}>>" for (before, after), step in edges]
     record = _write_record({"action": _write_set(actions), "state": _write_set(list(dict.fromkeys(states)))})
     if kind == "json":
-        text = json.dumps({"counterexample": values.to_json(values.parse(record)), "vars": list(steps[0]["original"])})
+        text = json.dumps({"counterexample": values.to_json(values.parse(record)), "vars": list(get_shown(steps[0]))})
     else:
         text = f"---- MODULE {Path(path).stem} ----\nLOCAL INSTANCE TLC\n\nCounterExample ==\n    {record}\n\n===="
     _create(path).write_text(text + "\n", encoding="utf-8")
@@ -62,21 +63,23 @@ def _write_set(items: list[str]) -> str:
     return "{" + ", ".join(items) + "}"
 
 
-def write_states(path: str, dot: tuple[str, ...] | None, model: str, count: int) -> None:
-    """Writes the first `count` states of a model as text, or with their steps in the language of Graphviz."""
-    machine = Machine(instantiate(load(model)))
-    edges = _walk_graph(machine, count)
+def write_states(path: str, dot: tuple[str, ...] | None, model: str, report: Report) -> None:
+    """Writes the states that a search found as text, or with their steps in the language of Graphviz."""
+    if is_without_types(report):
+        edges = list_steps_generally(model, report)
+    else:
+        edges = _walk_graph(Machine(instantiate(load(model))), report["distinct"])
     with _create(path).open("w", encoding="utf-8") as file:
         if dot is None:
             for _, _, number, state in edges:
                 if state is not None:
-                    file.write(f"State {number}:\n{describe_state(show_original(machine.instance, state))}\n")
+                    file.write(f"State {number}:\n{describe_state(state)}\n")
             return
         graph = graphviz.Digraph("DiskGraph", strict=True, node_attr={"shape": "box", "style": "rounded"})
         colours: dict[str, int] = {}
         for source, label, number, state in edges:
             if state is not None:
-                lines = describe_state(show_original(machine.instance, state)).splitlines()
+                lines = describe_state(state).splitlines()
                 text = graphviz.nohtml("\\n".join(map(graphviz.escape, lines)))
                 graph.node(str(number), text, style="filled" if source is None else None)
             if source is not None:
@@ -86,17 +89,14 @@ def write_states(path: str, dot: tuple[str, ...] | None, model: str, count: int)
         file.write(graph.source)
 
 
-def _walk_graph(machine: Machine, count: int) -> Iterator[tuple[int | None, str, int, State | None]]:
-    """Yields each step among the first states: its source (None before an initial state), label and target.
-
-    The target's state comes with the first step to it. States are merged by symmetry and the view, as in a search.
-    """
+def _walk_graph(machine: Machine, count: int) -> Iterator[Edge]:
+    """Yields each step among the first states. They are merged by symmetry and the view, as in a search."""
     origin = machine.instance.spec.origin
     assert origin is not None
     visited = Canonical(machine, symmetry=True)
     states: list[State] = []
 
-    def visit(source: int | None, label: str, state: State) -> Iterator[tuple[int | None, str, int, State | None]]:
+    def visit(source: int | None, label: str, state: State) -> Iterator[Edge]:
         if not machine.within_limits(state):
             return
         number = visited.find(state)
@@ -105,7 +105,7 @@ def _walk_graph(machine: Machine, count: int) -> Iterator[tuple[int | None, str,
         elif len(states) < count:
             visited.add(state)
             states.append(state)
-            yield source, label, len(states), state
+            yield source, label, len(states), show_original(machine.instance, state)
 
     try:
         for state in machine.initial():

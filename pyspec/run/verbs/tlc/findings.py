@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from pyspec.model.traces.trace import StepFields
 from pyspec.run.reports import diagnostics
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.report import violated_runs
@@ -37,6 +38,11 @@ def describe_state(values: Mapping[str, str]) -> str:
     """A state as a list of conjuncts. TLC prints a single variable without `/\\`."""
     bullet = "/\\ " if len(values) > 1 else ""
     return "".join(f"{bullet}{name} = {value}\n" for name, value in values.items())
+
+
+def get_shown(step: StepFields) -> dict[str, str]:
+    """What TLC shows for the state after a step: the fields of the ALIAS, or else the variables."""
+    return step.get("alias") or step["original"]
 
 
 def _classify_refusal(error: DiagnosticReport) -> tuple[TlcMessage, TlcExit]:
@@ -104,7 +110,7 @@ class TlcFindings:
         is_invariant = prop["kind"] == "invariant"
         if trace["length"] == 0:
             number = TlcMessage.INVARIANT_VIOLATED_INITIAL if is_invariant else TlcMessage.PROPERTY_VIOLATED_INITIAL
-            state = describe_state(trace["steps"][0]["original"])
+            state = describe_state(get_shown(trace["steps"][0]))
             kind = "Invariant" if is_invariant else "Property"
             self.printer.fail(number, f"{kind} {name} is violated by the initial state:\n{state}")
         else:
@@ -144,7 +150,7 @@ class TlcFindings:
         for step in trace["steps"][:count]:
             if step["state"] is None:  # the step that failed
                 continue
-            values = step["original"]
+            values = get_shown(step)
             shown = {name: value for name, value in values.items() if before.get(name) != value}
             action = "<Initial predicate>" if step["action"] is None else self._describe_action(step["label"])
             self.printer.show_state(TlcMessage.STATE, step["number"] + 1, f"{action}\n{describe_state(shown)}")
