@@ -18,6 +18,7 @@ from pyspec.tla.translate.result import Bounds, Form, IntForm
 from pyspec.tla.translate.terms import Function, Symbol, Term, meaning
 
 _HUGE = 2**40  # stands for any greater magnitude
+_MOST_VISITS = 2_000_000
 _OPERATIONS = frozenset({"add", "sub", "mul", "div", "mod", "neg", "pow"})
 _TESTS = frozenset({"and", "or", "not", "implies", "eq", "in", "subset", "lt", "le", "gt", "ge", "forall", "exists"})
 #: Their values have only integers of their first operand.
@@ -71,6 +72,7 @@ class _Estimate:
         self.depth = depth
         self.known = dict(variables)
         self.risks: dict[Span, str] = {}
+        self._visits = 0
         self._stored = _join(Reach(), *variables.values())
         self._keys = Reach(0, MOST_CAPACITY)  # of the functions so far, since the keys of a map have no range
         self._closed: dict[Function, Reach] = {}  # the definitions that read nothing but the current state
@@ -78,6 +80,10 @@ class _Estimate:
 
     def measure(self, term: Term) -> Reach:
         """The interval of a term."""
+        self._visits += 1
+        if self._visits > _MOST_VISITS:  # recursions inside recursions multiply them
+            self.risks.setdefault(next(iter(self.risks), term.span), "the integers in this are hard to bound")
+            return Reach()
         if term.kind == "literal":
             return _around(term.value) if type(term.value) is int else Reach()
         if term.kind == "name":
@@ -186,10 +192,14 @@ def _repeat(step: Callable[[Sequence[Reach]], list[Reach]], start: list[Reach], 
     The ends of the intervals are made of sums, products and maxima, so a step adds most to the widest. If it adds no
     more there than what room was made for, the room suffices. Faster growth, such as doubling, gets no bound.
     """
-    ends = [end for reach in map(_join, start, step(start)) for end in reach]
-    allowed = [0] * len(ends)
-    for _ in range(len(ends) + 2):
-        reaches = list(map(Reach, ends[::2], ends[1::2]))
+    reaches = start
+    allowed = [0] * 2 * len(start)
+    for _ in range(len(start) + 2):
+        wider = list(map(_join, reaches, step(reaches)))  # a value that only follows another needs no room of its own
+        if wider == reaches:
+            return reaches
+        reaches = wider
+        ends = [end for reach in reaches for end in reach]
         after = [end for reach in step(reaches) for end in reach]
         growth = [new - old for new, old in zip(after, ends, strict=True)]
         if all(more <= most for more, most in zip(growth, allowed, strict=True)):
@@ -198,6 +208,7 @@ def _repeat(step: Callable[[Sequence[Reach]], list[Reach]], start: list[Reach], 
             min(end + times * more * (more > most), _HUGE)
             for end, more, most in zip(ends, growth, allowed, strict=True)
         ]
+        reaches = list(map(Reach, ends[::2], ends[1::2]))
         allowed = list(map(max, growth, allowed))
     unbounded = [Reach(_HUGE, _HUGE)] * len(start)
     step(unbounded)
