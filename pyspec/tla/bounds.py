@@ -15,6 +15,9 @@ from pyspec.tla.translate import result as f
 
 MOST_CAPACITY = 4096
 MOST_INT = 2**31 - 1
+#: An integer that overflows only after so many steps gets room for this value at once.
+LONG_RUN = 100
+COUNTER = 2**23
 #: The evaluation errors of a wrong guess: a range, a capacity, the depth of recursion, and a CHOOSE that matters.
 OVERFLOWS = ("E0601", "E0608", "E0612", "E0613")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
@@ -165,11 +168,12 @@ def _items(value: Any, form: f.Form) -> Iterator[tuple[Any, f.Form]]:
             yield value[wrapped[value._name][0]], wrapped[value._name][1]
 
 
-def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bounds | None:
+def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None, steps: int = 0) -> f.Bounds | None:
     """Bounds with room for what overflowed, and for what a sample from there on has seen. None at the limits.
 
     Every slot with the range that the error names is widened, since such slots often hold the same kind of value.
     A capacity costs more, so those are all widened only if the sample does not show which one overflowed.
+    `steps` is the length of the run to the error.
     """
     if problem.code == "E0613":
         return replace(old, unique_choices=False) if old.unique_choices else None
@@ -186,6 +190,8 @@ def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bo
             capacities[one.slot] = known if size <= known else _larger(size)
     if found := _OUTSIDE.search(problem.message):
         value, low, high = map(int, found.groups())
+        if steps >= LONG_RUN:  # a counter, probably without end: each further round would bring a longer run
+            value = max(value, COUNTER) if value > high else min(value, -COUNTER)
         ranges |= {slot: _including(ranges[slot], value) for slot, one in old.ranges.items() if one == (low, high)}
     elif found := _FULL.search(problem.message):
         size, capacity = map(int, found.groups())

@@ -181,7 +181,9 @@ class Imported:
             sorts = {name: trace.instance.sort(name).elements for name in trace.instance.spec.sorts}
             sample = self._sample(sorts)
             sample.from_path(trace.states())
-        wider = guessing.widened(self._bounds, problem, sample.extremes if sample else None)
+        wider = guessing.widened(
+            self._bounds, problem, sample.extremes if sample else None, len(trace.steps) if trace else 0
+        )
         if wider is not None:
             self._keep(wider)
         return wider is not None

@@ -325,11 +325,12 @@ def require_known_properties(names: Iterable[str], spec: core.Spec) -> None:
 
 
 def apply_without(request: Request, spec: core.Spec) -> Request:
-    """Applies `without` to a request. The search still visits every state."""
+    """Applies `without` to a request. The search still visits every state, unless a fair cycle ends it."""
     if not request.without:
         return request
     asked = [p for p in spec.properties if request.only is None or p.name in request.only]
-    return replace(request, only=tuple(p.name for p in asked if p.name not in request.without), whole=True)
+    request = replace(request, only=tuple(p.name for p in asked if p.name not in request.without))
+    return replace(request, whole=request.whole or request.keep_going or not asks_liveness(spec, request))
 
 
 def asks_liveness(spec: core.Spec, request: Request) -> bool:

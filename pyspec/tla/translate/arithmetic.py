@@ -204,12 +204,10 @@ def _repeat(step: Callable[[Sequence[Reach]], list[Reach]], start: list[Reach], 
         growth = [new - old for new, old in zip(after, ends, strict=True)]
         if all(more <= most for more, most in zip(growth, allowed, strict=True)):
             return reaches
-        ends = [
-            min(end + times * more * (more > most), _HUGE)
-            for end, more, most in zip(ends, growth, allowed, strict=True)
-        ]
+        room = [2 * more if more > most else 0 for more, most in zip(growth, allowed, strict=True)]
+        ends = [min(end + times * extra, _HUGE) for end, extra in zip(ends, room, strict=True)]
         reaches = list(map(Reach, ends[::2], ends[1::2]))
-        allowed = list(map(max, growth, allowed))
+        allowed = list(map(max, room, allowed))
     unbounded = [Reach(_HUGE, _HUGE)] * len(start)
     step(unbounded)
     return unbounded

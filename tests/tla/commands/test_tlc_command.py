@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.check import search
 from pyspec.run.search import runner
 from pyspec.tla import values
 from tests.tla.commands.conftest import write
@@ -147,6 +148,16 @@ def test_a_counterexample_shows_the_alias(growth):
     assert "/\\ tens = 10\n" in text and "x = " not in text
     states = json.loads(Path("trace.json").read_text())["counterexample"]["state"]
     assert states == [[1, {"tens": 0, "next": 1}], [2, {"tens": 10, "next": 1}]]
+
+
+@pytest.mark.parametrize("options", [[], ["-deadlock"]])
+def test_a_fair_cycle_ends_the_search_of_an_endless_model(monkeypatch, options):
+    monkeypatch.setattr(search, "FIRST_PAUSE", 2000)
+    body = "EXTENDS Naturals\nVARIABLE n\nSpec == n = 0 /\\ [][n < 9000 /\\ n' = n + 1]_n\nMoves == <>(n = 1)"
+    write("Counter", body, "SPECIFICATION Spec PROPERTY Moves")
+    result = run.tlc([*options, "Counter"])
+    assert result.exit_code == 13 and result.to_json()["distinct"] < 9000
+    assert not any("times" in note for note in result.to_json()["notes"])  # its range is widened at most once
 
 
 def test_what_was_not_checked_is_no_success():
