@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -12,9 +12,8 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.concrete import LARGE
 from pyspec.tla.translate import result as f
+from pyspec.tla.translate.slots import MOST_CAPACITY, MOST_INT, Sized, parts, slots
 
-MOST_CAPACITY = 4096
-MOST_INT = 2**31 - 1
 #: An integer that overflows only after so many steps gets room for this value at once.
 LONG_RUN = 100
 COUNTER = 2**23
@@ -22,36 +21,6 @@ COUNTER = 2**23
 OVERFLOWS = ("E0601", "E0608", "E0612", "E0613")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
 _FULL = re.compile(r"would hold (\d+) elements, its capacity is (\d+)")
-
-Sized = f.SetForm | f.SeqForm | f.PairsForm
-
-
-def parts(form: f.Form) -> Iterable[f.Form]:
-    """The forms directly inside a form. The keys of a map are left out, because their type is fixed."""
-    match form:
-        case f.OptionForm(item) | f.SetForm(_, item) | f.SeqForm(_, item) | f.MapForm(_, item):
-            return (item,)
-        case f.TupleForm(items):
-            return items
-        case f.PairsForm(_, key, value):
-            return (key, value)
-        case f.RecordForm(fields) | f.MixedForm(fields):
-            return [item for _, item in fields.values()]
-        case f.UnionForm(cases):
-            return cases.values()
-    return ()
-
-
-def slots(forms: Iterable[f.Form]) -> list[f.IntForm | Sized]:
-    """The forms that have a slot, at any depth."""
-    found: dict[int, f.Form] = {}
-    pending = list(forms)
-    while pending:
-        form = pending.pop()
-        if id(form) not in found:
-            found[id(form)] = form
-            pending += parts(form)
-    return [form for form in found.values() if isinstance(form, f.IntForm | Sized)]
 
 
 def _count(form: f.Form, ranges: dict[str, tuple[int, int]]) -> float:

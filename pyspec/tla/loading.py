@@ -24,6 +24,7 @@ from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
 from pyspec.tla.sampling import Sample
 from pyspec.tla.translate.result import Bounds, Translation
+from pyspec.tla.translate.slots import MOST_CAPACITY
 
 if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
@@ -42,7 +43,7 @@ _LIMITS = frozenset({NOT_TRANSLATED, "E0028", CANNOT_HOLD, "E0705", "E0706", "E0
 _UNMISTAKABLE = ("E0603", "E0611")
 _BEYOND = {
     "E0601": "an integer is outside the widest range that a variable can have",
-    "E0608": f"a set or sequence has more than {guessing.MOST_CAPACITY:,} elements",
+    "E0608": f"a set or sequence has more than {MOST_CAPACITY:,} elements",
     "E0612": f"a recursion is more than {MOST_DEPTH:,} calls deep",
 }
 
@@ -201,11 +202,11 @@ class Imported:
             {translation.names[name].name: values.read(state.values()[name], form) for name, form in forms}
             for state in states[-2:]
         ]
-        if problem.code == "E0608" and len(states) > guessing.MOST_CAPACITY // 2:
+        if problem.code == "E0608" and len(states) > MOST_CAPACITY // 2:
             # It grows with each step. Without types that would only go on until the memory is full.
             name = max(run[-1], key=lambda variable: len(values.text(run[-1][variable])))
             span = next(origin.span for origin in translation.names.values() if origin.name == name)
-            message = f"the variable {name} grows beyond {guessing.MOST_CAPACITY:,} elements, which is the limit"
+            message = f"the variable {name} grows beyond {MOST_CAPACITY:,} elements, which is the limit"
             raise error("E0031", message, span, "if the state grows without end, add a CONSTRAINT")
         try:
             if genuine := find_error(self.files, self.config, run, len(states)):

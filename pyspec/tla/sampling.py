@@ -22,9 +22,10 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
-from pyspec.tla.bounds import Extremes, parts, slots
+from pyspec.tla.bounds import Extremes
 from pyspec.tla.forms import FormsByType
 from pyspec.tla.translate.result import Bounds, IntForm, SeqForm, Translation, UnionForm
+from pyspec.tla.translate.slots import parts, slots
 
 #: The work of one sample. A try of an action and a successor count 1; so do ITEMS rounds of a loop in an expression.
 WORK, NEW_STATE, ITEMS = 12_000, 4, 12

@@ -11,10 +11,10 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from pyspec.base.source import Span
-from pyspec.tla.bounds import MOST_CAPACITY, MOST_INT, slots
 from pyspec.tla.translate.behaviour import Behaviour
 from pyspec.tla.translate.evaluate import FEW_STEPS, Evaluator
 from pyspec.tla.translate.result import Bounds, Form, IntForm
+from pyspec.tla.translate.slots import MOST_CAPACITY, MOST_INT, slots
 from pyspec.tla.translate.terms import Function, Symbol, Term, meaning
 
 _HUGE = 2**40  # stands for any greater magnitude

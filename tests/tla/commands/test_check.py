@@ -105,6 +105,7 @@ Same == Permutations(Node)"""
 def test_growth_without_end_is_refused_with_a_hint(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sampling, "WORK", 8)
     monkeypatch.setattr(bounds, "MOST_CAPACITY", 12)
+    monkeypatch.setattr(loading, "MOST_CAPACITY", 12)
     write("Grows", "EXTENDS Sequences\nVARIABLE s\nInit == s = <<>>\nNext == s' = Append(s, TRUE)")
     found = command("check Grows.tla --engine python")
     assert found.code == 2 and "the variable s grows" in found.err and "add a CONSTRAINT" in found.err
