@@ -36,6 +36,7 @@ BUDGETS = {
 MOST_NAMES = 4
 #: The faults that never happen without a budget.
 NEED_A_BUDGET = ("crashes", "disconnects", "byzantine")
+GUIDED_MISSES = "a guided search may miss states"
 NOT_NAMED = "not named with --property"
 
 
@@ -65,6 +66,8 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
         checked.append(CheckedClaim(EVALUATION, evidence, extent))
+    if result.guided:  # also if every property is decided: an assertion may fail in a state that was not visited
+        skipped.append(SkippedClaim("the states that were not visited", GUIDED_MISSES))
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
@@ -108,6 +111,8 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     """How much of the model a search saw. It is exhaustive only if no reachable state can have been missed."""
     seen = max(result.distinct, result.beyond)
     states = plural(seen, "state")
+    if result.guided:
+        return "sampled", _with_sizes(f"{states} of a guided search", instance)
     if any(prop.evidence == "sampled" for prop in result.properties):
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = _name_bounds(result)
@@ -157,7 +162,7 @@ def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, exten
 
 def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
     if prop.evidence == "sampled":
-        return "a bit-state search may miss states"
+        return GUIDED_MISSES if result.guided else "a bit-state search may miss states"
     if prop.verdict == "unknown":
         return prop.evidence
     if result.stopped_by:
@@ -215,12 +220,27 @@ def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[Skippe
     faults = {action.name for action in instance.spec.actions if action.kind == "fault"}
     if not result.distinct or any(action.fired for action in result.actions if action.name not in faults):
         return
+    yield from map(_skip_role, _list_byzantine_roles(instance))
+
+
+def list_stepless_roles(instance: Instance) -> list[SkippedClaim]:
+    """The roles without a correct node, if every action of the protocol is theirs. It needs no search."""
+    roles = list(_list_byzantine_roles(instance))
+    is_idle = all(action.kind == "fault" or action.role in roles for action in instance.spec.actions)
+    return [_skip_role(role) for role in roles if is_idle]
+
+
+def _skip_role(role: str | None) -> SkippedClaim:
+    return SkippedClaim(f"the steps of {role}", "all its nodes are Byzantine, and nothing else happens")
+
+
+def _list_byzantine_roles(instance: Instance) -> Iterator[str | None]:
     for var in instance.spec.vars:
         if var.kind == "byzantine" and isinstance(var.type, ty.Set):
             own = instance.constants.get(f"budget.{var.role}.byzantine", -1)
             number = instance.constants.get("budget.byzantine") if own == -1 else own
             if number and number == cardinality(var.type.item):
-                yield SkippedClaim(f"the steps of {var.role}", "all its nodes are Byzantine, and nothing else happens")
+                yield var.role
 
 
 def _list_unimported_faults(instance: Instance, budgets: dict[str, int]) -> Iterator[SkippedClaim]:

@@ -13,7 +13,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
 from pyspec.codecheck.claims import DISK_FAULTS, find_scope, name_files
 from pyspec.codecheck.crashes import lost_writes, torn_step
-from pyspec.codecheck.execution import LOGGED, Failure, Run
+from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import SourceLine
@@ -89,8 +89,8 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         original_events=original_events,
         code=() if failure.in_finish else _code(run.lines[step.index]),
         chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
-        flaws=tuple(checker.explaining_flaws(run.observations, failure.index)) if checker and rejected else (),
-        settings=tuple(checker.explaining_settings(run.observations, failure.index)) if checker and rejected else (),
+        flaws=tuple(checker.explaining_flaws(run.compared, failure.index)) if checker and rejected else (),
+        settings=tuple(checker.explaining_settings(run.compared, failure.index)) if checker and rejected else (),
         in_finish=failure.in_finish,
     )
 
@@ -116,7 +116,7 @@ def findings(
     checker = adapter.checker
     warnings = [
         Diagnostic(
-            "W0877" if what.endswith(LOGGED) else "W0872",
+            "W0877" if what.endswith(LOGGED) else "W0878" if what.startswith(STUCK) else "W0872",
             f"{what} ({times:,} times)" if times > 1 else what,
             place,
             severity="warning",
@@ -126,6 +126,9 @@ def findings(
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
+        hint = "write `restart action` for one that stands for a crash"
+        warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))
     scope = find_scope(adapter, totals, is_replay=is_replay)
     checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
     counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}
@@ -170,7 +173,7 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
         return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
     if adapter.checker is None or totals.liveliest is None or totals.runs == 1:
         return None
-    observations = Run(adapter, totals.liveliest.schedule).execute().observations
+    observations = Run(adapter, totals.liveliest.schedule).execute().compared
     for corrupted in _corrupted(observations):
         if adapter.checker.check(corrupted, effort=0, goals=False).verdict != "accepted":
             return None

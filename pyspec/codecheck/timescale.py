@@ -28,6 +28,7 @@ class Probe:
     def __init__(self, adapter: Adapter) -> None:
         self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST))
         self.run.settles = False
+        self.run.waits_for_tasks = False
         self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout
         self.run.execute(lambda: self.run.sim.at(SHORTEST, self._without_faults))
 
@@ -80,11 +81,14 @@ class Probe:
         last: dict[str, float] = defaultdict(float)
         waits: dict[tuple[str, bool], list[float]] = defaultdict(list)
         held = next((index for index, event in self.run.applied if event.action == "hold"), len(self.run.steps))
+        calls = {step.index for step in self.run.steps if step.kind == "client"}
         for step, signature in zip(self.run.steps, self.run.signatures):
             acted = signature is not None and bool(signature.changes if changing else step.sent_to)
             if acted and step.kind == "timer" and step.time >= since:
                 waits[step.node, step.index >= held].append(step.time - last[step.node])
-            if acted or step.kind == "message":
+            # The probe's own calls come all the time, and seldom put a timeout off.
+            is_request = step.sender == step.node or not calls.isdisjoint(step.causes)
+            if acted or (step.kind == "message" and not is_request):
                 last[step.node] = step.time
         longest: dict[str, float] = defaultdict(float)
         for (node, _), found in waits.items():

@@ -21,6 +21,7 @@ from typing import Any, Self
 from pyspec.sim import (
     clocks,
     files,
+    generator_hooks,
     guards,
     locks,
     polling,
@@ -33,15 +34,18 @@ from pyspec.sim import (
 )
 from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
+from pyspec.sim.deadlocks import LongWait, find_long_waits
 from pyspec.sim.disk import Disk, Elsewhere
+from pyspec.sim.generator_hooks import closing_async_generators
 from pyspec.sim.host import Host
-from pyspec.sim.incarnation import Incarnation, Run, closing_async_generators
+from pyspec.sim.incarnation import Incarnation, Run
 from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.network import Link, Network
 from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
 from pyspec.sim.records import MODEL_VERSION, Conditions, EndlessStep, ProgramError, SimulationError, Step
 from pyspec.sim.scheduler import Scheduler
+from pyspec.sim.trio_support import adapt_trio
 from pyspec.sim.watchdog import watchdog
 
 _CHORE_STEPS = 5000  #: steps between garbage collections
@@ -52,7 +56,7 @@ _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
 @cache
 def _patcher() -> Patcher:
     guards.install_audit_hook()
-    threading = (polling, locks, threads, thread_locals, thread_loop)
+    threading = (polling, locks, threads, thread_locals, thread_loop, generator_hooks)
     modules = (clocks, randomness, files, timestamps, socket_module, *threading, guards)
     return Patcher(patch for module in modules for patch in module.patches())
 
@@ -131,6 +135,7 @@ class Simulation:
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
             guard_loaded_libraries()
+            adapt_trio()
             generators = _patcher().apply(self._start)
             resources.callback(_patcher().undo)
             for generator in generators:  # they were seeded before the simulation, perhaps by the operating system
@@ -207,12 +212,29 @@ class Simulation:
     def conditions(self, conditions: Conditions) -> None:
         self._network.conditions = conditions
 
-    def run(self, until: float) -> None:
-        """Advance virtual time to `until`, or until `stop` is called."""
+    @property
+    def held_errors(self) -> list[BaseException]:
+        """The exceptions of tasks and jobs that a program still holds, and that are not in `errors` yet."""
+        return [problem for process in self._processes() for problem in process.list_held_errors()]
+
+    @property
+    def long_waits(self) -> list[LongWait]:
+        """The threads that wait for a lock whose holder has ended, or waits for a condition."""
+        return [wait for process in self._processes() for wait in find_long_waits(process.threads)]
+
+    def report_held_errors(self) -> None:
+        """Move `held_errors` to `errors`."""
+        for process in self._processes():
+            process.report_failed_tasks()
+
+    def run(self, until: float, *, report_held: bool = True) -> None:
+        """Advance virtual time to `until`, or until `stop` is called; then report the held errors, if asked to."""
         if self._busy:
             raise RuntimeError("run() cannot be called from an observer or a callback")
         self._stopping = False
         self._request(partial(self._advance, until))
+        if report_held:
+            self.report_held_errors()
 
     def stop(self) -> None:
         """Make `run` return after the current step."""
@@ -227,7 +249,7 @@ class Simulation:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
 
-    def stall_only_while(self, is_unchanged: Callable[[str], bool]) -> None:
+    def stall_only_while(self, is_unchanged: Callable[[str], bool] | None) -> None:
         """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""
         self._run.stalls.is_unchanged = is_unchanged
 
@@ -303,6 +325,9 @@ class Simulation:
     def _process(machine: Machine) -> Incarnation | None:
         return machine.process if isinstance(machine.process, Incarnation) else None
 
+    def _processes(self) -> list[Incarnation]:
+        return [process for machine in self._machines.values() if (process := self._process(machine))]
+
     def _request(self, action: Callable[[], object]) -> None:
         if self._resources is None:
             raise RuntimeError("use the simulation inside a `with` statement")
@@ -343,9 +368,6 @@ class Simulation:
                 self._do_chores()
         if not self._stopping and scheduler.now < until < math.inf:
             scheduler.now = until
-        for machine in self._machines.values():
-            if (process := self._process(machine)) is not None:
-                process.report_failed_tasks()
 
     def _do_chores(self) -> None:
         """Collect garbage, and detect steps that follow each other without end."""
@@ -450,7 +472,7 @@ class Simulation:
             machine.process.power_loss, machine.process.writes_left = False, None
 
     def _end_all(self) -> None:
-        processes = [process for machine in self._machines.values() if (process := self._process(machine))]
+        processes = self._processes()
         for process in processes:
             process.is_last = True
             process.die()

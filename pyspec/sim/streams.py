@@ -18,6 +18,7 @@ from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
 
 _COALESCING_SECONDS = 0.001
+_IS_LISTENING = (socket.SOL_SOCKET, socket.SO_ACCEPTCONN)
 
 
 class StreamSocket(Socket):
@@ -46,7 +47,8 @@ class StreamSocket(Socket):
         for end, peer in ((one, other), (other, one)):
             end.local = peer.remote = LOOPBACK, end._free_port()
             end._peer = peer
-            end._attach(network.link(process.machine, process.machine))
+            end._channel = Channel(network.link(process.machine, process.machine))
+            end._channel.is_inner = True
         return one, other
 
     def ready(self) -> int:
@@ -60,6 +62,7 @@ class StreamSocket(Socket):
             self.bind(("", 0))
         if self._backlog is None:
             self._backlog = deque()
+            self._options[_IS_LISTENING] = 1
 
     def accept(self) -> tuple[socket.socket, Any]:
         self._check_usable()
@@ -273,7 +276,7 @@ class StreamSocket(Socket):
         other = StreamSocket.open(process, self.network, listener.family)
         other.local, other.remote, other._peer = self.remote, self.local, self
         if link.target.version > 1:
-            other._options = dict(listener._options)
+            other._options = listener._options | {_IS_LISTENING: 0}
         other._attach(back)
         other._send_control(partial(self._established, other))
         listener._backlog.append(other)

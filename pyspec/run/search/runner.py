@@ -10,7 +10,7 @@ from functools import lru_cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from pyspec.base.deadline import refusing_after
+from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
@@ -119,7 +119,7 @@ def models(path: str, request: Request) -> list[str | None]:
 
 def run(request: Request, progress: ProgressLine | None = None, spec: core.Spec | None = None) -> Report:
     """The report of a request, from the cache or from a search. A flaw that changes nothing is an error in it."""
-    return without_idle_flaws(request, cached_or_search(request, progress, spec), spec)
+    return without_idle_flaws(request, cached_or_search(replace(request, explain=True), progress, spec), spec)
 
 
 def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None) -> Report:
@@ -139,7 +139,8 @@ def cached_or_search(
     request: Request, progress: ProgressLine | None, spec: core.Spec | None, together: Together | None = None
 ) -> Report:
     """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
-    name = cache.key(request.path, request.decides()) if request.use_cache and not checkpoint_folder(request) else None
+    is_cacheable = request.use_cache and not checkpoint_folder(request) and not request.guided
+    name = cache.key(request.path, request.decides()) if is_cacheable else None
     if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
         return {**stored, "cached": True}
 
@@ -191,8 +192,10 @@ def search(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check.claims import scope_of_search
+    from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
+    from pyspec.run.search.capacities import search_widening
 
     given = request
     request = in_generated_names(request, spec)
@@ -200,7 +203,16 @@ def search(
     request = apply_without(request, spec)
     full_only = request.symmetry and not first.symmetry
     usable = done is not None and not (full_only and done.symmetry)  # a reduced search has other counts
-    result = execute_on(first, instance, progress, together, done if usable else None, expects)
+    widening = Widening(spec, instance, dict(request.consts))
+    if usable and done is not None and done.widened:
+        widening = replace(widening, instance=widening.widen(dict(done.widened)))
+
+    def search_once(asked: Request, sized: Instance) -> CheckResult:
+        is_done = usable and sized is widening.instance
+        return execute_on(asked, sized, progress, together, done if is_done else None, expects)
+
+    result = search_widening(widening, first, checkpoint_folder(first), search_once)
+    instance = widening.widen(dict(result.widened))
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
     lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
@@ -212,11 +224,20 @@ def search(
         "files": list(spec.files),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
+    if result.sample is not None and result.verdict != "violated":
+        from pyspec.run.search.advice import explain_growth
+
+        with uninterrupted():  # the time limit may be what ended the search
+            if growth := explain_growth(request, spec, instance, result):
+                context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
+    if request.guided:
+        context["seed"] = request.seed
+        context["guided"] = True
     warnings = [*map(to_json, lints), *compared["warnings"]]
     return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
@@ -301,7 +322,7 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     instance = instantiate(spec, model, dict(request.consts), request.flaws)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
-    if request.partial_order or request.bitstate:  # these reductions change the counts
+    if request.partial_order or request.bitstate or request.guided:  # these change the counts
         expects = tuple(expect for expect in expects if expect.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
@@ -428,6 +449,8 @@ def _execute(request: Request, instance: Instance, progress: Progress | None, to
         code = "E0901" if no_compiler else "E0902"
         why = f"the native engine cannot run: {problem}"
         hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`" if no_compiler else None
+        if request.guided:
+            raise error(code, why, hint=hint or "leave out --guided") from None
         if request.engine == "native" or request.checkpoint or request.resume or request.ranks is not None:
             asked = "--engine native" if request.engine == "native" else "--checkpoint and --resume"
             asked = asked if request.ranks is None else "--mpi"
