@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -12,43 +12,15 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.concrete import LARGE
 from pyspec.tla.translate import result as f
+from pyspec.tla.translate.slots import MOST_CAPACITY, MOST_INT, Sized, parts, slots
 
-MOST_CAPACITY = 4096
-MOST_INT = 2**31 - 1
+#: An integer that overflows only after so many steps gets room for this value at once.
+LONG_RUN = 100
+COUNTER = 2**23
 #: The evaluation errors of a wrong guess: a range, a capacity, the depth of recursion, and a CHOOSE that matters.
 OVERFLOWS = ("E0601", "E0608", "E0612", "E0613")
 _OUTSIDE = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+)")
 _FULL = re.compile(r"would hold (\d+) elements, its capacity is (\d+)")
-
-Sized = f.SetForm | f.SeqForm | f.PairsForm
-
-
-def parts(form: f.Form) -> Iterable[f.Form]:
-    """The forms directly inside a form. The keys of a map are left out, because their type is fixed."""
-    match form:
-        case f.OptionForm(item) | f.SetForm(_, item) | f.SeqForm(_, item) | f.MapForm(_, item):
-            return (item,)
-        case f.TupleForm(items):
-            return items
-        case f.PairsForm(_, key, value):
-            return (key, value)
-        case f.RecordForm(fields) | f.MixedForm(fields):
-            return [item for _, item in fields.values()]
-        case f.UnionForm(cases):
-            return cases.values()
-    return ()
-
-
-def slots(forms: Iterable[f.Form]) -> list[f.IntForm | Sized]:
-    """The forms that have a slot, at any depth."""
-    found: dict[int, f.Form] = {}
-    pending = list(forms)
-    while pending:
-        form = pending.pop()
-        if id(form) not in found:
-            found[id(form)] = form
-            pending += parts(form)
-    return [form for form in found.values() if isinstance(form, f.IntForm | Sized)]
 
 
 def _count(form: f.Form, ranges: dict[str, tuple[int, int]]) -> float:
@@ -165,11 +137,12 @@ def _items(value: Any, form: f.Form) -> Iterator[tuple[Any, f.Form]]:
             yield value[wrapped[value._name][0]], wrapped[value._name][1]
 
 
-def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bounds | None:
+def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None, steps: int = 0) -> f.Bounds | None:
     """Bounds with room for what overflowed, and for what a sample from there on has seen. None at the limits.
 
     Every slot with the range that the error names is widened, since such slots often hold the same kind of value.
     A capacity costs more, so those are all widened only if the sample does not show which one overflowed.
+    `steps` is the length of the run to the error.
     """
     if problem.code == "E0613":
         return replace(old, unique_choices=False) if old.unique_choices else None
@@ -186,6 +159,8 @@ def widened(old: f.Bounds, problem: Diagnostic, sample: Extremes | None) -> f.Bo
             capacities[one.slot] = known if size <= known else _larger(size)
     if found := _OUTSIDE.search(problem.message):
         value, low, high = map(int, found.groups())
+        if steps >= LONG_RUN:  # a counter, probably without end: each further round would bring a longer run
+            value = max(value, COUNTER) if value > high else min(value, -COUNTER)
         ranges |= {slot: _including(ranges[slot], value) for slot, one in old.ranges.items() if one == (low, high)}
     elif found := _FULL.search(problem.message):
         size, capacity = map(int, found.groups())
