@@ -194,6 +194,15 @@ def test_a_stopped_search_can_be_resumed(tmp_path: Path, stop: dict[str, object]
     assert result.verdict == "holds"
 
 
+@pytest.mark.parametrize("threads", [1, 2])
+def test_a_search_that_spilled_can_be_resumed_with_more_memory(tmp_path: Path, threads: int) -> None:
+    """The table then doubles although there are runs on disk."""
+    folder = str(tmp_path)
+    engine.check(instance(8), threads=threads, symmetry=False, checkpoint=folder, memory=1, max_states=200_000)
+    assert (tmp_path / "run-0").exists()
+    assert counts(8, threads=threads, checkpoint=folder, resume=True) == EIGHT
+
+
 @pytest.mark.parametrize("threads", [1, 3])
 @pytest.mark.parametrize("memory", [None, 1])
 def test_many_initial_states(threads: int, memory: int | None) -> None:

@@ -191,7 +191,7 @@ int resume(Search *g) {
         stream_read(&s, &fp, sizeof fp);
         if (!s.error) g->table.count += (U)table_insert(&g->table, fp, 0);
     }
-    if (g->runs && !s.error && !(g->old = malloc(table_slots(&g->table) / 8 + 1))) s.error = ENOMEM;
+    if (g->runs && !s.error && !(g->old = calloc(table_slots(&g->table) / 8 + 1, 1))) s.error = ENOMEM;
     if (!s.error && ftruncate(g->log.fd, (off_t)(h->log_end * sizeof(U)))) s.error = errno;
     g->log.end = h->log_end;
     read_header(g, h);

@@ -58,7 +58,7 @@ static void chunk_filter(Search *g, Chunk *c) {
 
 /* Removes duplicates from the level being built. Afterwards g->old marks the table entries that occur in a run. */
 static void spill_verify(Search *g) {
-    if (g->runs && g->verified_chunks < g->next.n) {
+    if (g->runs && g->old && g->verified_chunks < g->next.n) { /* without marks, the search has failed already */
         memset(g->old, 0, table_slots(&g->table) / 8 + 1);
         for (U i = 0; i < g->runs; i++) run_scan(g, &g->run[i]);
         for (U i = g->verified_chunks; i < g->next.n && !g->stop; i++) chunk_filter(g, &g->next.item[i]);
@@ -100,10 +100,20 @@ static void spill_table(Search *g) {
     table_clear(&g->table);
 }
 
+/* Doubles the table. There are runs only if a search that spilled was resumed with more memory. The marks are by slot, so
+ * they start afresh; an entry that loses its mark is at worst written to a second run. Returns 0 if there is no memory. */
+static int grow_table(Search *g) {
+    if (!table_double(&g->table, (int)g->o.threads)) return 0;
+    if (!g->runs) return 1;
+    free(g->old);
+    g->old = calloc(table_slots(&g->table) / 8 + 1, 1);
+    return g->old != NULL;
+}
+
 void make_room(Search *g) {
     if (g->table.count <= g->table.limit) return;
     if (g->table.log2 < g->table.max_log2) {
-        if (!table_double(&g->table, (int)g->o.threads)) spill_fault(g, ENOMEM);
+        if (!grow_table(g)) spill_fault(g, ENOMEM);
         return;
     }
     for (int i = 0; i < g->o.threads; i++) {
