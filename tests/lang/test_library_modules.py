@@ -1,5 +1,7 @@
 """The library's modules can be imported from any folder, and a user's own file of that name wins."""
 
+import subprocess
+
 import pytest
 
 from pyspec import run
@@ -27,3 +29,12 @@ def test_a_misspelt_module_gets_the_name_in_the_library(tmp_path):
     with pytest.raises(SpecError) as wrong:
         load_spec(tmp_path / "p.pspec")
     assert "quorums" in wrong.value.diagnostics[0].hint
+
+
+def test_a_revision_may_import_a_module_of_the_library(tmp_path):
+    path = tmp_path / "p.pspec"
+    path.write_text(PROTOCOL.format(module="quorums"))
+    git = ["git", "-C", str(tmp_path), "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    for command in (["init", "-q"], ["add", "p.pspec"], ["commit", "-qm", "first"]):
+        subprocess.run([*git, *command], check=True)
+    assert run.diff(path, base="HEAD").ok

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.library import home
 from pyspec.run.search import tla
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.arguments import UsageError
@@ -46,11 +47,16 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
             with refusing_after(max_seconds):
                 spec = load(copy)
             for file in spec.files:  # the linker also looks in the folders above the copy
-                if not Path(file).resolve().is_relative_to(root):
+                if not (Path(file).resolve().is_relative_to(root) or _is_installed(Path(file), top)):
                     raise error("E0004", f"there is no module {Path(file).stem} in the revision {revision}")
             yield f"{revision}:{inside.as_posix()}", copy, spec
         except SpecError as wrong:
             raise SpecError([_renamed(one, f"{root}{os.sep}", f"{revision}:") for one in wrong.diagnostics]) from None
+
+
+def _is_installed(file: Path, top: Path) -> bool:
+    """Whether a module comes with pyspec. In pyspec's own repository it is one of the files that may have changed."""
+    return file.resolve().is_relative_to(home() / "specs" / "lib") and top != home()
 
 
 def _same_kind(path: str, copy: Path) -> str:
