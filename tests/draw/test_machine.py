@@ -220,3 +220,20 @@ def test_every_form_of_assignment_is_a_self_loop(declared: str, assign: str) -> 
     instance = instantiate(load_text(f"{head}action reset:\n    {assign}\n    count = 1\nmodel ci: Node = 2\n"))
     wanted = {"stage": {("idle", "idle", "reset"), ("busy", "busy", "reset")}}
     assert observe(instance, ["stage"], wanted).of("stage") == {("idle", "idle", "reset")}
+
+
+@pytest.mark.parametrize(
+    ("assign", "loops"),
+    [
+        ("stage = waiting", ["waiting"]),
+        ("if view == 2: stage = waiting", []),
+        ("if view > 0: stage = waiting", ["waiting"]),
+        ("stage = waiting if view == 2 else normal", ["normal"]),
+    ],
+)
+def test_a_self_loop_needs_no_guard_on_its_variable(assign: str, loops: list[str]) -> None:
+    head = "protocol p\nenum Stage: normal, waiting\nvar stage: Stage = normal\nvar view: 0..2 = 0\n"
+    spec = load_text(f"{head}action time_out:\n    when view < 2\n    view += 1\n    {assign}\nmodel ci\n")
+    graph = machines_of(spec, instantiate(spec))[0].content
+    assert isinstance(graph, Graph)
+    assert [edge.source for edge in graph.edges if edge.source == edge.target] == loops

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Literal, get_args
 
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
 from pyspec.draw.analysis.loops import Seen
@@ -24,6 +25,8 @@ GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels
 MODEL = "Transitions that do not occur in model {} are omitted."
 DOUBT = "Dashed: no guard forbids the transition, but it did not occur in the explored states."
+#: How often an action assigns a node the value that it has, and also assigns another variable.
+Stays = Literal["never", "sometimes", "always"]
 
 
 @dataclass(frozen=True)
@@ -67,10 +70,12 @@ def moves(spec: core.Spec, var: core.Var, flaws: tuple[str, ...] = ()) -> tuple[
     found: dict[Move, None] = {}
     for action in spec.actions:
         reach = _pairs(spec, action, var, enum, flaws)
-        for (before, after), loop in reach.items():
+        for (before, after), stays in reach.items():
             guarded = action.kind == "fault" or any((other, after) not in reach for other in enum.members)
-            if before != after or (loop and guarded):
+            if before != after:
                 found[Move(before, after, action.name, guarded)] = None
+            elif stays != "never" and action.kind != "fault":
+                found[Move(before, after, action.name, guarded and stays == "always")] = None
     return tuple(found)
 
 
@@ -81,27 +86,28 @@ def moves_in(instance: Instance, var: core.Var) -> tuple[Move, ...]:
 
 def _pairs(
     spec: core.Spec, action: core.Action, var: core.Var, enum: ty.Enum, flaws: tuple[str, ...]
-) -> dict[tuple[str, str], bool]:
-    """Maps each (before, after) pair of an action to whether it is a self-loop worth showing."""
+) -> dict[tuple[str, str], Stays]:
+    """Maps each (before, after) pair of an action to whether its runs from `before` are self-loops."""
     scalar = not isinstance(var.type, ty.Map)
     consts: dict[str, object] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
     functions = {function.name: function for function in spec.functions}
     sort = var.type.key.name if isinstance(var.type, ty.Map) and isinstance(var.type.key, ty.Sort) else None
     spent = frozenset(one.name for one in spec.vars if spent_from_the_start(one, one.type))
     look = Look(var.name, enum.members, scalar, functions, consts, sort, spent=spent)
-    found: dict[tuple[str, str], bool] = {}
+    found: dict[tuple[str, str], Stays] = {}
     for subject in subjects(action, var.name, scalar):
         for before in enum.members:
             try:
                 ends = outcomes(action, subject, look, before)
             except TooMany:
-                return {(p, q): p != q for p in enum.members for q in enum.members}
-            stays = bool(ends) and all(e.assigned and e.value == before and e.other for e in ends)
+                return {(p, q): "sometimes" for p in enum.members for q in enum.members}
+            loops = [end.assigned and end.value == before and end.other for end in ends]
+            stays: Stays = "never" if not any(loops) else "always" if all(loops) else "sometimes"
             assigned = {str(end.value) for end in ends if end.assigned}
             for after in enum.members:  # the order of a set differs from run to run
                 if after in assigned:
                     pair = (before, after)
-                    found[pair] = found.get(pair, False) or (stays and action.kind != "fault")
+                    found[pair] = max(found.get(pair, stays), stays, key=get_args(Stays).index)
     return found
 
 
